@@ -1,10 +1,10 @@
 // swift-tools-version: 6.2
-// The house: one room a target, arrows that point down only (see Sources/rast/rast.docc/Map.md).
+// One target for each module. docs/internals/architecture.md lists their responsibilities and dependencies.
 import PackageDescription
 
-/// What every room is held to. (The rooms are optimised as one program: a quarter fewer instructions for a
-/// read, for a getter of another room would copy the whole of what it is asked of.)
-let house: [SwiftSetting] = [
+/// Settings of all modules. Cross-module optimisation saves a quarter of the instructions of a read, because
+/// otherwise a getter of another module copies its whole value.
+let common: [SwiftSetting] = [
     .unsafeFlags(["-cross-module-optimization"], .when(configuration: .release)),
     .treatAllWarnings(as: .error),
     .enableUpcomingFeature("ExistentialAny"),
@@ -12,96 +12,98 @@ let house: [SwiftSetting] = [
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
 
-/// What a pure room is held to besides: every unsafe construct is marked where it stands.
-let pure: [SwiftSetting] = house + [.strictMemorySafety()]
+/// Settings of deterministic modules: unsafe constructs must be marked with `unsafe`.
+let deterministic: [SwiftSetting] = common + [.strictMemorySafety()]
 
-/// The simulated cluster is one object in one thread, and asking at each of its fields whether it is in use
-/// took a tenth of a run. Debug builds ask.
+/// Disables exclusivity checks in release builds of the simulator, where they cost a tenth of the time. The
+/// simulated cluster is one object in one thread. Debug builds keep the checks.
 let unchecked = SwiftSetting.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))
 
-func room(
-    _ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = house
+func target(
+    _ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = common
 ) -> Target {
     .target(name: name, dependencies: dependencies, swiftSettings: settings)
 }
 
-func tests(_ room: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
+/// Tests with much computation are optimised. The others compile in half the time without optimisation.
+enum TestOptimisation { case optimised, unoptimised }
+let unoptimised = SwiftSetting.unsafeFlags(["-Onone"], .when(configuration: .release))
+
+func tests(
+    _ module: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [],
+    _ optimisation: TestOptimisation = .unoptimised
+) -> Target {
     .testTarget(
-        name: "\(room)Tests", dependencies: [.byName(name: room)] + dependencies, exclude: exclude,
-        swiftSettings: house)
+        name: "\(module)Tests", dependencies: [.byName(name: module)] + dependencies, exclude: exclude,
+        swiftSettings: optimisation == .optimised ? common : common + [unoptimised])
 }
 
 let package = Package(
     name: "rast",
     products: [.executable(name: "rast", targets: ["rast"])],
-    traits: [
-        .trait(
-            name: "PlantedFaults",
-            description: "Faults in the product, to be chosen by name, that the simulator must notice.")
-    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
     ],
     targets: [
-        // Pure rooms: no clock, no IO, no chance they were not given.
-        room("Consensus", settings: pure),
-        room("JSON", settings: pure),
-        room("HTTP", settings: pure),
+        // Deterministic modules: no clock, no input or output, no randomness of their own.
+        target("Consensus", settings: deterministic),
+        target("JSON", settings: deterministic),
+        target("HTTP", settings: deterministic),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(
             name: "CDeflate", pkgConfig: "libdeflate", providers: [.apt(["libdeflate-dev"])]),
-        room("Wire", ["Consensus", "JSON", "CDeflate", "CZlib"], settings: pure),
-        room("KeyValue", ["JSON"], settings: pure),
-        room("Journal", ["Wire", "Consensus", "JSON"], settings: pure),
-        room("Snapshot", ["Journal", "Wire", "KeyValue", "Consensus", "JSON", "CZlib"], settings: pure),
-        room(
+        target("Wire", ["Consensus", "JSON", "CDeflate", "CZlib"], settings: deterministic),
+        target("KeyValue", ["JSON"], settings: deterministic),
+        target("Journal", ["Wire", "Consensus", "JSON"], settings: deterministic),
+        target(
+            "Snapshot", ["Journal", "Wire", "KeyValue", "Consensus", "JSON", "CZlib"], settings: deterministic
+        ),
+        target(
             "Replica",
             [
                 "Consensus", "Wire", "KeyValue",
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "HeapModule", package: "swift-collections"),
-            ], settings: pure),
-        room("API", ["HTTP", "JSON", "KeyValue"], settings: pure),
-        room(
+            ], settings: deterministic),
+        target("API", ["HTTP", "JSON", "KeyValue"], settings: deterministic),
+        target(
             "Simulation",
             ["Replica", "Snapshot", "Journal", "Wire", "API", "HTTP", "Consensus", "KeyValue", "JSON"],
-            settings: pure + [unchecked]),
-        // The shell.
+            settings: deterministic + [unchecked]),
+        // The shell: system calls, server and command line.
         .target(name: "CLinux"),
-        room("Network", ["CLinux"]),
-        room(
+        target("Network", ["CLinux"]),
+        target(
             "Server",
             [
                 "API", "HTTP", "JSON", "Network", "Journal", "Replica", "Snapshot", "Wire", "Consensus",
-                "KeyValue", "CAssets",
+                "KeyValue", "CAssets", "CLinux",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
-        // The other end of a connection, for the command line.
-        room("Client", ["HTTP", "JSON"]),
-        // Load, and how long answers take.
-        room("Load", ["Client", "HTTP", "Network"]),
-        // The page and the document, compiled in.
+        target("Client", ["HTTP", "JSON", "Network"]),
+        target("Load", ["Client", "HTTP", "Network"]),
+        // Embedded files.
         .target(name: "CAssets"),
         .executableTarget(
             name: "rast",
             dependencies: [
                 "Server", "Client", "Load", "Simulation", "Snapshot", "Journal", "Network", "Wire",
                 "KeyValue",
-                "Consensus", "JSON", "CLinux",
+                "Consensus", "CLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
-            ], swiftSettings: house),
-        tests("Consensus", exclude: ["Scenarios"]),
+            ], swiftSettings: common),
+        tests("Consensus", exclude: ["Scenarios"], .optimised),
         tests("JSON"),
         tests("HTTP"),
         tests("Wire", ["Consensus"]),
-        tests("KeyValue", ["JSON"]),
-        tests("Journal", ["Wire", "Consensus"]),
-        tests("Snapshot", ["Wire", "KeyValue", "Consensus", "Journal", "CZlib"]),
-        tests("Replica", ["Wire", "Consensus", "KeyValue", "JSON"]),
+        tests("KeyValue", ["JSON"], .optimised),
+        tests("Journal", ["Wire", "Consensus"], .optimised),
+        tests("Snapshot", ["Wire", "KeyValue", "Consensus", "Journal", "CZlib"], .optimised),
+        tests("Replica", ["Snapshot", "Wire", "Consensus", "KeyValue", "JSON"], .optimised),
         tests("API", ["HTTP", "JSON", "KeyValue"]),
         tests("Network", ["CLinux"]),
         tests("Client"),
@@ -114,22 +116,24 @@ let package = Package(
             ],
             exclude: ["malformed.requests"]),
         tests("Simulation", ["KeyValue"]),
-        .testTarget(name: "PageTests", dependencies: ["CAssets"], swiftSettings: house),
-        .testTarget(name: "TidyTests", swiftSettings: house),
-        // Real processes under failure, and what the gate counts (Benchmarks/instructions).
+        .testTarget(
+            name: "PageTests", dependencies: ["CAssets"], swiftSettings: common + [unoptimised]),
+        .testTarget(name: "TidyTests", swiftSettings: common),
+        // Tests with real processes.
         .target(name: "CCurl", path: "Tests/CCurl", linkerSettings: [.linkedLibrary("curl")]),
         .testTarget(
             name: "FailureTests",
             dependencies: ["CCurl", "Simulation", "Snapshot", "Wire", "Consensus", "KeyValue"],
-            swiftSettings: house),
-        // What fuzzing feeds (Fuzz/Package.swift has the fuzzer), and its corpus as a test.
+            swiftSettings: common + [unoptimised]),
+        // Fuzzing targets, and their corpus as a test. Fuzz/Package.swift builds the fuzzer.
         .target(
             name: "FuzzTargets",
             dependencies: [
                 "API", "Consensus", "HTTP", "JSON", "Journal", "KeyValue", "Replica", "Snapshot", "Wire",
             ],
-            path: "Fuzz/Targets", swiftSettings: house),
-        .testTarget(name: "FuzzTests", dependencies: ["FuzzTargets"], swiftSettings: house),
+            path: "Fuzz/Targets", swiftSettings: common),
+        .testTarget(name: "FuzzTests", dependencies: ["FuzzTargets"], swiftSettings: common),
+        // Instruction counts (Benchmarks/instructions).
         .target(name: "CCallgrind", path: "Benchmarks/CCallgrind"),
         .executableTarget(
             name: "Instructions",
@@ -137,6 +141,6 @@ let package = Package(
                 "API", "CCallgrind", "Consensus", "HTTP", "JSON", "Journal", "KeyValue", "Network", "Replica",
                 "Wire",
             ],
-            path: "Benchmarks/Instructions", swiftSettings: house),
+            path: "Benchmarks/Instructions", swiftSettings: common),
     ]
 )

@@ -5,22 +5,28 @@ info:
   summary: A small, replicated, strongly consistent key-value store over plain HTTP.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
   description: |
-    Ask any node. A node that does not lead answers writes and linearizable reads with `307` and the leader's address,
-    which `curl -L` follows; with `?redirect=no` it answers for itself.
+    Clients can use any node. If a node does not lead, it responds to writes and linearizable reads with `307` and the
+    leader's address, which `curl -L` follows. With `?redirect=no`, it forwards the request to the leader. It also does
+    so if the client may be unable to repeat the request: with a chunked body, `Expect`, `Authorization` or `Origin`.
 
-    - **Revision**: the store's counter; it grows by one with each request that changes something. A key's `ETag` is the
-      revision of its last change, so `If-Match` and `If-None-Match` make any write conditional. They are decided when
-      the write is applied, not before.
-    - **Errors** are problem objects (RFC 9457); programs match on `code`.
-    - **Parameters** of a query that are unknown or repeated: `400` `unknown_parameter`. A flag's name alone means `true`.
-      Durations: `30s`, `500ms`, `2m`, or a bare number of seconds.
-    - **Methods**: every path answers `OPTIONS` with `204` and `Allow`, `HEAD` wherever it answers `GET`, a known method that
-      it does not take with `405`, and an unknown one with `501`.
-    - **Compression**: lists (of keys and of leases), `/metrics`, `/openapi.yaml` and the page come with gzip to a client
-      whose `Accept-Encoding` takes it, from 4 KiB on (`Vary`). A key's value never does: its `ETag` is strong and is its revision.
-    - **Always**: `Date`, `Rast-Node` and `Cache-Control`; a request whose `Origin` is not this node's, or a `Host`
-      that is not among those that the node was told to accept: `403` `cross_origin`.
-    - Paths under the tag *reserved* are part of the contract and not built in this version: `501` `not_implemented`.
+    - **Revision**: the store's counter. It grows by one with each request that changes a key. A key's `ETag` is the
+      revision of its last change, so `If-Match` and `If-None-Match` make any write conditional. The store evaluates
+      these conditions when it applies the write.
+    - **Errors** are problem objects (RFC 9457). Programs should use `code`.
+    - **Query parameters**: unknown and repeated ones get `400` `unknown_parameter`. Flags are `true`, `yes`, `on`, `1`
+      or empty, or else `false`, `no`, `off` or `0`, in any case. Durations have the form `30s`, `500ms` or `2m`, or are
+      a number of seconds.
+    - **Methods**: every path accepts `OPTIONS`, with `204` and `Allow`, and `HEAD` if it accepts `GET`. Other known
+      methods get `405`, and unknown methods `501`.
+    - **Compression**: lists of keys and leases, `/metrics`, `/openapi.yaml` and the dashboard are compressed with gzip
+      from 4 KiB on, if `Accept-Encoding` allows it (`Vary`). Values of keys are never compressed, because their `ETag`
+      is strong and is their revision.
+    - **Streams** are chunked. HTTP/1.0 clients get them without chunks, until the connection ends.
+    - **Common headers**: all responses have `Date`, `Rast-Node` and `Cache-Control`.
+    - **Origins**: requests with an `Origin` or a `Host` that this node does not accept get `403` `cross_origin`. Pages
+      of accepted origins can read all responses and headers (CORS), and every path answers their preflights.
+    - **Reserved paths** (tag *reserved*) are part of the contract, but this version does not implement them: `501`
+      `not_implemented`.
 servers:
   - url: /
     description: The node that served this document.
@@ -28,11 +34,11 @@ servers:
     description: Node 1 of `rast dev`.
 tags:
   - { name: keys, description: Keys and values. }
-  - { name: leases, description: Lives that keys hang on. }
-  - { name: node, description: 'Health, state and documents of one node; answered locally, with or without a leader.' }
-  - { name: cluster, description: Leadership. }
-  - { name: peers, description: Between the nodes of a cluster; not for clients. }
-  - { name: reserved, description: 'Not built in this version: `501` `not_implemented`.' }
+  - { name: leases, description: 'Leases, which delete their keys when they expire.' }
+  - { name: node, description: 'Health, state and documents of one node. They are available without a leader.' }
+  - { name: cluster, description: 'Leadership, snapshots and backups.' }
+  - { name: peers, description: Requests between the nodes of a cluster. Clients must not use them. }
+  - { name: reserved, description: 'Not implemented in this version: `501` `not_implemented`.' }
 
 paths:
   /kv/{key}:
@@ -43,8 +49,10 @@ paths:
       operationId: getKey
       summary: Read a key
       description: |
-        Answers the value's exact bytes with its own `Content-Type`; with `format=json` an object that holds both. `Accept`,
-        dates and `Range` are ignored. The tag of the JSON form is weak; `If-Match` wants the strong one.
+        Returns the exact bytes of the value with its own `Content-Type`, or an object with both if `format=json` is
+        given. A value without a stored type is `application/octet-stream`. If it is text, and `Accept` prefers
+        `text/html`, as in browsers, it is `text/plain`. `Range` and conditions with dates are ignored. The entity tag
+        of the JSON format is weak, so it cannot be used in `If-Match`.
       parameters:
         - $ref: '#/components/parameters/Format'
         - $ref: '#/components/parameters/Consistency'
@@ -57,10 +65,11 @@ paths:
         - $ref: '#/components/parameters/IfNoneMatch'
       responses:
         '200':
-          description: The key is there.
+          description: The key exists.
           headers: &entryHeaders
             ETag: { $ref: '#/components/headers/ETag' }
             Cache-Control: { $ref: '#/components/headers/Revalidate' }
+            Vary: { description: Present if the value has no stored type., schema: { type: string, const: Accept } }
             Rast-Node: { $ref: '#/components/headers/Rast-Node' }
             Rast-Revision: { $ref: '#/components/headers/Rast-Revision' }
             Rast-Created-Revision: { $ref: '#/components/headers/Rast-Created-Revision' }
@@ -72,11 +81,11 @@ paths:
           content:
             application/json:
               schema:
-                description: With `format=json`, an entry; without it, a value that was stored as JSON, as it is.
+                description: An entry with `format=json`. Otherwise, the stored value, if its type is JSON.
                 anyOf: [{ $ref: '#/components/schemas/Entry' }, {}]
               examples:
                 text:
-                  summary: format=json, a value that is text
+                  summary: format=json, with a value that is text
                   value: { key: greeting, value: hello, encoding: utf-8, contentType: text/plain, revision: 7, createdRevision: 4, version: 2 }
                 bytes:
                   summary: format=json, a value that is not UTF-8
@@ -84,9 +93,9 @@ paths:
             '*/*':
               schema: { type: string, format: binary, maxLength: 1048576 }
               examples:
-                raw: { summary: 'the value itself, of whatever type it was stored with', value: hello }
+                raw: { summary: 'the value itself, with its stored content type', value: hello }
         '304':
-          description: '`If-None-Match` names the key''s tag: what the client has is current.'
+          description: '`If-None-Match` has the key''s tag, so the client''s copy is current.'
           headers: *entryHeaders
         '307': { $ref: '#/components/responses/NotLeader' }
         '400': { $ref: '#/components/responses/BadRequest' }
@@ -103,8 +112,8 @@ paths:
     head:
       tags: [keys]
       operationId: headKey
-      summary: Read a key's head
-      description: The head that `GET` would answer with, and no content.
+      summary: Read a key's header fields
+      description: The response to `GET`, without a body.
       parameters:
         - $ref: '#/components/parameters/Format'
         - $ref: '#/components/parameters/Consistency'
@@ -116,20 +125,21 @@ paths:
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/IfNoneMatch'
       responses:
-        '200': { description: The key is there., headers: *entryHeaders }
-        '304': { description: What the client has is current., headers: *entryHeaders }
+        '200': { description: The key exists., headers: *entryHeaders }
+        '304': { description: The client's copy is current., headers: *entryHeaders }
         '307': { description: Another node leads., headers: { Location: { $ref: '#/components/headers/Location' }, Rast-Leader: { $ref: '#/components/headers/Rast-Leader' } } }
         '404': { description: The key is absent., headers: { Rast-Revision: { $ref: '#/components/headers/Rast-Revision' } } }
-        '412': { description: A condition did not hold., headers: { ETag: { $ref: '#/components/headers/ETag' } } }
-        default: { description: 'As for `GET`, without content.' }
+        '412': { description: A condition does not hold., headers: { ETag: { $ref: '#/components/headers/ETag' } } }
+        default: { description: 'As for `GET`, without a body.' }
     put:
       tags: [keys]
       operationId: putKey
       summary: Write a key
       description: |
-        The content is the value, as it is: with `Content-Length` (0 is an empty value) or chunked; neither: `411`.
-        `Content-Type` is kept with it; none, or curl's default `application/x-www-form-urlencoded`, is kept as
-        `application/octet-stream`. The write is on the disks of a majority before it is acknowledged.
+        The body is the value. It has a `Content-Length`, which may be 0, or is chunked. Otherwise, the response is
+        `411`. The `Content-Type` is stored with the value. If it is missing, or is curl's default
+        `application/x-www-form-urlencoded`, the stored type is `application/octet-stream`. The write is on the disks of
+        a majority before it is acknowledged.
       parameters:
         - $ref: '#/components/parameters/TTL'
         - $ref: '#/components/parameters/Lease'
@@ -140,20 +150,20 @@ paths:
         - $ref: '#/components/parameters/IfNoneMatch'
       requestBody:
         required: true
-        description: The value, 0 to 1 MiB (`--max-value-size`) of any bytes.
+        description: The value, which can be any bytes from 0 to 1 MiB (`--max-value-size`).
         content:
           text/plain:
             schema: { type: string, maxLength: 1048576 }
             examples: { greeting: { value: hello } }
           application/json:
             schema: {}
-            examples: { setting: { summary: kept as it is and not looked at, value: { retries: 3 } } }
+            examples: { setting: { summary: 'stored unchanged, without parsing it', value: { retries: 3 } } }
           application/octet-stream:
             schema: { type: string, format: binary, maxLength: 1048576 }
             example: any bytes
       responses:
         '200':
-          description: The key was there, and has the new value.
+          description: The key existed, and has the new value.
           headers: &writtenHeaders
             ETag: { $ref: '#/components/headers/ETag' }
             Cache-Control: { $ref: '#/components/headers/NoStore' }
@@ -169,7 +179,7 @@ paths:
             replace: { $ref: '#/components/links/Replace' }
             delete: { $ref: '#/components/links/Delete' }
         '201':
-          description: The key was absent, and is there now.
+          description: The key was absent, and was created.
           headers: *writtenHeaders
           content:
             application/json:
@@ -196,7 +206,7 @@ paths:
       tags: [keys]
       operationId: deleteKey
       summary: Delete a key
-      description: 'An absent key is no error: `deleted` is 0, and the revision stays as it was.'
+      description: Deleting an absent key is not an error. Then `deleted` is 0, and the revision does not change.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
@@ -205,7 +215,7 @@ paths:
         - $ref: '#/components/parameters/IfNoneMatch'
       responses:
         '200':
-          description: The key is absent now.
+          description: The key is absent.
           headers:
             Cache-Control: { $ref: '#/components/headers/NoStore' }
             Rast-Node: { $ref: '#/components/headers/Rast-Node' }
@@ -239,9 +249,10 @@ paths:
       operationId: listKeys
       summary: List keys in byte order
       description: |
-        Each page is read at its own revision. Following `next` never repeats or skips a key that existed throughout.
-        A page also ends at 4 MiB, with at least one entry. With `Accept: application/x-ndjson` the whole list is
-        streamed, one entry or folded prefix a line, at one revision and with no limit but one that is asked for.
+        Each page is read at its own revision. Following `next` never repeats or skips a key that exists all the time. A
+        page ends at `limit` entries or at 4 MiB, and has at least one entry. With `Accept: application/x-ndjson`, the
+        whole list is streamed at one revision. Each line has an entry or a folded prefix, and there is no default
+        limit. With `wait`, the response is sent when a key between `start` and `end` with the `prefix` has changed.
       parameters: &listParameters
         - $ref: '#/components/parameters/Prefix'
         - $ref: '#/components/parameters/Start'
@@ -253,15 +264,23 @@ paths:
         - $ref: '#/components/parameters/Cursor'
         - $ref: '#/components/parameters/Consistency'
         - $ref: '#/components/parameters/MinRevision'
+        - $ref: '#/components/parameters/Wait'
+        - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
+        - name: If-None-Match
+          in: header
+          description: >-
+            Tags of earlier responses to this request. If the list still has the same bytes, the response is `304`.
+          schema: { type: string }
         - $ref: '#/components/parameters/AcceptEncoding'
       responses:
         '200':
           description: One page.
           headers: &listHeaders
-            Cache-Control: { $ref: '#/components/headers/NoStore' }
-            Vary: { description: What the answer depends on., schema: { type: string, const: 'Accept, Accept-Encoding' } }
+            ETag: { description: 'The store''s revision, and a number for the parameters.', schema: { type: string, pattern: '^W/"[0-9]+-[0-9]+"$' } }
+            Cache-Control: { $ref: '#/components/headers/Revalidate' }
+            Vary: { description: The request headers that select the response., schema: { type: string, const: 'Accept, Accept-Encoding' } }
             Content-Encoding: { $ref: '#/components/headers/Content-Encoding' }
             Rast-Node: { $ref: '#/components/headers/Rast-Node' }
             Rast-Revision: { $ref: '#/components/headers/Rast-Revision' }
@@ -295,6 +314,11 @@ paths:
               schema: { type: string }
               example: |
                 {"key":"app/a","value":"1","encoding":"utf-8","contentType":"text/plain","revision":5,"createdRevision":5,"version":1}
+        '304':
+          description: |
+            The client's copy is current. Any write changes a page, because it contains the store's revision. A stream
+            changes only with the keys of its range. Lists that show a remaining `ttl` are always sent.
+          headers: *listHeaders
         '307': { $ref: '#/components/responses/NotLeader' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/CrossOrigin' }
@@ -308,30 +332,31 @@ paths:
     head:
       tags: [keys]
       operationId: headKeys
-      summary: The head of a list
+      summary: The header fields of a list
       parameters: *listParameters
       responses:
-        '200': { description: 'As for `GET`, without content.', headers: *listHeaders }
-        default: { description: 'As for `GET`, without content.' }
+        '200': { description: 'As for `GET`, without a body.', headers: *listHeaders }
+        '304': { description: The client's copy is current., headers: *listHeaders }
+        default: { description: 'As for `GET`, without a body.' }
     delete:
       tags: [keys]
       operationId: deleteKeys
       summary: Delete a range of keys at one revision
       description: |
-        A `prefix` or both of `start` and `end` must be given, and not be empty; with less, which may mean everything, one of the
-        three and `all=true`. More than 10,000
-        keys are not deleted: `422`.
+        The request needs a non-empty `prefix`, or a non-empty `start` and `end`. Otherwise, the response is `400`.
+        Other ranges, which may have all keys, need `all=true`. Then `prefix` and `start` may be empty, but `end` may
+        not. A request that would delete more than 10,000 keys is refused with `422`.
       parameters:
         - $ref: '#/components/parameters/Prefix'
         - $ref: '#/components/parameters/Start'
         - $ref: '#/components/parameters/End'
-        - { name: all, in: query, description: It may be everything., schema: { type: boolean, default: false } }
+        - { name: all, in: query, description: Allows ranges that may have all keys. It must not be empty., schema: { type: boolean, default: false } }
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
       responses:
         '200':
-          description: The keys are absent now.
+          description: The keys of the range are absent.
           headers: &changedHeaders
             Cache-Control: { $ref: '#/components/headers/NoStore' }
             Rast-Node: { $ref: '#/components/headers/Rast-Node' }
@@ -342,7 +367,7 @@ paths:
               schema: { $ref: '#/components/schemas/DeletedKeys' }
               examples:
                 deleted: { summary: prefix=app/, value: { deleted: 2, revision: 12 } }
-                none: { summary: there were none, value: { deleted: 0, revision: 12 } }
+                none: { summary: no keys in the range, value: { deleted: 0, revision: 12 } }
         '307': { $ref: '#/components/responses/NotLeader' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/CrossOrigin' }
@@ -360,30 +385,30 @@ paths:
     post:
       tags: [keys]
       operationId: transaction
-      summary: Conditions and operations, all of it atomic
+      summary: Apply conditions and operations atomically
       description: |
-        Where all of `if` hold, what `then` says is done, and else what `else` says, at one revision. At most 1,000
-        conditions and 1,000 operations in both branches. A read sees the writes before it. What is wrong is said with its
-        place: a byte, or a path such as `/then/3/put/key`.
+        If all conditions in `if` hold, the operations in `then` are applied, and otherwise those in `else`. All changes
+        have one revision. A transaction has at most 1,000 conditions, and 1,000 operations in both branches together.
+        Reads see the writes before them. Errors name their position: a byte, or a path such as `/then/3/put/key`.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
       requestBody:
         required: true
-        description: At most 4 MiB; read as JSON whatever its type.
+        description: At most 4 MiB of JSON. Its content type is ignored.
         content:
           application/json:
             schema: { $ref: '#/components/schemas/Transaction' }
             examples:
               swap:
-                summary: a key is put only if it is absent, and read otherwise
+                summary: puts a key if it is absent, and reads it otherwise
                 value:
                   if: [{ key: owner, exists: false }]
                   then: [{ put: { key: owner, value: alice, contentType: text/plain } }]
                   else: [{ get: { key: owner } }]
               move:
-                summary: a job is moved while nobody has changed it
+                summary: moves a job if it has not changed
                 value:
                   if: [{ key: todo/7, revision: 13 }, { key: count, version: { ge: 1, lt: 100 } }]
                   then:
@@ -392,23 +417,23 @@ paths:
                     - { list: { prefix: todo/, limit: 10 } }
       responses:
         '200':
-          description: One of the branches was taken; a result for each of its operations.
+          description: The store has applied one of the branches. `results` has a result for each operation.
           headers: *changedHeaders
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Transacted' }
               examples:
                 then:
-                  summary: of `swap`, the first time
+                  summary: the response to `swap`
                   value: { succeeded: true, revision: 11, results: [{ put: { key: owner, revision: 11, createdRevision: 11, version: 1 } }] }
                 else:
-                  summary: of `swap`, again
+                  summary: the response to a repeated `swap`
                   value:
                     succeeded: false
                     revision: 11
                     results: [{ get: { key: owner, value: alice, encoding: utf-8, contentType: text/plain, revision: 11, createdRevision: 11, version: 1 } }]
                 moved:
-                  summary: of `move`
+                  summary: the response to `move`
                   value:
                     succeeded: true
                     revision: 15
@@ -436,18 +461,18 @@ paths:
     get:
       tags: [node]
       operationId: livez
-      summary: Does the process turn?
-      description: Never depends on quorum, peers or the disk's speed.
+      summary: Check that the process responds
+      description: Does not depend on the quorum, on peers, or on the disk.
       responses: &alive
         '200':
-          description: It does.
+          description: The process responds.
           headers: { Rast-Node: { $ref: '#/components/headers/Rast-Node' } }
           content: { text/plain: { schema: { type: string }, example: "ok\n" } }
         default: { $ref: '#/components/responses/Problem' }
     head: &headOfText
       tags: [node]
-      summary: The same without content
-      responses: { '200': { description: As for `GET`. }, default: { description: 'As for `GET`, without content.' } }
+      summary: The same without a body
+      responses: { '200': { description: As for `GET`. }, default: { description: 'As for `GET`, without a body.' } }
   /healthz:
     get:
       tags: [node]
@@ -459,16 +484,18 @@ paths:
     get:
       tags: [node]
       operationId: readyz
-      summary: Can this node serve?
-      description: A leader was heard lately, what is committed is applied to within 1,000 entries, and the node is not stopping.
+      summary: Check that this node can serve requests
+      description: >-
+        The node is ready if it has had recent contact with a leader, has applied all but at most 1,000 committed
+        entries, and is not stopping.
       parameters:
         - name: verbose
           in: query
-          description: A line for each check.
+          description: Adds one line per check.
           schema: { type: boolean, default: false }
       responses:
         '200':
-          description: It can.
+          description: The node is ready.
           headers: { Rast-Node: { $ref: '#/components/headers/Rast-Node' } }
           content:
             text/plain:
@@ -477,7 +504,7 @@ paths:
                 plain: { value: "ok\n" }
                 verbose: { value: "[+]leader ok\n[+]applied ok\nok\n" }
         '503':
-          description: It cannot; `checks` says why.
+          description: The node is not ready. `checks` has the reasons.
           headers: { Retry-After: { $ref: '#/components/headers/Retry-After' } }
           content:
             application/problem+json:
@@ -489,8 +516,8 @@ paths:
     get:
       tags: [node]
       operationId: status
-      summary: What this node knows of itself and the cluster
-      description: Answered at once, leader or not, quorum or not.
+      summary: The state of this node, and its view of the cluster
+      description: Responds immediately, also without a leader or a quorum.
       responses:
         '200':
           description: The state.
@@ -502,7 +529,7 @@ paths:
                 node: { id: 1, url: 'http://127.0.0.1:8001', version: 0.1.0, uptimeSeconds: 4021, role: leader, condition: whole }
                 cluster: { id: 9f2c41d07ab35e88, leader: { id: 1, url: 'http://127.0.0.1:8001' }, term: 4 }
                 raft: { commitIndex: 1204, appliedIndex: 1204, firstIndex: 1, lastIndex: 1205, snapshotIndex: 0, lastLeaderContactMs: 0 }
-                store: { revision: 1198, keys: 266, bytes: 48213, leases: 0, watchers: 0 }
+                store: { revision: 1198, keys: 266, bytes: 48213, leases: 0, watchers: 0, memoryBytes: 78480, maxBytes: 11811160064, full: false }
                 disk: { logBytes: 402113, snapshotBytes: 0, freeBytes: 52000000000, reserveBytes: 67108864 }
                 members:
                   - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0 }
@@ -514,8 +541,10 @@ paths:
     get:
       tags: [node]
       operationId: metrics
-      summary: Prometheus' text format
-      description: Base units; labelled by method, route (as in this document) and status, never by key.
+      summary: Metrics in Prometheus' text format
+      description: >-
+        Metrics have base units. Their labels are the method, the route as in this document, and the status, but never a
+        key.
       parameters: [{ $ref: '#/components/parameters/AcceptEncoding' }]
       responses:
         '200':
@@ -550,7 +579,7 @@ paths:
       tags: [node]
       operationId: dashboard
       summary: The dashboard page
-      description: One page that needs nothing but this node; for people.
+      description: A single page for people. It loads nothing from other servers.
       parameters: [{ $ref: '#/components/parameters/AcceptEncoding' }]
       responses:
         '200':
@@ -559,7 +588,7 @@ paths:
             Rast-Node: { $ref: '#/components/headers/Rast-Node' }
             Vary: { $ref: '#/components/headers/VaryEncoding' }
             Content-Encoding: { $ref: '#/components/headers/Content-Encoding' }
-            Content-Security-Policy: { description: The page's own script and style and nothing else., schema: { type: string } }
+            Content-Security-Policy: { description: Permits only the page's own script and style., schema: { type: string } }
           content: { text/html: { schema: { type: string }, example: '<!doctype html>…' } }
         default: { $ref: '#/components/responses/Problem' }
     head: *headOfText
@@ -573,10 +602,11 @@ paths:
     post:
       tags: [peers]
       operationId: peerCall
-      summary: A peer's message
+      summary: A request from a peer
       description: |
-        For the nodes of one cluster alone: lines of JSON that carry cluster, sender, receiver and term. Another cluster's
-        message, or another receiver's, changes nothing. `propose` is answered with the leader's whole response.
+        Only for the nodes of one cluster. The body is lines of JSON with the cluster, the sender, the receiver and the
+        term. Requests for another cluster or another receiver have no effect. The response to `propose` contains the
+        complete response of the leader.
       requestBody:
         required: true
         content:
@@ -584,18 +614,18 @@ paths:
             schema: { type: string }
             examples:
               vote:
-                summary: '`vote`, of another cluster'
+                summary: '`vote` from another cluster'
                 value: |
                   {"cluster":"221fccffc92e81370f5c18974bfaaec7","from":2,"boot":1,"to":1,"term":7,"last":[6,1204],"transfer":false}
           application/json:
             schema: { type: object }
             examples:
               hello:
-                summary: '`hello`, the one message without a cluster'
+                summary: '`hello`, the only request without a cluster'
                 value: { node: 2, boot: 1, cluster: null, history: false, damaged: false, wiped: false, url: '', offer: null, admitted: [0, 0] }
       responses:
         '200':
-          description: The peer's answer.
+          description: The peer's response.
           content:
             application/http: {}
             application/json:
@@ -604,23 +634,24 @@ paths:
                 hello: { value: { node: 1, boot: 706957630282330, cluster: 27a25eb5b6cf4190eb028e80e0a366d1, history: true, damaged: false, wiped: false, url: 'http://127.0.0.1:8001', offer: null, admitted: [0, 0] } }
         '400': { $ref: '#/components/responses/BadRequest' }
         '409':
-          description: The message is meant for another cluster or another receiver.
+          description: The request is for another cluster or another receiver.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
-              example: { type: 'about:blank', title: Conflict, status: 409, detail: 'this node belongs to cluster 27a25eb5b6cf4190eb028e80e0a366d1, the message to 221fccffc92e81370f5c18974bfaaec7', code: wrong_cluster }
+              example: { type: 'about:blank', title: Conflict, status: 409, detail: 'this node belongs to cluster 27a25eb5b6cf4190eb028e80e0a366d1, the message is for cluster 221fccffc92e81370f5c18974bfaaec7', code: wrong_cluster }
         default: { $ref: '#/components/responses/Problem' }
 
   /backup:
     get:
       tags: [cluster]
       operationId: backup
-      summary: A consistent backup of the whole store
+      summary: Download a consistent backup of the store
       description: |
-        Everything at one revision, read like a linearizable list (or with `consistency=local` from this node's state), as a
-        gzip file of JSON lines: a header, a line a key in byte order, and a last line with counts and checksums. A backup
-        that fails after its `200` is cut without the last chunk. `rast backup` verifies it as it comes, `rast restore` makes
-        a cluster of it. At most four are under way on a node at a time.
+        Returns all keys at one revision, as a gzip file of JSON lines. The file has a header, one line per key in byte
+        order, and a last line with counts and checksums. The consistency is that of a linearizable list, or that of
+        this node's state with `consistency=local`. If a backup fails after its `200`, the last chunk is missing.
+        `rast backup` verifies the file during the download, and `rast restore` creates a cluster from it. A node sends
+        at most four backups at a time.
       parameters: &backupParameters
         - $ref: '#/components/parameters/Consistency'
         - $ref: '#/components/parameters/MinRevision'
@@ -631,7 +662,7 @@ paths:
           description: The backup.
           headers: &backupHeaders
             Cache-Control: { $ref: '#/components/headers/NoStore' }
-            Content-Disposition: { description: 'A name for the file.', schema: { type: string, examples: ['attachment; filename="rast-9.ndjson.gz"'] } }
+            Content-Disposition: { description: A name for the file., schema: { type: string, examples: ['attachment; filename="rast-9.ndjson.gz"'] } }
             Rast-Node: { $ref: '#/components/headers/Rast-Node' }
             Rast-Revision: { $ref: '#/components/headers/Rast-Revision' }
             Rast-Applied-Index: { $ref: '#/components/headers/Rast-Applied-Index' }
@@ -650,37 +681,50 @@ paths:
     head:
       tags: [cluster]
       operationId: headBackup
-      summary: The head of a backup
+      summary: The header fields of a backup
       parameters: *backupParameters
       responses:
-        '200': { description: 'As for `GET`, without content.', headers: *backupHeaders }
-        default: { description: 'As for `GET`, without content.' }
+        '200': { description: 'As for `GET`, without a body.', headers: *backupHeaders }
+        default: { description: 'As for `GET`, without a body.' }
 
   /watch:
     get:
       tags: [keys]
       operationId: watch
-      summary: What happens to keys, as it happens
+      summary: Stream the changes of keys
       description: |
-        A stream without an end, on any node, of every change of a key, of those that begin with a prefix, or of all. The
-        events of one revision come together. A stream that breaks goes on exactly after the last id, at any node, by
-        `Last-Event-ID` or `since`. `progress` opens it and comes every 15 s; a last `lagging` says that the client was too
-        slow. HTTP/1.1 only (`505`).
+        An endless stream of all changes of one key, of all keys with a prefix, or of all keys. It is available on every
+        node. The events of one revision are sent together. After a broken connection, `Last-Event-ID` or `since`
+        continues the stream exactly after the last event, on any node. The first event is `progress`, which is repeated
+        every 15 s. With `initial`, the current keys are sent before it. If the client is too slow, the last event is
+        `lagging`.
+
+        An `EventSource` never reconnects after an error status. So if `Accept` names `text/event-stream`, the errors
+        `429`, `503` and `504` are a `200` with a stream that ends after `retry: 1000` and a comment with the error.
       parameters: &watchParameters
-        - { name: prefix, in: query, description: 'Keys that begin so; left out, all. Not with `key`.', schema: { type: string }, example: app/ }
-        - { name: key, in: query, description: 'This key alone. Not with `prefix`.', schema: { type: string, minLength: 1, maxLength: 1024 } }
+        - { name: prefix, in: query, description: Watches the keys with this prefix. The default is all keys. Not together with `key`., schema: { type: string }, example: app/ }
+        - { name: key, in: query, description: Watches only this key. Not together with `prefix`., schema: { type: string, minLength: 1, maxLength: 1024 } }
         - name: since
           in: query
-          description: The last event that is known, a revision or the id of an event; left out, what happens from now on.
+          description: >-
+            The last known event, as a revision or an event's id. By default, the stream starts with the next change.
           schema: { $ref: '#/components/schemas/EventID' }
+        - name: initial
+          in: query
+          description: >-
+            Sends the current keys first, as `put` events with the id `0`. The first `progress` event ends them. Not
+            together with `since`.
+          schema: { type: boolean, default: false }
         - name: Last-Event-ID
           in: header
-          description: The same; goes before `since`. A browser sends it by itself.
+          description: >-
+            The last received event. It has precedence over `since` and `initial`, except for `0` with `initial`.
+            Browsers send it automatically.
           schema: { $ref: '#/components/schemas/EventID' }
         - $ref: '#/components/parameters/Timeout'
       responses:
         '200':
-          description: The events, until the connection ends.
+          description: The events, until the connection is closed.
           headers: &watchHeaders
             Cache-Control: { $ref: '#/components/headers/NoStore' }
             Rast-Node: { $ref: '#/components/headers/Rast-Node' }
@@ -711,7 +755,9 @@ paths:
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/CrossOrigin' }
         '410':
-          description: The events after `since` are not kept any more.
+          description: >-
+            The events after `since` are no longer available, or `Last-Event-ID` is after the last revision: it is of
+            another cluster, or of the time before a restore.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -722,18 +768,18 @@ paths:
     head:
       tags: [keys]
       operationId: headWatch
-      summary: The head of a watch
+      summary: The header fields of a watch
       parameters: *watchParameters
       responses:
-        '200': { description: 'As for `GET`, without content.', headers: *watchHeaders }
-        default: { description: 'As for `GET`, without content.' }
+        '200': { description: 'As for `GET`, without a body.', headers: *watchHeaders }
+        default: { description: 'As for `GET`, without a body.' }
 
   /leases:
     get:
       tags: [leases]
       operationId: listLeases
       summary: List leases
-      description: A page in the order of their ids, without their keys.
+      description: Returns a page of leases, ordered by id, without their keys.
       parameters: &leasesParameters
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Cursor'
@@ -769,25 +815,25 @@ paths:
     head:
       tags: [leases]
       operationId: headLeases
-      summary: The head of the list
+      summary: The header fields of the list
       parameters: *leasesParameters
       responses:
-        '200': { description: 'As for `GET`, without content.', headers: *leasesHeaders }
-        default: { description: 'As for `GET`, without content.' }
+        '200': { description: 'As for `GET`, without a body.', headers: *leasesHeaders }
+        default: { description: 'As for `GET`, without a body.' }
     post:
       tags: [leases]
       operationId: grantLease
       summary: Grant a lease
       description: |
-        A lease lives for `ttl` (1 s to a day) from its last keepalive on, by the leader's clock: never less, and from a
-        change of leader on anew. When it ends, so do its keys, at one revision.
+        A lease expires when `ttl` (1 s to 1 day) has passed since its last keepalive, by the leader's clock. It never
+        expires earlier, and a new leader restarts the time. When a lease expires, its keys are deleted at one revision.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
       requestBody:
         required: true
-        description: Read as JSON whatever its type.
+        description: JSON. Its content type is ignored.
         content:
           application/json:
             schema:
@@ -796,19 +842,20 @@ paths:
               additionalProperties: false
               properties:
                 ttl:
-                  description: A time from 1 s to a day, or a number of seconds, with six decimals at most.
+                  description: >-
+                    A duration from 1 s to 1 day, or a number of seconds. Fractions of a millisecond are dropped.
                   anyOf:
-                    # In ms, s, m or h; up to a day.
+                    # In ms, s, m or h; at most a day.
                     - type: string
                       pattern: '^((([1-9][0-9]{3,6}|[1-7][0-9]{7}|8[0-5][0-9]{6}|86[0-3][0-9]{5})(\.[0-9]{1,6})?|86400000)ms|(([1-9][0-9]{0,3}|[1-7][0-9]{4}|8[0-5][0-9]{3}|86[0-3][0-9]{2})(\.[0-9]{1,6})?|86400)s?|(([1-9][0-9]{0,2}|1[0-3][0-9]{2}|14[0-3][0-9])(\.[0-9]{1,6})?|1440)m|(([1-9]|1[0-9]|2[0-3])(\.[0-9]{1,6})?|24)h|0\.[1-9][0-9]{0,5}[mh])$'
                     - { type: number, minimum: 1, maximum: 86400 }
-                id: { $ref: '#/components/schemas/LeaseID', description: An id of the client's choice. }
+                id: { $ref: '#/components/schemas/LeaseID', description: An id that the client chooses. }
             examples:
               any: { value: { ttl: 30s } }
               chosen: { value: { ttl: 30, id: '7' } }
       responses:
         '201':
-          description: The lease is there.
+          description: The lease was created.
           headers:
             Location: { description: The lease's path., schema: { type: string, format: uri-reference } }
             Cache-Control: { $ref: '#/components/headers/NoStore' }
@@ -827,7 +874,7 @@ paths:
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/CrossOrigin' }
         '409':
-          description: There is a lease of the id that was asked for.
+          description: A lease with the requested id exists.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -848,7 +895,7 @@ paths:
       tags: [leases]
       operationId: getLease
       summary: Read a lease
-      description: Its time and its keys, as the leader has them.
+      description: Returns the remaining time and the keys, according to the leader.
       parameters: &leaseParameters
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -872,11 +919,11 @@ paths:
     head:
       tags: [leases]
       operationId: headLease
-      summary: The head of a lease
+      summary: The header fields of a lease
       parameters: *leaseParameters
       responses:
-        '200': { description: The lease is there., headers: *leaseHeaders }
-        default: { description: 'As for `GET`, without content.' }
+        '200': { description: The lease exists., headers: *leaseHeaders }
+        default: { description: 'As for `GET`, without a body.' }
     delete:
       tags: [leases]
       operationId: revokeLease
@@ -887,7 +934,7 @@ paths:
         - $ref: '#/components/parameters/Redirect'
       responses:
         '200':
-          description: The lease is gone, and its keys, at one revision.
+          description: The lease and its keys were deleted at one revision.
           headers: *changedHeaders
           content:
             application/json:
@@ -915,15 +962,15 @@ paths:
       tags: [leases]
       operationId: keepLease
       summary: Keep a lease alive
-      description: It lives for its whole time from when this request arrived on.
+      description: Restarts the lease's `ttl`, from the time when the request arrived.
       parameters: *leaseParameters
       responses: *leaseResponses
   /cluster/members:
     get:
       tags: [node]
       operationId: listMembers
-      summary: The members, as the leader sees them
-      description: The node asks the leader; where none can be asked, it tells what it knows itself.
+      summary: The members, according to the leader
+      description: The node requests them from the leader. If no leader is reachable, it returns its own view.
       parameters:
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -940,7 +987,7 @@ paths:
                   - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.412 }
                   - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.371 }
         default: { $ref: '#/components/responses/Problem' }
-    head: { tags: [node], operationId: headMembers, summary: The head of the list, parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Redirect' }], responses: { '200': { description: The members. }, default: { description: 'As for `GET`, without content.' } } }
+    head: { tags: [node], operationId: headMembers, summary: The header fields of the list, parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Redirect' }], responses: { '200': { description: The members. }, default: { description: 'As for `GET`, without a body.' } } }
     post:
       # Reserved: part of the contract, and 501 in this version.
       tags: [reserved]
@@ -962,8 +1009,10 @@ paths:
     post:
       tags: [cluster]
       operationId: transferLeadership
-      summary: Hand leadership over
-      description: To the member named, or to any voter that has caught up; answered once another node leads.
+      summary: Transfer leadership
+      description: >-
+        Transfers leadership to the given member, or else to any voter that has caught up. The response is sent when
+        another node leads.
       parameters:
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -978,7 +1027,7 @@ paths:
             example: { id: 2 }
       responses:
         '200':
-          description: The members, as this node sees them, which leads no more.
+          description: The members according to this node, which no longer leads.
           headers: { Rast-Node: { $ref: '#/components/headers/Rast-Node' } }
           content:
             application/json:
@@ -998,14 +1047,16 @@ paths:
               schema: { $ref: '#/components/schemas/Problem' }
               example: { type: 'about:blank', title: Not Found, status: 404, detail: There is no member 9., code: member_not_found }
         '409':
-          description: The other did not take over (`not_caught_up`), or a hand-over is under way (`change_in_progress`).
+          description: >-
+            The other node did not take over (`not_caught_up`), or another transfer is in progress
+            (`change_in_progress`).
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
-              example: { type: 'about:blank', title: Conflict, status: 409, detail: Leadership is being handed over already., code: change_in_progress }
+              example: { type: 'about:blank', title: Conflict, status: 409, detail: Leadership is being transferred already., code: change_in_progress }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504':
-          description: Not over in time; it may yet be.
+          description: The transfer did not complete in time. It may still succeed.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -1015,14 +1066,14 @@ paths:
     post:
       tags: [cluster]
       operationId: snapshot
-      summary: Snapshot this node's state now
+      summary: Write a snapshot of this node's state
       description: >-
-        The node that is asked writes a snapshot of what it has applied, and lets its log forget what that covers.
-        Answered once the snapshot is on disk and was read back; where nothing was applied since the last one, at
-        once with that one.
+        This node writes a snapshot of its applied state, and removes the entries that it covers from its log. The
+        response is sent when the snapshot is on disk and has been verified. If no entry was applied since the last
+        snapshot, that one is returned immediately.
       responses:
         '200':
-          description: The entry up to which it goes, and its length.
+          description: The snapshot's last entry, and its size.
           headers: { Rast-Node: { $ref: '#/components/headers/Rast-Node' }, Cache-Control: { $ref: '#/components/headers/NoStore' } }
           content:
             application/json:
@@ -1037,7 +1088,7 @@ paths:
         '403': { $ref: '#/components/responses/CrossOrigin' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '507':
-          description: It could not be written; the node's log says why.
+          description: The snapshot could not be written. The node's log has the reason.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -1048,15 +1099,15 @@ components:
   links:
     Read:
       operationId: getKey
-      description: What was written; `404` once it is deleted.
+      description: Reads the written key, or returns `404` after it was deleted.
       parameters: { path.key: $request.path.key }
     Replace:
       operationId: putKey
-      description: With the tag as a condition, only while nobody else has changed the key.
+      description: With the tag as a condition, the request succeeds only if the key has not changed.
       parameters: { path.key: $request.path.key, header.If-Match: $response.header.ETag }
     Delete:
       operationId: deleteKey
-      description: With the tag as a condition, only while nobody else has changed the key.
+      description: With the tag as a condition, the request succeeds only if the key has not changed.
       parameters: { path.key: $request.path.key, header.If-Match: $response.header.ETag }
   parameters:
     Key:
@@ -1064,114 +1115,126 @@ components:
       in: path
       required: true
       description: |
-        The rest of the path, percent-decoded exactly once: 1 to 1,024 bytes of UTF-8. Slashes may stand as they are or as
-        `%2F`; `+` is a plus. Clients that fold `.` and `..` segments cannot name such keys (`curl --path-as-is` can).
+        The rest of the path, percent-decoded once: 1 to 1,024 bytes of UTF-8. Slashes may be plain or `%2F`, and `+` is
+        a plus sign. Clients that resolve the path segments `.` and `..` cannot use keys with them, except with an
+        option such as `curl --path-as-is`.
       schema: { type: string, minLength: 1, maxLength: 1024 }
       examples:
         word: { value: greeting }
-        path: { summary: slashes are nothing special, value: app/config/retries }
+        path: { summary: slashes have no special meaning, value: app/config/retries }
     Format:
       name: format
       in: query
-      description: The key as an object instead of the bare value.
+      description: Returns an object with the key and its value, instead of only the value.
       schema: { type: string, enum: [json] }
     Consistency:
       name: consistency
       in: query
       description: |
-        `linearizable`: sees every write that was acknowledged before the read began. `local`: this node's state, however
-        old, on any node, also without a quorum; `Rast-Applied-Index` and `Rast-Leader-Contact` say how old.
+        `linearizable` reads see every write that was acknowledged before the read began. `local` reads return this
+        node's state, which may be outdated. They work on any node, also without a quorum. `Rast-Applied-Index` and
+        `Rast-Leader-Contact` show how current the state is.
       schema: { type: string, enum: [linearizable, local], default: linearizable }
     Timeout:
       name: timeout
       in: query
-      description: How long to wait, 1 ms to 60 s; then `504`.
+      description: The time limit of the request, from 1 ms to 60 s. After this time, the response is `504`.
       schema: { type: string, pattern: '^([1-9][0-9]{0,3}ms|([1-9]|[1-5][0-9])(\.[0-9]{1,3})?s?|0\.[0-9]{0,2}[1-9]s?|60s?|1m)$', default: 5s }
       example: 2s
     Redirect:
       name: redirect
       in: query
-      description: '`no`: a node that does not lead answers for itself instead of naming the leader with `307`.'
-      schema: { type: string, enum: ['yes', 'no', 'true', 'false'], default: 'yes' }
+      description: >-
+        If this is `no` or `false`, a node that does not lead forwards the request, instead of redirecting the client to
+        the leader with `307`.
+      schema: { type: boolean, default: true }
     AcceptEncoding:
       name: Accept-Encoding
       in: header
       description: |
-        `gzip` or `x-gzip`, with weights (RFC 9110 §12.5.3); gzip goes where it is liked as well as `identity`. Without the
-        field nothing is compressed; what is shorter than 4 KiB is not, unless `identity` is refused.
+        `gzip` or `x-gzip`, with weights (RFC 9110 §12.5.3). The response is compressed if gzip has at least the weight
+        of `identity`. Without this header, it is not compressed. Bodies below 4 KiB are not compressed either, unless
+        `identity` is refused.
       schema: { type: string }
       example: gzip, deflate;q=0.5
     IfMatch:
       name: If-Match
       in: header
-      description: 'Only while the key''s revision is one of these; `*`: only if it exists. Weak tags never match.'
+      description: >-
+        The request succeeds only if the key's revision is one of these, or with `*`, if the key exists. Weak tags never
+        match.
       schema: { $ref: '#/components/schemas/Tags' }
       examples: { revision: { value: '"7"' }, present: { value: '*' } }
     IfNoneMatch:
       name: If-None-Match
       in: header
-      description: 'Only while the key''s revision is none of these; `*`: only if it is absent. On a read: `304` instead of what the client has.'
+      description: >-
+        The request succeeds only if the key's revision is none of these, or with `*`, if the key is absent. Reads
+        return `304` if the client's copy is current.
       schema: { $ref: '#/components/schemas/Tags' }
       examples: { absent: { value: '*' }, revision: { value: '"7"' } }
     Prefix:
       name: prefix
       in: query
-      description: Only keys that begin so. Any bytes, percent-encoded; `+` is a space.
+      description: Selects the keys with this prefix. It can have any bytes, percent-encoded, and `+` is a space.
       schema: { type: string }
       example: app/
     Start:
       name: start
       in: query
-      description: The least key that is listed.
+      description: The first key of the range (inclusive).
       schema: { type: string }
     End:
       name: end
       in: query
-      description: The bound above all keys that are listed.
+      description: The end of the range (exclusive). An empty end selects no keys.
       schema: { type: string }
     Limit:
       name: limit
       in: query
-      description: The most entries on a page.
+      description: The maximum number of entries on a page.
       schema: { type: integer, minimum: 1, maximum: 10000, default: 1000 }
     Keys:
       name: keys
       in: query
-      description: Leaves out `value` and `encoding`.
+      description: Omits `value` and `encoding`.
       schema: { type: boolean, default: false }
     Delimiter:
       name: delimiter
       in: query
-      description: Folds what follows its first place after the prefix into `prefixes`; one or more characters.
+      description: >-
+        One or more characters. Keys that contain them after the prefix are folded into `prefixes`, up to their first
+        occurrence.
       schema: { type: string, minLength: 1 }
       example: /
     Reverse:
       name: reverse
       in: query
-      description: From the last key to the first.
+      description: Lists the keys in descending order.
       schema: { type: boolean, default: false }
     MinRevision:
       name: min-revision
       in: query
-      description: The node waits, up to `timeout`, until it has applied this revision of the store.
+      description: The node waits until it has applied this revision of the store, for at most `timeout`.
       schema: { type: integer, minimum: 0, maximum: 9007199254740991 }
     Wait:
       name: wait
       in: query
       description: |
-        A long poll: the answer comes once the key was put or deleted after the revision `after`, or when this time is over.
-        At most `10m`; `timeout` begins when the wait ends.
+        Enables long polling. The response is sent when the key, or a key of the list, has changed after the revision
+        `after`, or when this time has passed. The maximum is `10m`. The `timeout` begins when the wait ends.
       schema: { type: string, pattern: '^(([0-9]{1,5}|[1-5][0-9]{5}|600000)ms|([0-9]{1,2}|[1-5][0-9]{2}|600)s?|([0-9]|10)m)$' }
       example: 100ms
     After:
       name: after
       in: query
-      description: 'Changes after this revision of the store count; after now, if not given. Only with `wait`.'
+      description: >-
+        Waits for a change after this revision of the store. The default is the current one. Only with `wait`.
       schema: { type: integer, minimum: 0, maximum: 9007199254740991 }
     Cursor:
       name: cursor
       in: query
-      description: The `next` of the page before; good on any node, and only with the same other parameters.
+      description: The `next` of the previous page. It is valid on all nodes, but only with the same other parameters.
       schema: { type: string, minLength: 1, pattern: '^[A-Za-z0-9_-]+$' }
     LeaseID:
       name: id
@@ -1182,22 +1245,25 @@ components:
       name: ttl
       in: query
       description: |
-        How long the key lives, 1 s to ten years (`87600h`), with six decimals at most (`1.5s`), from when the write is
-        applied on. It is deleted soon after that, never before. Without `ttl` and `lease` it has no end, whatever it had.
+        The time until the key expires, from 1 s to ten years (`87600h`), with up to six decimals (`1.5s`). It begins
+        when the write is applied. The key is deleted shortly after this time, and never earlier. A write without `ttl`
+        and `lease` removes an earlier expiry.
       schema: { $ref: '#/components/schemas/Lifetime' }
       example: 30s
     Lease:
       name: lease
       in: query
-      description: 'The key is deleted with this lease. Not together with `ttl`. At most 10,000 keys a lease.'
+      description: >-
+        The key is deleted when this lease expires or is revoked. Not together with `ttl`. A lease has at most 10,000
+        keys.
       schema: { $ref: '#/components/schemas/LeaseID' }
     IdempotencyKey:
       name: Idempotency-Key
       in: header
       description: |
-        The client's own name for this write. Sent again, on any node, it takes effect once, and is answered the same for
-        ten minutes at least, with `Idempotency-Replayed: true`. Quotes around it are no part of it; without
-        them it has 1 to 128 printable ASCII characters.
+        A key that the client chooses for this write. If the client repeats the write on any node, it takes effect only
+        once. For at least ten minutes, repetitions get the same response, with `Idempotency-Replayed: true`. The key
+        has 1 to 128 printable ASCII characters. Quotes around it are not part of it.
       schema: { type: string, minLength: 1, maxLength: 130, pattern: '^("[ -~]{1,128}"|[!-~]|[!#-~][ -~]{0,126}[!-~]|"[ -~]{0,126}[!#-~])$' }
       example: 5f3a9c0e
     NodeID:
@@ -1207,60 +1273,60 @@ components:
       schema: { type: integer, minimum: 1, maximum: 9007199254740991 }
 
   headers:
-    ETag: { description: 'The key''s revision, quoted; weak (`W/"7"`) where the answer is JSON.', schema: { type: string, pattern: '^(W/)?"[0-9]+"$' }, example: '"7"' }
-    NoStore: { description: Not to be kept., schema: { type: string, const: no-store } }
-    Revalidate: { description: To be asked for again before each use., schema: { type: string, const: no-cache } }
-    Content-Encoding: { description: Where it is compressed., schema: { type: string, const: gzip } }
-    VaryEncoding: { description: It may come compressed., schema: { type: string, const: Accept-Encoding } }
-    Rast-Node: { description: The id of the node that answered., schema: { type: integer, minimum: 1 }, example: 1 }
+    ETag: { description: The key's revision in quotes. It is weak (`W/"7"`) if the response is JSON., schema: { type: string, pattern: '^(W/)?"[0-9]+"$' }, example: '"7"' }
+    NoStore: { description: The response must not be cached., schema: { type: string, const: no-store } }
+    Revalidate: { description: Caches must revalidate the response before each use., schema: { type: string, const: no-cache } }
+    Content-Encoding: { description: Present if the body is compressed., schema: { type: string, const: gzip } }
+    VaryEncoding: { description: Compression depends on the request., schema: { type: string, const: Accept-Encoding } }
+    Rast-Node: { description: The id of the node that has responded., schema: { type: integer, minimum: 1 }, example: 1 }
     Rast-Revision: { description: The store's revision., schema: { type: integer, minimum: 1 }, example: 7 }
     Rast-Created-Revision: { description: The revision at which the key was created., schema: { type: integer, minimum: 1 }, example: 4 }
-    Rast-Version: { description: How many writes the key has had since; the first is 1., schema: { type: integer, minimum: 1 }, example: 2 }
-    Rast-Lease: { description: The lease that the key hangs on., schema: { type: string, pattern: '^[1-9][0-9]{0,18}$' }, example: '12' }
-    Rast-TTL: { description: 'The seconds left of the key''s life, rounded up.', schema: { type: integer, minimum: 0 }, example: 30 }
-    Idempotency-Replayed: { description: 'This was answered before, to the same write under the same key.', schema: { type: string, const: 'true' } }
-    Rast-Applied-Index: { description: 'Local reads: how far this node has applied the log.', schema: { type: integer, minimum: 0 } }
-    Rast-Leader-Contact: { description: 'Local reads: the milliseconds since this node last heard from a leader; left out where it never has.', schema: { type: integer, minimum: 0 } }
-    Rast-Leader: { description: The leader., schema: { type: string }, example: '2; url="http://127.0.0.1:8002"' }
-    Location: { description: 'The same path and query, as received, on the leader.', schema: { type: string, format: uri }, example: 'http://127.0.0.1:8002/kv/greeting' }
-    Retry-After: { description: Whole seconds., schema: { type: integer, minimum: 0 }, example: 1 }
-    Allow: { description: The methods that the path takes., schema: { type: string }, example: 'GET, HEAD, PUT, DELETE, OPTIONS' }
+    Rast-Version: { description: 'The number of writes to the key since its creation, including the first.', schema: { type: integer, minimum: 1 }, example: 2 }
+    Rast-Lease: { description: The key's lease., schema: { type: string, pattern: '^[1-9][0-9]{0,18}$' }, example: '12' }
+    Rast-TTL: { description: 'The remaining seconds until the key expires, rounded up.', schema: { type: integer, minimum: 0 }, example: 30 }
+    Idempotency-Replayed: { description: This response was stored when the write with this idempotency key was applied., schema: { type: string, const: 'true' } }
+    Rast-Applied-Index: { description: 'For local reads, the last log entry that this node has applied.', schema: { type: integer, minimum: 0 } }
+    Rast-Leader-Contact: { description: 'For local reads, the milliseconds since this node''s last contact with a leader. Omitted if it has had none.', schema: { type: integer, minimum: 0 } }
+    Rast-Leader: { description: The id and the URL of the leader., schema: { type: string }, example: '2; url="http://127.0.0.1:8002"' }
+    Location: { description: 'The received path and query, at the leader''s address.', schema: { type: string, format: uri }, example: 'http://127.0.0.1:8002/kv/greeting' }
+    Retry-After: { description: In seconds., schema: { type: integer, minimum: 0 }, example: 1 }
+    Allow: { description: The methods that the path accepts., schema: { type: string }, example: 'GET, HEAD, PUT, DELETE, OPTIONS' }
 
   responses:
     Problem:
       description: |
-        Whatever else can be wrong with a message: `403`, `404` `no_route`, `405` (with `Allow`), `408`, `413`, `414`, `417`,
-        `429`, `431`, `501`, `503`, `505`.
+        Other errors: `403`, `404` `no_route`, `405` (with `Allow`), `408`, `413`, `414`, `417`, `429`, `431`, `501`,
+        `503`, `505`.
       headers: { Allow: { $ref: '#/components/headers/Allow' }, Retry-After: { $ref: '#/components/headers/Retry-After' } }
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Method Not Allowed, status: 405, detail: '/status takes GET, HEAD, OPTIONS.', code: method_not_allowed }
     NotBuilt:
-      description: Not built in this version.
+      description: Not implemented in this version.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Not Implemented, status: 501, detail: POST /cluster/members is not built yet., code: not_implemented }
     NotLeader:
-      description: Another node leads; ask there.
+      description: Another node leads. Repeat the request there.
       headers: { Location: { $ref: '#/components/headers/Location' }, Rast-Leader: { $ref: '#/components/headers/Rast-Leader' } }
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Temporary Redirect, status: 307, detail: Node 2 is the leader; curl -L goes there., code: not_leader }
+          example: { type: 'about:blank', title: Temporary Redirect, status: 307, detail: 'Node 2 is the leader. Follow the redirect, as curl -L does, or add ?redirect=no, and this node forwards the request.', code: not_leader }
     BadRequest:
-      description: The request is malformed; `detail` says what and where.
+      description: The request is malformed. `detail` has the reason and the position.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Bad Request, status: 400, detail: '/kv/{key} has no parameter "tll".', code: unknown_parameter }
     CrossOrigin:
-      description: A page of another origin asks.
+      description: The request comes from a web page of another origin.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Forbidden, status: 403, detail: The Origin field does not name this node., code: cross_origin }
+          example: { type: 'about:blank', title: Forbidden, status: 403, detail: 'The Origin field "http://elsewhere" does not match the Host field "localhost". A proxy in between must keep the Host field of the client. To accept pages of another origin, start the nodes with --allow-origin.', code: cross_origin }
     KeyNotFound:
       description: The key is absent.
       headers: { Rast-Revision: { $ref: '#/components/headers/Rast-Revision' } }
@@ -1269,21 +1335,22 @@ components:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Not Found, status: 404, detail: The key is absent., code: key_not_found }
     LeaseNotFound:
-      description: There is no such lease.
+      description: The lease does not exist.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Not Found, status: 404, detail: 'There is no such lease: it has expired, was revoked, or never was.', code: lease_not_found }
     NoSuchLease:
-      description: The write names a lease that is not there; nothing was changed.
+      description: The lease of this write does not exist. The request had no effect.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Conflict, status: 409, detail: 'There is no such lease: it has expired, or was revoked. Nothing was changed.', code: lease_not_found }
     Unprocessable:
       description: |
-        The Idempotency-Key was used for another request (`idempotency_key_reused`), more than 10,000 keys would change at
-        once, or the lease is full (`too_many_keys`, with how many it would be as `count`); nothing was changed.
+        The idempotency key was used for another request (`idempotency_key_reused`), or too many keys would change at
+        once or belong to one lease (`too_many_keys`, with their number in `count`). The maximum for both is 10,000. The
+        request had no effect.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -1291,67 +1358,72 @@ components:
             reused: { value: { type: 'about:blank', title: Unprocessable Content, status: 422, detail: This Idempotency-Key was used for another request; nothing was changed., code: idempotency_key_reused } }
             tooMany: { value: { type: 'about:blank', title: Unprocessable Content, status: 422, detail: '11000 keys would change at once, and at most 10000 may: delete in parts. Nothing was changed.', code: too_many_keys, count: 11000 } }
     LengthRequired:
-      description: Neither `Content-Length` nor chunked, so that a forgotten `-d` stores nothing.
+      description: >-
+        The request has neither a `Content-Length` nor chunks. This prevents empty values if `-d` was forgotten.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Length Required, status: 411, detail: 'A PUT needs content, with Content-Length or chunked; it may be empty.', code: length_required }
     ConditionFailed:
-      description: '`If-Match` or `If-None-Match` did not hold; nothing was changed. `ETag` is the key''s, if it exists.'
+      description: >-
+        `If-Match` or `If-None-Match` does not hold. The request had no effect. `ETag` is the current tag, if the key
+        exists.
       headers: { ETag: { $ref: '#/components/headers/ETag' }, Rast-Revision: { $ref: '#/components/headers/Rast-Revision' } }
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Precondition Failed, status: 412, detail: The key's revision is 7., code: condition_failed }
     TooLarge:
-      description: The content is larger than this node takes.
+      description: The body is larger than this node accepts.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Content Too Large, status: 413, detail: The content is larger than the 1048576 bytes that this node takes., code: too_large }
     UnsupportedEncoding:
-      description: Values are stored as they are.
+      description: Values are stored unchanged, so requests must not have a `Content-Encoding`.
       headers: { Accept-Encoding: { schema: { type: string, const: identity } } }
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Unsupported Media Type, status: 415, detail: 'Values are stored as they are: leave out Content-Encoding.', code: unsupported_encoding }
     BadExpect:
-      description: The only expectation that is known is `100-continue`.
+      description: The only supported expectation is `100-continue`.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Expectation Failed, status: 417, detail: The only expectation that is known is 100-continue., code: bad_expect }
     Overloaded:
-      description: Too much is under way; not applied.
+      description: Too many requests are in progress. This one had no effect.
       headers: { Retry-After: { $ref: '#/components/headers/Retry-After' } }
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Too Many Requests, status: 429, detail: Too many requests are under way; nothing was applied., code: overloaded }
     Unavailable:
-      description: Nobody is known to lead, or this node reads its data, is stopping or full; certainly not applied.
+      description: No leader is known, or this node is starting, stopping or full. The request had no effect.
       headers: { Retry-After: { $ref: '#/components/headers/Retry-After' } }
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           examples:
-            noQuorum: { value: { type: 'about:blank', title: Service Unavailable, status: 503, detail: No majority of the members can be reached; nothing was applied., code: no_leader, reason: no_quorum, reachable: [], missing: [1, 3], lastLeader: 1 } }
+            noQuorum: { value: { type: 'about:blank', title: Service Unavailable, status: 503, detail: 'No majority of the members can be reached: nodes 1, 3 do not answer; nothing was applied.', code: no_leader, reason: no_quorum, reachable: [], missing: [1, 3], lastLeader: 1 } }
             stopping: { value: { type: 'about:blank', title: Service Unavailable, status: 503, detail: This node is shutting down., code: shutting_down } }
     ReadTimeout:
-      description: The read could not be confirmed in time.
+      description: The read was not confirmed in time.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The read could not be confirmed in time., code: timeout }
     WriteTimeout:
-      description: The time is over. `outcome` says whether the write may yet take effect.
+      description: The write was not confirmed in time. `outcome` says whether it may still take effect.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write was not confirmed in time; it may yet be applied., code: timeout, outcome: unknown }
     DiskFull:
-      description: The disk is full; not applied. Reads go on.
+      description: >-
+        The write had no effect. Reads continue. `disk_full`: the disk is full. `store_full`: the store has reached its
+        memory limit (`--max-store-bytes`). It uses `memoryBytes` of `maxBytes`, and still accepts deletes.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -1359,59 +1431,60 @@ components:
 
   schemas:
     Tags:
-      description: A star, or a list of entity tags (RFC 9110 §13.1.1).
+      description: An asterisk, or a list of entity tags (RFC 9110 §13.1.1).
       anyOf:
         - { const: '*' }
         - { type: string, pattern: '^(W/)?"[!#-~]*"( *, *(W/)?"[!#-~]*")*$' }
     Count: { type: integer, minimum: 0, maximum: 9007199254740991 }
     LeaseID:
-      # 1 to 2^63-1, which a number of JSON does not carry exactly.
+      # 1 to 2^63-1, which JSON numbers cannot represent exactly.
       type: string
       pattern: '^([1-9][0-9]{0,17}|[1-8][0-9]{18}|9[01][0-9]{17}|92[01][0-9]{16}|922[0-2][0-9]{15}|9223[0-2][0-9]{14}|92233[0-6][0-9]{13}|922337[01][0-9]{12}|92233720[0-2][0-9]{10}|922337203[0-5][0-9]{9}|9223372036[0-7][0-9]{8}|92233720368[0-4][0-9]{7}|922337203685[0-3][0-9]{6}|9223372036854[0-6][0-9]{5}|92233720368547[0-6][0-9]{4}|922337203685477[0-4][0-9]{3}|9223372036854775[0-7][0-9]{2}|922337203685477580[0-6]|9223372036854775807)$'
     Lifetime:
-      # 1 s to ten years, in ms, s, m or h; a bare number is of seconds.
+      # 1 s to ten years, in ms, s, m or h. A number without a unit is in seconds.
       type: string
       pattern: '^([1-9][0-9]{3,8}(\.[0-9]{1,6})?ms|(([1-9][0-9]{0,7}|[12][0-9]{8}|30[0-9]{7}|31[0-4][0-9]{6}|315[0-2][0-9]{5}|3153[0-5][0-9]{4})(\.[0-9]{1,6})?|315360000)s?|(([1-9][0-9]{0,5}|[1-4][0-9]{6}|5[01][0-9]{5}|52[0-4][0-9]{4}|525[0-5][0-9]{3})(\.[0-9]{1,6})?|5256000)m|(([1-9][0-9]{0,3}|[1-7][0-9]{4}|8[0-6][0-9]{3}|87[0-5][0-9]{2})(\.[0-9]{1,6})?|87600)h|0\.[1-9][0-9]{0,5}[mh])$'
     Revision: { type: integer, minimum: 1, maximum: 9007199254740991, description: A revision of the store. }
     Entry:
       type: object
-      description: A key as JSON. A list with `keys` leaves out `value` and `encoding`.
+      description: A key as JSON. Lists with `keys` omit `value` and `encoding`.
       required: [key, contentType, revision, createdRevision, version]
       dependentRequired: { value: [encoding], encoding: [value] }
       additionalProperties: false
       properties:
         key: { type: string, minLength: 1, maxLength: 1024 }
-        value: { type: string, description: 'The value: plain where it is UTF-8, else base64.' }
+        value: { type: string, description: 'The value, as plain text if it is UTF-8, and in base64 otherwise.' }
         encoding: { type: string, enum: [utf-8, base64] }
         contentType: { type: string, maxLength: 255 }
         revision: { $ref: '#/components/schemas/Revision' }
         createdRevision: { $ref: '#/components/schemas/Revision' }
-        version: { type: integer, minimum: 1, description: The writes since its creation; the first is 1. }
+        version: { type: integer, minimum: 1, description: 'The number of writes since the key''s creation, including the first.' }
         lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
-        ttl: { type: number, minimum: 0, description: The seconds left. }
+        ttl: { type: number, minimum: 0, description: The remaining seconds until the key expires. }
     Lease:
       type: object
-      description: A list leaves out `keys`.
+      description: A lease. Lists omit `keys`.
       required: [id, ttl, remaining]
       additionalProperties: false
       properties:
         id: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
-        ttl: { type: number, minimum: 1, maximum: 86400, description: How long it lives without a keepalive. }
-        remaining: { type: integer, minimum: 0, maximum: 86400, description: 'The seconds left, rounded up.' }
+        ttl: { type: number, minimum: 1, maximum: 86400, description: The time in seconds after which the lease expires without a keepalive. }
+        remaining: { type: integer, minimum: 0, maximum: 86400, description: 'The remaining seconds, rounded up.' }
         keys: { type: array, maxItems: 10000, items: { type: string } }
     EventID:
-      description: A revision, or the id of an event before the last of its revision.
+      description: A revision, or the id of an event that is not the last of its revision.
       type: string
       pattern: '^(0|[1-9][0-9]{0,14})(\.[0-9]{1,9})?$'
       example: '11.0'
     Event:
       type: object
-      description: One line of a watch. A put has what the key's JSON has; the others have the first four members alone.
+      description: >-
+        One line of a watch. Puts have the members of an entry. Other events have only the first four members.
       required: [event, id, revision]
       properties:
         event: { type: string, enum: [put, delete, expire, progress, lagging] }
         id: { $ref: '#/components/schemas/EventID' }
-        revision: { $ref: '#/components/schemas/Revision' }
+        revision: { $ref: '#/components/schemas/Count', description: 'The revision of the change, or the last complete one.' }
         key: { type: string, minLength: 1, maxLength: 1024 }
         value: { type: string }
         encoding: { type: string, enum: [utf-8, base64] }
@@ -1419,8 +1492,8 @@ components:
         createdRevision: { $ref: '#/components/schemas/Revision' }
         version: { type: integer, minimum: 1 }
         lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
-        ttl: { description: What is left of it when the event is sent., type: integer, minimum: 0 }
-        oldest: { description: '`lagging`: the oldest `since` that is answered.', $ref: '#/components/schemas/Revision' }
+        ttl: { description: The remaining seconds when the event is sent., type: integer, minimum: 0 }
+        oldest: { description: '`lagging`: the oldest valid `since`.', $ref: '#/components/schemas/Revision' }
     Written:
       type: object
       required: [key, revision, createdRevision, version]
@@ -1480,6 +1553,7 @@ components:
                 lt: *bytes
                 le: *bytes
         lease:
+          description: The id of the key's lease. `"0"` means no lease, and also matches absent keys.
           oneOf:
             - &lease { type: string, pattern: '^(0|[1-9][0-9]{0,18})$' }
             - { type: object, minProperties: 1, additionalProperties: false, properties: { eq: *lease, ne: *lease } }
@@ -1500,7 +1574,9 @@ components:
             base64: { type: string, contentEncoding: base64 }
             contentType: { type: string, maxLength: 255 }
             ttl:
-              description: As in `PUT /kv/{key}`, or a number of seconds, with six decimals at most. Not together with `lease`.
+              description: >-
+                A duration as in `PUT /kv/{key}`, or a number of seconds. Fractions of a millisecond are dropped. Not
+                together with `lease`.
               anyOf:
                 - { $ref: '#/components/schemas/Lifetime' }
                 - { type: number, minimum: 1, maximum: 315360000 }
@@ -1522,7 +1598,7 @@ components:
               additionalProperties: false
               properties:
                 prefix:
-                  description: Not empty; `DELETE /kv?prefix=&all=true` deletes everything.
+                  description: Must not be empty. `DELETE /kv?prefix=&all=true` deletes all keys.
                   oneOf:
                     - { type: string, minLength: 1 }
                     - { type: object, required: [base64], additionalProperties: false, properties: { base64: { type: string, minLength: 4 } } }
@@ -1569,7 +1645,9 @@ components:
         revision: { $ref: '#/components/schemas/Revision' }
     Member:
       type: object
-      description: '`healthy`, `matchIndex`, `lag` and `rttMs` on the leader only.'
+      description: >-
+        Only the leader reports `healthy`, `matchIndex`, `lag` and `rttMs`. After an election, it does not know the last
+        two indexes of a member that has not answered yet.
       required: [id, url, peerUrl, role, self]
       additionalProperties: false
       properties:
@@ -1579,9 +1657,9 @@ components:
         role: { type: string, enum: [voter, learner] }
         self: { type: boolean }
         healthy: { type: boolean }
-        full: { type: boolean, description: 'Whether its disk is full: on the leader, and of the node itself.' }
+        full: { type: boolean, description: 'Whether the member''s disk is full. The leader reports it for all members, and other nodes only for themselves.' }
         matchIndex: { $ref: '#/components/schemas/Count' }
-        lag: { $ref: '#/components/schemas/Count', description: The entries that it lacks. }
+        lag: { $ref: '#/components/schemas/Count', description: The number of entries that the member lacks. }
         rttMs: { type: number, minimum: 0 }
     Members:
       type: object
@@ -1594,16 +1672,16 @@ components:
       additionalProperties: false
       properties:
         revision: { $ref: '#/components/schemas/Revision' }
-        count: { $ref: '#/components/schemas/Count', description: Entries and prefixes on this page. }
+        count: { $ref: '#/components/schemas/Count', description: The number of entries and prefixes on this page. }
         entries: { type: array, items: { $ref: '#/components/schemas/Entry' } }
         prefixes: { type: array, items: { type: string } }
-        next: { type: string, description: The `cursor` of the next page; only where more follows. }
+        next: { type: string, description: The `cursor` of the next page. Omitted on the last page. }
     Place:
       type: object
       required: [id, url]
       properties:
         id: { type: integer, minimum: 1 }
-        url: { type: string, description: Where clients reach it. }
+        url: { type: string, description: The address for clients. }
     Status:
       type: object
       required: [node, cluster, raft, store, disk, members]
@@ -1621,15 +1699,17 @@ components:
             role: { type: string, enum: [leader, follower, candidate, learner] }
             condition:
               type: string
-              enum: [whole, damaged, wiped, wrong_state, disk_full, disk_failed]
-              description: Whether this node's disk and state are what they should be, and otherwise why it does not count.
+              enum: [whole, damaged, wiped, wrong_state, other_cluster, disk_full, disk_failed]
+              description: >-
+                The condition of this node's disk and state. In all conditions except `whole`, its functions are
+                limited.
         cluster:
           type: object
           required: [term]
           additionalProperties: false
           properties:
-            id: { type: string, description: 'The cluster''s id, once it has one.' }
-            leader: { $ref: '#/components/schemas/Place', description: Left out where none is known. }
+            id: { type: string, description: 'The cluster''s id, if it has one already.' }
+            leader: { $ref: '#/components/schemas/Place', description: Omitted if no leader is known. }
             term: { $ref: '#/components/schemas/Count' }
         raft:
           type: object
@@ -1652,6 +1732,9 @@ components:
             bytes: { $ref: '#/components/schemas/Count' }
             leases: { $ref: '#/components/schemas/Count' }
             watchers: { $ref: '#/components/schemas/Count' }
+            memoryBytes: { $ref: '#/components/schemas/Count', description: 'The memory for keys, leases and stored responses.' }
+            maxBytes: { $ref: '#/components/schemas/Count', description: The limit of `memoryBytes` while this node leads. }
+            full: { type: boolean, description: 'Whether writes that need more memory are refused, or would be if this node led.' }
         disk:
           type: object
           required: [logBytes, snapshotBytes, freeBytes, reserveBytes]
@@ -1660,19 +1743,19 @@ components:
             logBytes: { $ref: '#/components/schemas/Count' }
             snapshotBytes: { $ref: '#/components/schemas/Count' }
             freeBytes: { $ref: '#/components/schemas/Count' }
-            reserveBytes: { $ref: '#/components/schemas/Count', description: 'What of it is kept for a snapshot: with less, writes are refused.' }
+            reserveBytes: { $ref: '#/components/schemas/Count', description: 'The part of `freeBytes` that is reserved for a snapshot. If less is free, writes are refused.' }
         members:
           type: array
           items: { $ref: '#/components/schemas/Member' }
     Problem:
       type: object
-      description: RFC 9457. Programs match on `code`.
+      description: An error (RFC 9457). Programs should use `code`.
       required: [type, title, status, detail, code]
       properties:
         type: { type: string, const: 'about:blank' }
         title: { type: string }
         status: { type: integer, minimum: 300, maximum: 599 }
-        detail: { type: string, description: 'What is wrong and where, for people.' }
+        detail: { type: string, description: 'The reason and the position of the error, for people.' }
         code:
           type: string
           enum:
@@ -1722,24 +1805,27 @@ components:
             - timeout
             - bad_version
             - disk_full
+            - store_full
         reason:
           type: string
-          description: '`no_leader`: why nobody is known to lead.'
-          enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, not_leading, leader_unreachable]
-        reachable: { type: array, items: { type: integer }, description: '`no_leader`: the members that this node hears.' }
-        missing: { type: array, items: { type: integer }, description: '`no_leader`: those that it does not.' }
-        lastLeader: { type: integer, description: '`no_leader`: who led last, as far as this node knows.' }
-        oldest: { type: integer, description: '`compacted`: the oldest `since` that is answered.' }
+          description: '`no_leader`: the reason why no leader is known.'
+          enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable]
+        reachable: { type: array, items: { type: integer }, description: '`no_leader`: the members that this node can reach.' }
+        missing: { type: array, items: { type: integer }, description: '`no_leader`: the members that this node cannot reach.' }
+        lastLeader: { type: integer, description: '`no_leader`: the last known leader.' }
+        oldest: { type: integer, description: '`compacted`: the oldest valid `since`.' }
         count:
           type: integer
           minimum: 10001
           description: >-
-            `too_many_keys`: how many keys would change at once, those of a transaction up to the operation that `detail`
-            names; or how many the lease would hold.
-        outcome: { type: string, enum: [unknown, not_applied], description: '`timeout` of a write: whether it may yet take effect.' }
+            `too_many_keys`: the number of keys that would change at once, or that the lease would have. For a
+            transaction, it includes the keys up to the operation that `detail` names.
+        memoryBytes: { type: integer, description: '`store_full`: the memory that the store uses.' }
+        maxBytes: { type: integer, description: '`store_full`: the memory limit of the store.' }
+        outcome: { type: string, enum: [unknown, not_applied], description: '`timeout` of a write: whether it may still take effect.' }
         checks:
           type: array
-          description: '`not_ready`: every check.'
+          description: '`not_ready`: all checks.'
           items:
             type: object
             required: [name, ok]

@@ -1,4 +1,4 @@
-# Who is compared: each starts its processes on loopback, says who leads, and how one writes and reads.
+# The systems that the benchmarks compare: how to start them, find the leader, write and read.
 import atexit
 import base64
 import ctypes
@@ -30,26 +30,26 @@ def end_all():
 atexit.register(end_all)
 
 
-GIVEN = set()
+USED_PORTS = set()
 
 
 def free_port():
-    """A port below those that the kernel gives to clients, so that no connection takes it meanwhile; none twice."""
+    """A free port below the ephemeral range, so that no client connection takes it. Never returns a port twice."""
     while True:
         port = random.randrange(10_000, 32_000)
-        if port in GIVEN:
+        if port in USED_PORTS:
             continue
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", port))
-                GIVEN.add(port)
+                USED_PORTS.add(port)
                 return port
             except OSError:
                 continue
 
 
 def call(port, method, path, body=None, headers=None, timeout=5.0):
-    """One request on a connection of its own: (status, headers, body)."""
+    """Sends a request on a new connection. Returns status, headers and body."""
     link = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
     try:
         link.request(method, path, body, headers or {})
@@ -68,10 +68,10 @@ def wait_for(what, is_true, seconds=30.0, every=0.005):
 
 
 class Contender:
-    """Some processes. What is measured is asked of the node at `port`, which leads where one leads."""
+    """A system with one or more nodes. Requests go to `port`, the leader if there is one."""
 
     nodes = 3
-    # Where a node is asked whether it leads, and what it answers then; without it the first is the one.
+    # The path that shows whether a node leads, and a text in its response. Without it, the first node is the leader.
     LEADS = None
 
     def __init__(self, folder):
@@ -79,18 +79,18 @@ class Contender:
         self.processes = {}
         self.ports = []
 
-    def spawn(self, place, command):
-        with open(os.path.join(self.folder, f"{place}.log"), "ab") as log:
+    def spawn(self, index, command):
+        with open(os.path.join(self.folder, f"{index}.log"), "ab") as log:
             process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent
             )
         RUNNING.append(process)
-        self.processes[place] = process
+        self.processes[index] = process
 
     def start(self):
         os.makedirs(self.folder, exist_ok=True)
-        for place in range(self.nodes):
-            self.run(place)
+        for index in range(self.nodes):
+            self.run(index)
         self.wait_until_ready()
         self.find_leader()
 
@@ -105,7 +105,7 @@ class Contender:
         return [process.pid for process in self.processes.values()]
 
     def cpu_seconds(self):
-        """User and system time of all nodes."""
+        """CPU time of all nodes."""
         ticks = 0
         for pid in self.pids():
             with open(f"/proc/{pid}/stat") as file:
@@ -121,30 +121,30 @@ class Contender:
                 sizes.append(int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE"))
         return sizes
 
-    def is_answering(self, place, path, needle=b""):
+    def is_answering(self, index, path, needle=b""):
         try:
-            status, _, body = call(self.ports[place], "GET", path, timeout=1.0)
+            status, _, body = call(self.ports[index], "GET", path, timeout=1.0)
             return status == 200 and needle in body
         except (OSError, http.client.HTTPException):
             return False
 
     def find_leader(self):
-        def leads(place):
-            return self.LEADS is None or self.is_answering(place, *self.LEADS)
+        def leads(index):
+            return self.LEADS is None or self.is_answering(index, *self.LEADS)
 
-        wait_for(f"leader of {self.name}", lambda: any(leads(place) for place in self.processes))
-        self.leader = next(place for place in self.processes if leads(place))
+        wait_for(f"leader of {self.name}", lambda: any(leads(index) for index in self.processes))
+        self.leader = next(index for index in self.processes if leads(index))
         self.port = self.ports[self.leader]
 
-    def turn_to_follower(self):
-        """From now on another node than the leader is asked, where there is another."""
+    def select_follower(self):
+        """Sends the next requests to a follower, if there is one."""
         self.port = self.ports[(self.leader + 1) % self.nodes]
 
     def counter(self):
-        """Something that rises by one with each applied write; None where nothing counts."""
+        """A counter that grows by one with each applied write; None if there is none."""
         return None
 
-    # A request is (method, path, body, headers) for a key; `path` may hold the key's number as %d.
+    # A request is (method, path, body, headers). In the path, %d stands for the number of the key.
 
     def write(self, value):
         raise NotImplementedError
@@ -160,31 +160,31 @@ class Rast(Contender):
     name = "rast"
     LEADS = "/status", b'"role":"leader"'
 
-    def __init__(self, folder, binary):
+    def __init__(self, folder, binary, options=("--max-connections", "15000")):
+        """With 10,000 client connections, some of the previous run are still closing, so the default is more."""
         super().__init__(folder)
         self.binary = binary
+        self.options = options
         self.ports = [free_port() for _ in range(self.nodes)]
 
     @staticmethod
     def missing(binary):
-        return None if os.access(binary, os.X_OK) else f"{binary} is not there: swift build -c release"
+        return None if os.access(binary, os.X_OK) else f"{binary} is missing: swift build -c release"
 
     def version(self):
         return subprocess.run([self.binary, "--version"], capture_output=True, text=True).stdout.strip()
 
-    def run(self, place):
+    def run(self, index):
         peers = ",".join(f"{i + 1}=http://127.0.0.1:{port}" for i, port in enumerate(self.ports))
         self.spawn(
-            place,
-            [self.binary, "serve", "--id", str(place + 1), "--listen", f"127.0.0.1:{self.ports[place]}"]
-            + ["--peers", peers, "--data", os.path.join(self.folder, str(place + 1))]
-            # With 10,000 connections of a load, some of its last run are still closing.
-            + ["--max-connections", "15000"],
+            index,
+            [self.binary, "serve", "--id", str(index + 1), "--listen", f"127.0.0.1:{self.ports[index]}"]
+            + ["--peers", peers, "--data", os.path.join(self.folder, str(index + 1)), *self.options],
         )
 
     def wait_until_ready(self):
-        for place in self.processes:
-            wait_for(f"ready node {place + 1} of rast", lambda: self.is_answering(place, "/readyz"))
+        for index in self.processes:
+            wait_for(f"ready node {index + 1} of rast", lambda: self.is_answering(index, "/readyz"))
 
     def counter(self):
         status = json.loads(call(self.port, "GET", "/status")[2])
@@ -211,25 +211,25 @@ class Etcd(Contender):
 
     @staticmethod
     def missing():
-        return None if shutil.which("etcd") else "etcd is not there: apt-get install etcd-server"
+        return None if shutil.which("etcd") else "etcd is missing: apt-get install etcd-server"
 
     def version(self):
         return subprocess.run(["etcd", "--version"], capture_output=True, text=True).stdout.split("\n")[0]
 
-    def run(self, place):
+    def run(self, index):
         cluster = ",".join(f"n{i}=http://127.0.0.1:{port}" for i, port in enumerate(self.peer_ports))
-        own, peer = f"http://127.0.0.1:{self.ports[place]}", f"http://127.0.0.1:{self.peer_ports[place]}"
+        own, peer = f"http://127.0.0.1:{self.ports[index]}", f"http://127.0.0.1:{self.peer_ports[index]}"
         self.spawn(
-            place,
-            ["etcd", "--name", f"n{place}", "--data-dir", os.path.join(self.folder, str(place))]
+            index,
+            ["etcd", "--name", f"n{index}", "--data-dir", os.path.join(self.folder, str(index))]
             + ["--listen-client-urls", own, "--advertise-client-urls", own, "--listen-peer-urls", peer]
             + ["--initial-advertise-peer-urls", peer, "--initial-cluster", cluster]
             + ["--enable-v2=true", "--logger=zap", "--log-level=error"],
         )
 
     def wait_until_ready(self):
-        for place in self.processes:
-            wait_for(f"healthy node {place} of etcd", lambda: self.is_answering(place, "/health", b'"true"'))
+        for index in self.processes:
+            wait_for(f"healthy node {index} of etcd", lambda: self.is_answering(index, "/health", b'"true"'))
 
     def counter(self):
         return int(call(self.port, "GET", "/v2/keys/k0")[1]["X-Etcd-Index"])
@@ -253,7 +253,7 @@ class EtcdGateway(Etcd):
         header = json.loads(call(self.port, "POST", "/v3/kv/range", body)[2])["header"]
         return int(header["revision"])
 
-    # The key is base64 of one letter and the number in eight digits: what varies is 12 of its characters.
+    # Keys are base64-encoded, because the gateway requires it.
     def write(self, value):
         encoded = base64.b64encode(value.encode()).decode()
         return "POST", "/v3/kv/put", '{"key":"%s","value":"' + encoded + '"}', {"Content-Type": "application/json"}
@@ -266,7 +266,7 @@ class EtcdGateway(Etcd):
 
 
 class GoRaft(Contender):
-    """Benchmarks/go, built into the folder of the results."""
+    """The server in Benchmarks/go. It is built into the results folder."""
 
     name = "Go raft"
     LEADS = "/status", b'"leads":true'
@@ -291,17 +291,17 @@ class GoRaft(Contender):
         for package, path in GoRaft.PACKAGES.items():
             if not os.path.isdir(os.path.join(GoRaft.LIBRARIES, "src/github.com", path)):
                 wanted.append(package)
-        return f"what builds it is not there: apt-get install {' '.join(wanted)}" if wanted else None
+        return f"build packages are missing: apt-get install {' '.join(wanted)}" if wanted else None
 
     def build(self, cache):
-        """Takes some seconds once; then Go sees that nothing has changed."""
+        """Builds the server. Go skips this if nothing has changed."""
         version = subprocess.run(
             ["dpkg-query", "-W", "-f", "${Version}", next(iter(self.PACKAGES))], capture_output=True, text=True
         ).stdout
         stamp = f"-X 'main.libraries=hashicorp/raft {version}'"
         done = subprocess.run(
             ["go", "build", "-ldflags", stamp, "-o", self.binary, self.SOURCE],
-            # (Without cgo: no C compiler is wanted.)
+            # Without cgo, so that no C compiler is needed.
             env=os.environ
             | {"GO111MODULE": "off", "GOPATH": self.LIBRARIES, "GOCACHE": cache, "GOFLAGS": "", "CGO_ENABLED": "0"},
             capture_output=True,
@@ -313,21 +313,21 @@ class GoRaft(Contender):
     def version(self):
         return subprocess.run([self.binary, "-version"], capture_output=True, text=True).stdout.strip()
 
-    def run(self, place):
+    def run(self, index):
         self.spawn(
-            place,
-            [self.binary, "-listen", f"127.0.0.1:{self.ports[place]}", "-raft", self.peers[place]]
-            + ["-peers", ",".join(self.peers), "-data", os.path.join(self.folder, str(place))],
+            index,
+            [self.binary, "-listen", f"127.0.0.1:{self.ports[index]}", "-raft", self.peers[index]]
+            + ["-peers", ",".join(self.peers), "-data", os.path.join(self.folder, str(index))],
         )
 
     def wait_until_ready(self):
-        for place in self.processes:
-            wait_for(f"leader for node {place} of Go", lambda: self.is_answering(place, "/status", b'"leader":"1'))
+        for index in self.processes:
+            wait_for(f"leader for node {index} of Go", lambda: self.is_answering(index, "/status", b'"leader":"1'))
 
     def counter(self):
         return json.loads(call(self.port, "GET", "/status")[2])["applied"]
 
-    # It is asked as rast is.
+    # It has the same API as rast.
     write, read, local = Rast.write, Rast.read, Rast.local
 
 
@@ -355,16 +355,16 @@ class Nginx(Contender):
 
     @staticmethod
     def missing():
-        return None if Nginx.binary() else "nginx is not there: apt-get install nginx-light"
+        return None if Nginx.binary() else "nginx is missing: apt-get install nginx-light"
 
     def version(self):
         return subprocess.run([self.binary(), "-v"], capture_output=True, text=True).stderr.strip()
 
-    def run(self, place):
+    def run(self, index):
         file = os.path.join(self.folder, "nginx.conf")
         with open(file, "w") as configuration:
             configuration.write(self.CONFIGURATION % {"folder": self.folder, "port": self.ports[0]})
-        self.spawn(place, [self.binary(), "-c", file, "-p", self.folder])
+        self.spawn(index, [self.binary(), "-c", file, "-p", self.folder])
 
     def wait_until_ready(self):
         wait_for("nginx", lambda: self.is_answering(0, "/"))
@@ -380,7 +380,7 @@ class Nginx(Contender):
 
 
 class Redis(Contender):
-    """One node that syncs every write to its log. It speaks no HTTP: its own benchmark asks it, one request at a time."""
+    """One node that syncs every write. It has no HTTP API, so redis-benchmark sends the requests."""
 
     name = "redis"
     nodes = 1
@@ -392,15 +392,15 @@ class Redis(Contender):
     @staticmethod
     def missing():
         found = shutil.which("redis-server") and shutil.which("redis-benchmark")
-        return None if found else "redis is not there: apt-get install redis-server redis-tools"
+        return None if found else "redis is missing: apt-get install redis-server redis-tools"
 
     def version(self):
         said = subprocess.run(["redis-server", "--version"], capture_output=True, text=True).stdout
         return said.split(" sha=")[0]
 
-    def run(self, place):
+    def run(self, index):
         self.spawn(
-            place,
+            index,
             ["redis-server", "--port", str(self.ports[0]), "--bind", "127.0.0.1", "--dir", self.folder]
             + ["--appendonly", "yes", "--appendfsync", "always", "--save", ""],
         )
@@ -413,7 +413,7 @@ class Redis(Contender):
         wait_for("redis", is_there)
 
     def load(self, test, connections, count, keys, value):
-        """Like wrk's line of JSON; None where there is no such request."""
+        """Runs redis-benchmark. Returns the same fields as `wrk`, or None if there is no such test."""
         if test not in ("put", "get"):
             return None
         began = time.monotonic()

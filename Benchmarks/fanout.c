@@ -1,10 +1,10 @@
-// Watchers of one key, and a writer of it at a fixed rate: how long after its intended moment does each write
-// reach each watcher? Driven by Benchmarks/store.
+// Measures the delay from a write to its event at many watchers of one key. Run by Benchmarks/store.
 //
 //     fanout WRITER_HOST:PORT WATCHERS RATE SECONDS HOST:PORT…
 //
-// The watchers are spread over the given places. Each value is the moment (nanoseconds of the monotonic clock)
-// at which its write was due, so that a write that has to wait is not forgiven. Prints one JSON object.
+// Distributes the watchers over the given nodes. Each value is the time (nanoseconds of the monotonic clock)
+// at which its write was due, so that the delay includes the time that a write had to wait. Prints a JSON
+// object.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <errno.h>
@@ -18,13 +18,13 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { lanes = 64, buckets = 1 << 16, bucket_ns = 10000, carry_max = 4096 };
+enum { connections = 64, buckets = 1 << 16, bucket_ns = 10000, carry_max = 4096 };
 static const char key[] = "bench/fanout";
 
 struct watcher {
     int fd;
     int carried;
-    char carry[carry_max];  // a line that is not whole yet
+    char carry[carry_max];  // an incomplete line
 };
 
 static unsigned long histogram[buckets], events, written, refused, late_max;
@@ -66,51 +66,51 @@ static void send_all(int fd, const char *bytes, int count) {
     }
 }
 
-// The writer: one request at a time on each connection, as many connections as it takes to keep the rate.
+// The writer: sends one request at a time on each connection, and uses as many connections as the rate needs.
 static void *write_on(void *unused) {
     (void)unused;
-    int fd[lanes], busy[lanes] = {0}, queue = epoll_create1(0);
-    for (int lane = 0; lane < lanes; lane++) {
-        fd[lane] = connect_to(writer_place);
-        struct epoll_event want = {.events = EPOLLIN, .data.u32 = lane};
-        epoll_ctl(queue, EPOLL_CTL_ADD, fd[lane], &want);
+    int fd[connections], busy[connections] = {0}, queue = epoll_create1(0);
+    for (int connection = 0; connection < connections; connection++) {
+        fd[connection] = connect_to(writer_place);
+        struct epoll_event want = {.events = EPOLLIN, .data.u32 = connection};
+        epoll_ctl(queue, EPOLL_CTL_ADD, fd[connection], &want);
     }
     long start = now_ns(), end = start + seconds * 1000000000L, step = 1000000000L / rate, next = start;
     int open = 0;
     while (next < end || open > 0) {
         long now = now_ns();
-        for (int lane = 0; lane < lanes && next <= now && next < end; lane++) {
-            if (busy[lane]) continue;
+        for (int connection = 0; connection < connections && next <= now && next < end; connection++) {
+            if (busy[connection]) continue;
             char value[32], request[256];
             int size = sprintf(value, "%ld", next);
             int count = sprintf(request, "PUT /kv/%s HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", key,
                                 size, value);
             if (now - next > (long)late_max) late_max = now - next;
-            send_all(fd[lane], request, count);
-            busy[lane] = 1;
+            send_all(fd[connection], request, count);
+            busy[connection] = 1;
             open++;
             next += step;
         }
-        struct epoll_event ready[lanes];
-        int count = epoll_wait(queue, ready, lanes, next < end ? 1 : 100);
+        struct epoll_event ready[connections];
+        int count = epoll_wait(queue, ready, connections, next < end ? 1 : 100);
         for (int at = 0; at < count; at++) {
             char answer[4096];
-            int lane = ready[at].data.u32, size = recv(fd[lane], answer, sizeof answer, MSG_DONTWAIT);
+            int connection = ready[at].data.u32, size = recv(fd[connection], answer, sizeof answer, MSG_DONTWAIT);
             if (size <= 0) fail("the writer's connection");
             if (size > 12 && (!memcmp(answer + 9, "200", 3) || !memcmp(answer + 9, "201", 3))) written++;
             else refused++;
-            if (busy[lane]) open--;
-            busy[lane] = 0;
+            if (busy[connection]) open--;
+            busy[connection] = 0;
         }
     }
     is_over = 1;
     return NULL;
 }
 
-// A line of an event, read at this moment: only that with its data counts.
+// Records the delay of an event, from the line with its data.
 static void note(const char *line, const char *end, long moment) {
     static const char name[] = "\"value\":\"";
-    static long usual;  // where the value stood last time: searching costs more than all the rest
+    static long usual;  // the offset of the last value, because searching is the slowest part
     const int length = sizeof name - 1;
     if (end - line < 6 || line[0] != 'd') return;
     const char *value = line + usual;
@@ -131,7 +131,7 @@ static void take(struct watcher *one, char *bytes, int count, long moment) {
     if (one->carried > 0) {
         stop = memchr(bytes, '\n', count);
         int size = (stop ? stop : end) - bytes;
-        if (one->carried + size > carry_max) fail("a line of this size was not expected");
+        if (one->carried + size > carry_max) fail("a line is too long");
         memcpy(one->carry + one->carried, bytes, size);
         one->carried += size;
         if (!stop) return;
@@ -140,7 +140,7 @@ static void take(struct watcher *one, char *bytes, int count, long moment) {
         at = stop + 1;
     }
     for (; at < end && (stop = memchr(at, '\n', end - at)); at = stop + 1) note(at, stop, moment);
-    if (end - at > carry_max) fail("a line of this size was not expected");
+    if (end - at > carry_max) fail("a line is too long");
     one->carried = end - at;
     memcpy(one->carry, at, end - at);
 }
@@ -174,7 +174,7 @@ int main(int count, char **words) {
         send_all(all[at].fd, request, size);
         int got = recv(all[at].fd, head, sizeof head, 0);
         if (got < 12 || memcmp(head + 9, "200", 3)) fail("a watch was refused");
-        // Edges: whoever has been read is not looked at again by the kernel. (What is read is always all.)
+        // Edge-triggered, which is cheaper for the kernel. Each read gets all data.
         struct epoll_event want = {.events = EPOLLIN | EPOLLET, .data.ptr = &all[at]};
         epoll_ctl(queue, EPOLL_CTL_ADD, all[at].fd, &want);
     }
@@ -182,7 +182,7 @@ int main(int count, char **words) {
     pthread_create(&writer, NULL, write_on, NULL);
     static char bytes[1 << 18];
     long last = now_ns();
-    // Until everything has come, or nothing has come for two seconds after the last write.
+    // Run until all events have arrived, or until none has arrived for two seconds after the last write.
     while (!is_over || (events < written * watchers && now_ns() - last < 2000000000L)) {
         struct epoll_event ready[256];
         int found = epoll_wait(queue, ready, 256, 50);
@@ -191,7 +191,7 @@ int main(int count, char **words) {
             int size = recv(one->fd, bytes, sizeof bytes, MSG_DONTWAIT);
             if (size < 0 && errno == EAGAIN) continue;
             if (size <= 0) fail("a watch has ended");
-            if (size == sizeof bytes) fail("so much at once was not expected");
+            if (size == sizeof bytes) fail("too much data at once");
             last = now_ns();
             take(one, bytes, size, last);
         }

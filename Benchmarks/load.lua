@@ -1,6 +1,7 @@
--- wrk's side of Benchmarks/compare: requests over many keys, made once, and a line of JSON at the end.
--- Arguments: method, path, body (or "-"), number of keys, the key to begin with (or "-": drawn by chance), how many keys
--- a thread has at most (all), then header lines. A body "@5" is five bytes. "%d" becomes a key's number, and "%s" its name's base64 form.
+-- The wrk script of the benchmarks: prepares requests for many keys, and prints the results as JSON.
+-- Arguments: method, path, body (or "-"), number of keys, first key (or "-" for random keys), maximum number of keys
+-- per thread (default: all), then header lines. A body "@5" has five bytes. "%d" stands for the number of a key, and
+-- "%s" for its name in base64.
 local digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 local requests, count, threads, following = {}, 0, 0, nil
 
@@ -37,7 +38,7 @@ function init(arguments)
     count = tonumber(arguments[4])
     following = tonumber(arguments[5])
     math.randomseed(seed)
-    -- Of very many keys each thread takes some by chance, for requests are made once and kept.
+    -- Requests are prepared in memory, so with very many keys each thread uses a random selection.
     local all = count
     if not following then count = math.min(count, tonumber(arguments[6]) or count) end
     local size = arguments[3]:match("^@(%d+)$")

@@ -1,4 +1,4 @@
-# What was measured, and on what: without it no figure means anything.
+# Describes the machine, the commit and the command of a benchmark run.
 import datetime
 import os
 import platform
@@ -8,7 +8,7 @@ import sys
 
 
 def git(folder, *words):
-    """What git says of a folder; None where it lies in no checkout."""
+    """Runs git in a folder. Returns None if it fails, for example outside a checkout."""
     done = subprocess.run(["git", "-C", folder, *words], capture_output=True, text=True)
     return done.stdout.strip() if done.returncode == 0 else None
 
@@ -20,7 +20,7 @@ def cpu_model():
 
 
 def facts(binary):
-    """For JSON. The commit is that of the checkout in which the binary lies; `built` tells whether it can be of it."""
+    """The facts for JSON. `commit` is that of the binary's checkout, and `built` is when the binary was built."""
     folder = os.path.dirname(os.path.abspath(binary))
     changes = git(folder, "status", "--porcelain")
     return {
@@ -37,7 +37,7 @@ def facts(binary):
 
 
 def line(facts):
-    """The same for people, without the command."""
+    """The facts in one line, without the command."""
     day = datetime.datetime.fromisoformat(facts["date"])
     commit = f"commit {facts['commit'][:7]}" if facts["commit"] else "of no commit"
     changed = " with changes" if facts["dirty"] else ""

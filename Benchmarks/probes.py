@@ -1,4 +1,4 @@
-# What the benchmarks ask beside the load: many keys, lists, leaders killed, and what disk and loopback take alone.
+# Helpers of the benchmarks: preload, lists, watches, failover, and the raw speed of disk and loopback.
 import base64
 import contextlib
 import http.client
@@ -11,12 +11,12 @@ import threading
 import time
 import types
 
-import contenders as field
+import contenders
 from wrk import wrk
 
 
 def fill(cluster, name, count, bytes_each, say=None):
-    """Puts so many keys, named by a format that takes their number, by transactions of about a megabyte."""
+    """Writes `count` keys in transactions of about 1 MB. `name` is a format string for the key's number."""
     link = http.client.HTTPConnection("127.0.0.1", cluster.port)
     value = "v" * bytes_each
     each = max(1, min(500, 1_000_000 // (bytes_each + 100)))
@@ -28,22 +28,31 @@ def fill(cluster, name, count, bytes_each, say=None):
         answer = link.getresponse()
         text = answer.read()
         if answer.status != 200:
-            raise SystemExit(f"keys cannot be loaded: {answer.status} {text[:200]}")
+            raise SystemExit(f"the preload failed: {answer.status} {text[:200]}")
         if say and first // 100_000 != (first + each) // 100_000:
-            say(f"{first + each:,} keys are there")
+            say(f"{first + each:,} keys written")
 
 
 def list_once(cluster, path):
-    """Bytes of content, and seconds. (By curl, for Python would be the slower side.)"""
+    """Lists keys with curl, which is faster than Python. Returns the size in bytes and the duration in seconds."""
     command = ["curl", "-sf", "-o", "/dev/null", "-w", "%{size_download} %{time_total}"]
     command += ["-H", "Accept: application/x-ndjson", f"http://127.0.0.1:{cluster.port}{path}"]
-    done = subprocess.run(command, capture_output=True, text=True, check=True, preexec_fn=field.die_with_parent)
+    done = subprocess.run(command, capture_output=True, text=True, check=True, preexec_fn=contenders.die_with_parent)
     size, seconds = done.stdout.split()
     return int(size), float(seconds)
 
 
+def watch(port, key):
+    """Opens a watch on a key. Returns the connection after the response has started."""
+    link = socket.create_connection(("127.0.0.1", port))
+    link.sendall(f"GET /watch?key={key} HTTP/1.1\r\nHost: a\r\nAccept: text/event-stream\r\n\r\n".encode())
+    if not link.recv(4096).startswith(b"HTTP/1.1 200"):
+        raise SystemExit("a watch was refused")
+    return link
+
+
 def failover(cluster, kills):
-    """Seconds from killing the leader under load until a write is acknowledged, for each kill."""
+    """Kills the leader several times under load. Returns the seconds until the next successful write for each."""
     seconds = []
     method, path, body, headers = cluster.write("x")
     for _ in range(kills):
@@ -51,17 +60,17 @@ def failover(cluster, kills):
         cluster.find_leader()
         acknowledged, stop = [], threading.Event()
 
-        def client(place):
+        def client(index):
             while not stop.is_set():
-                port, began = cluster.ports[place], time.monotonic()
+                port, began = cluster.ports[index], time.monotonic()
                 try:
-                    # As load.lua fills them in.
-                    target = path.replace("%d", str(place))
-                    content = body.replace("%s", base64.b64encode(f"k{place}".encode()).decode())
-                    status, answer, _ = field.call(port, method, target, content, headers, timeout=0.5)
+                    # The same placeholders as in load.lua.
+                    target = path.replace("%d", str(index))
+                    content = body.replace("%s", base64.b64encode(f"k{index}".encode()).decode())
+                    status, answer, _ = contenders.call(port, method, target, content, headers, timeout=0.5)
                     if status == 307:
                         port = int(answer["Location"].split(":")[2].split("/")[0])
-                        status, _, _ = field.call(port, method, target, content, headers, timeout=0.5)
+                        status, _, _ = contenders.call(port, method, target, content, headers, timeout=0.5)
                     if 200 <= status < 300:
                         acknowledged.append((began, time.monotonic()))
                         continue
@@ -69,10 +78,10 @@ def failover(cluster, kills):
                     pass
                 time.sleep(0.005)
 
-        clients = [threading.Thread(target=client, args=(place % 3,), daemon=True) for place in range(9)]
+        clients = [threading.Thread(target=client, args=(index % 3,), daemon=True) for index in range(9)]
         for one in clients:
             one.start()
-        field.wait_for("writes before a kill", lambda: len(acknowledged) > 100)
+        contenders.wait_for("writes before a kill", lambda: len(acknowledged) > 100)
         killed = time.monotonic()
         process = cluster.processes.pop(cluster.leader)
         process.kill()
@@ -82,7 +91,7 @@ def failover(cluster, kills):
             first[:] = [end for began, end in list(acknowledged) if began > killed]
             return first
 
-        field.wait_for(f"write after a kill of {cluster.name}", is_over)
+        contenders.wait_for(f"write after a kill of {cluster.name}", is_over)
         seconds.append(min(first) - killed)
         stop.set()
         for one in clients:
@@ -93,15 +102,15 @@ def failover(cluster, kills):
 
 
 def sync_seconds(folder, count=100, bytes_each=4096):
-    """One synced write of so many bytes over blocks that exist."""
+    """The median time of a synced write over existing blocks."""
     file = os.open(os.path.join(folder, "sync"), os.O_CREAT | os.O_RDWR)
-    for place in range(count):
-        os.pwrite(file, bytes(bytes_each), bytes_each * place)
+    for index in range(count):
+        os.pwrite(file, bytes(bytes_each), bytes_each * index)
     os.fsync(file)
     times, content = [], bytes([1]) * bytes_each
-    for place in range(count):
+    for index in range(count):
         began = time.monotonic()
-        os.pwrite(file, content, place * bytes_each)
+        os.pwrite(file, content, index * bytes_each)
         os.fdatasync(file)
         times.append(time.monotonic() - began)
     os.close(file)
@@ -109,7 +118,7 @@ def sync_seconds(folder, count=100, bytes_each=4096):
 
 
 def bare_server():
-    """The port of a server that does nothing but read requests and answer them, one connection after the other."""
+    """Starts a minimal HTTP server that handles one connection at a time. Returns its port."""
     answer = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
     listener = socket.create_server(("127.0.0.1", 0))
 
@@ -117,7 +126,7 @@ def bare_server():
         while True:
             link, _ = listener.accept()
             link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            # wrk ends with a request under way. Each is so small that it comes as a whole.
+            # wrk stops with a request in flight. Requests are so small that each arrives in one read.
             with link, contextlib.suppress(ConnectionError):
                 while link.recv(4096):
                     link.sendall(answer)
@@ -127,6 +136,6 @@ def bare_server():
 
 
 def round_trip_seconds(port, seconds, arguments):
-    """One HTTP round trip over one connection of wrk."""
+    """The median time of an HTTP round trip over one connection."""
     result = wrk(types.SimpleNamespace(port=port), ("GET", "/", None, {}), 1, seconds, arguments)
     return result["p50"] / 1e6

@@ -1,4 +1,4 @@
-# What compare prints and writes: a Markdown table with ratios, and a chart.
+# Formats benchmark results as Markdown tables and as a chart.
 import html
 import statistics
 
@@ -10,13 +10,13 @@ def summary(values):
 
 
 def spread(values, form="{:,.0f}", unit=""):
-    """Median and range."""
+    """The median and the range, as text."""
     middle, low, high = (form.format(value) for value in summary(values).values())
     return f"{middle}{unit} ({low}–{high})"
 
 
 def times(values):
-    """Of ratios. With three places below one, for an eighth and a ninth to be two figures."""
+    """The median and range of ratios. Below 1 they have three decimals."""
     return spread(values, "{:.2f}" if statistics.median(values) >= 1 else "{:.3f}", " ×")
 
 
@@ -24,7 +24,7 @@ COMPARED = {"rate": "rate", "p99": "p99", "cpu": "CPU"}
 
 
 def ratios(results, contender, test, connections):
-    """Those of rast to a contender in each round, of what is compared; nothing for rast itself."""
+    """The ratios of rast to a contender for each round; empty for rast itself."""
     mine, theirs = (results.get((name, test, connections)) for name in ("rast", contender))
     if not mine or not theirs or contender == "rast":
         return {}
@@ -41,9 +41,9 @@ def markdown(head, rows):
 
 
 def table(results, contenders, connections):
-    """Markdown: one row a test, number of connections and contender."""
-    head = ["test", "connections", "contender", "rate", "p50, p99 ms", "CPU of all nodes, each µs"]
-    head += [f"{title} against it" for title in COMPARED.values()]
+    """A Markdown table with a row for each test, number of connections and contender."""
+    head = ["test", "connections", "contender", "rate", "p50, p99 ms", "CPU µs per request, all nodes"]
+    head += [f"rast / contender: {title}" for title in COMPARED.values()]
     rows = []
     for test, title in TESTS.items():
         for number in connections:
@@ -63,12 +63,12 @@ def table(results, contenders, connections):
 
 
 def memory(contenders, resident):
-    """Markdown: who was there, and what all processes of each took after the load."""
+    """A Markdown table of the contenders, with their memory after the load."""
     rows = []
     for one in contenders:
         sizes = [size / 1e6 for size in resident[one.name]]
         rows.append([one.name, one.version(), str(one.nodes), f"{sum(sizes):,.0f}", f"{max(sizes):,.0f}"])
-    return markdown(["contender", "version", "nodes", "resident after the load, all nodes: MB", "the largest: MB"], rows)
+    return markdown(["contender", "version", "nodes", "memory of all nodes, MB", "of the largest, MB"], rows)
 
 
 COLOURS = {
@@ -82,7 +82,7 @@ COLOURS = {
 
 
 def chart(results, contenders, connections, facts):
-    """An SVG of bars: requests a second, one group a test and number of connections; below it, how they came about."""
+    """An SVG bar chart of requests per second, with a group for each test and number of connections."""
     groups = [
         (test, number)
         for test in TESTS
@@ -109,7 +109,7 @@ def chart(results, contenders, connections, facts):
     return (
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{left + width + 190}" height="{y + 6}"'
         ' font-family="sans-serif" font-size="12"><rect width="100%" height="100%" fill="white"/>'
-        '<text x="8" y="24" font-size="15">Requests a second, medians; all nodes and the client on one machine</text>'
+        '<text x="8" y="24" font-size="15">Requests per second (median); all nodes and the client on one machine</text>'
         + "".join(parts)
         + "</svg>\n"
     )

@@ -1,16 +1,16 @@
-# Three nodes on one machine, to try rast out. From the root of the project:
+# Three nodes on one machine, to try rast. Run from the root of the project:
 #
 #     docker compose -f docker/compose.yaml up --build --detach
 #     curl -X PUT localhost:8001/kv/greeting -d hello
 #     docker compose -f docker/compose.yaml exec rast1 rast status
-#     docker compose -f docker/compose.yaml down            # --volumes: the data too
+#     docker compose -f docker/compose.yaml down            # with --volumes: deletes the data, too
 #
-# There is no authentication yet, neither of clients nor of peers (hence --insecure-peers): who reaches port 8001 may read
-# and write everything, and may pretend to be a node. So the nodes have a network of their own, which nothing else should
-# join, and the ports are published on loopback only.
+# Clients and peers are not authenticated yet (hence --insecure-peers): anyone who reaches port 8001 can read and write
+# everything, and can impersonate a node. So the nodes have a separate network, which nothing else should join, and the
+# ports are published on loopback only.
 #
-# --redirect=no: a client outside does not know the leader by the name that the nodes have for it, so a follower asks the
-# leader itself rather than redirect the client.
+# --redirect=no: clients outside cannot resolve the names of the nodes, so followers forward requests to the leader
+# instead of redirecting clients.
 
 name: rast
 
@@ -21,16 +21,16 @@ x-node: &node
   build:
     context: ..
     dockerfile: docker/Dockerfile
-  # A node that ended comes back with what its disk kept.
+  # A node that stops is restarted with its data.
   restart: unless-stopped
-  # SIGTERM hands leadership over and finishes what is under way: 5 s at most.
+  # On SIGTERM, a node transfers leadership and finishes its requests, for at most 5 s.
   stop_grace_period: 15s
   networks: [nodes]
-  # Only /data is written, and nothing but port 8001 is needed.
+  # A node writes only to /data, and needs only port 8001.
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # As in the Dockerfile; engines that build in the OCI format drop what stands there.
+  # As in the Dockerfile, because images in the OCI format lose its health check.
   healthcheck:
     test: ["CMD", "rast", "health"]
     interval: 10s
@@ -41,19 +41,19 @@ x-node: &node
 services:
   rast1:
     <<: *node
-    command: [serve, --id=1, "--listen=0.0.0.0:8001", --data=/data, *peers, --insecure-peers, --redirect=no]
+    command: [serve, --id=1, "--listen=*:8001", --data=/data, *peers, --insecure-peers, --redirect=no]
     ports: ["127.0.0.1:8001:8001"]
     volumes: ["data1:/data"]
 
   rast2:
     <<: *node
-    command: [serve, --id=2, "--listen=0.0.0.0:8001", --data=/data, *peers, --insecure-peers, --redirect=no]
+    command: [serve, --id=2, "--listen=*:8001", --data=/data, *peers, --insecure-peers, --redirect=no]
     ports: ["127.0.0.1:8002:8001"]
     volumes: ["data2:/data"]
 
   rast3:
     <<: *node
-    command: [serve, --id=3, "--listen=0.0.0.0:8001", --data=/data, *peers, --insecure-peers, --redirect=no]
+    command: [serve, --id=3, "--listen=*:8001", --data=/data, *peers, --insecure-peers, --redirect=no]
     ports: ["127.0.0.1:8003:8001"]
     volumes: ["data3:/data"]
 

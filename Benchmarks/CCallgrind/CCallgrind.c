@@ -1,5 +1,4 @@
-// Requests to callgrind: macros of its header, which are a few instructions without meaning to a processor. And the
-// allocator's entrances, counted on the way in: callgrind counts calls of what it does not collect too.
+// Controls callgrind by the client requests of its header, and counts allocations by wrapping malloc.
 #include "CCallgrind.h"
 
 #include <errno.h>

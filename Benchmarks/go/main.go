@@ -1,7 +1,7 @@
-// What a Go engineer would write, as a contender of Benchmarks/compare: net/http over hashicorp/raft with its bolt
-// store, synced, and all settings at their defaults. PUT /kv/KEY answers once the entry is applied. GET /kv/KEY is
-// linearizable by VerifyLeader, and with ?consistency=local it is what the node that is asked has. A node that does
-// not lead refuses the rest with 503, and sends nobody on.
+// Package main is a simple key-value server for Benchmarks/compare, as a Go engineer would write it: net/http and
+// hashicorp/raft with its bolt store, synced writes and default settings. PUT /kv/KEY responds once the entry is
+// applied. GET /kv/KEY is linearizable by VerifyLeader, or returns the node's own state with ?consistency=local. A
+// follower refuses all other requests with 503, and does not redirect.
 package main
 
 import (
@@ -24,7 +24,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb"
 )
 
-// Set by who builds it: the version of hashicorp/raft, which a build without modules does not know.
+// The version of hashicorp/raft. The build sets it with -ldflags, because builds without modules do not know it.
 var libraries = "hashicorp/raft"
 
 // The state that raft replicates.
@@ -54,7 +54,7 @@ func (s *store) Apply(entry *raft.Log) interface{} {
 	return nil
 }
 
-// The copy that is written while entries go on to be applied.
+// A copy of the values, which is saved while new entries are applied.
 type snapshot map[string][]byte
 
 func (s *store) Snapshot() (raft.FSMSnapshot, error) {
@@ -92,12 +92,12 @@ func (s *store) Restore(reader io.ReadCloser) error {
 type node struct {
 	*store
 	raft *raft.Raft
-	// It leads, and has applied all that earlier leaders acknowledged: without that VerifyLeader promises nothing.
+	// Whether the node leads and has applied all entries of earlier leaders. VerifyLeader alone does not ensure that.
 	leads atomic.Bool
 }
 
-// Raft waits for each of these to be taken, so `leads` is never that of an earlier term. The limit is for a barrier
-// that nobody takes, since the term is over.
+// Raft blocks until each change is received, so `leads` never belongs to an earlier term. The time limit is for a
+// barrier that fails because the term has ended.
 func (n *node) follow(changes <-chan bool) {
 	for elected := range changes {
 		n.leads.Store(false)
@@ -150,7 +150,7 @@ func started(address, data string, peers []string) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	// As Consul does: what was written last is sent to the peers without reading it back.
+	// A cache of recent entries, as in Consul, so that they are not read back from disk for the peers.
 	cached, err := raft.NewLogCache(512, disk)
 	if err != nil {
 		return nil, err

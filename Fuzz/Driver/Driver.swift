@@ -2,7 +2,7 @@
 import FuzzTargets
 import Glibc
 
-/// libFuzzer's entry, of which no header is installed with Swift.
+/// libFuzzer's entry point. Swift's toolchain has no header for it.
 @_silgen_name("LLVMFuzzerRunDriver")
 private func runFuzzer(
     _ count: UnsafeMutablePointer<Int32>,
@@ -38,7 +38,7 @@ enum Driver {
             exit(2)
         }
         chosen = target
-        // For the process's life.
+        // libFuzzer needs the arguments until the process ends.
         let words = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>.allocate(capacity: given.count)
         words[0] = strdup(given[0])
         for place in 2..<given.count { words[place - 1] = strdup(given[place]) }

@@ -1,4 +1,4 @@
-// A data directory in memory, without anything that befalls one: CrashTests have a disk for that.
+// A data directory in memory, without faults. For crashes, see CrashTests.
 import Journal
 import Wire
 
@@ -19,7 +19,7 @@ struct FuzzDisk: Storage {
         return Array(bytes[start..<min(start + count, bytes.count)])
     }
 
-    /// Puts bytes somewhere in a file, which grows as need be.
+    /// Writes bytes into a file, and extends it if needed.
     mutating func put(_ bytes: [UInt8], _ file: File, at offset: Int) {
         let end = offset + bytes.count
         let held = files[file]?.count ?? 0
@@ -27,14 +27,16 @@ struct FuzzDisk: Storage {
         files[file, default: []].replaceSubrange(offset..<end, with: bytes)
     }
 
-    mutating func carryOut(_ operation: Operation) {
+    mutating func carryOut(_ operation: DiskOperation) {
         switch operation.action {
-        case .write(let file, let offset, let pieces, _):
-            put(pieces.flatMap { $0.bytes[$0.range] }, file, at: Int(offset))
+        case .write(let file, let offset, let slices, _):
+            put(slices.flatMap { $0.bytes[$0.range] }, file, at: Int(offset))
         case .prepare(let file, let offset, let count):
+            if offset == 0, let bytes = files[file] { files[file] = Array(bytes.prefix(Int(count))) }
             put([UInt8](repeating: 0, count: Int(count)), file, at: Int(offset))
         case .rename(let from, let to): files[to] = files.removeValue(forKey: from)
         case .remove(let file): files[file] = nil
+        case .keep(let file): if !file.isUsableIfCorrupted { files[file] = nil }
         case .syncFolder: return
         }
     }

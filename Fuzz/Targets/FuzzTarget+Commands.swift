@@ -1,20 +1,20 @@
-// Commands of the log: whatever they are, two stores that apply them are equal, and a frozen copy stays.
+// Fuzzing commands: two stores that apply the same commands are equal, and a frozen copy does not change.
 import KeyValue
 
 extension FuzzTarget {
-    /// One command a line.
+    /// Takes one command per line.
     func feedCommands(_ bytes: [UInt8]) throws(Contradiction) {
         var one = Store()
         var other = Store()
-        for (place, line) in bytes.split(separator: 0x0A, omittingEmptySubsequences: false).enumerated() {
+        for (index, line) in bytes.split(separator: 0x0A, omittingEmptySubsequences: false).enumerated() {
             let command = Array(line)
             let frozen = one
-            let reply = one.apply(command.span, index: UInt64(place) + 1)
+            let reply = one.apply(command.span, index: UInt64(index) + 1)
             try expect(
-                other.apply(command.span, index: UInt64(place) + 1) == reply, "two stores, two replies")
+                other.apply(command.span, index: UInt64(index) + 1) == reply, "two stores, two replies")
             try expect(one.hash == other.hash && one.bytes == other.bytes, "two stores differ")
-            try expect(frozen.appliedIndex == UInt64(place), "a frozen copy has changed")
-            try expect(one.revision >= frozen.revision, "a revision that falls")
+            try expect(frozen.appliedIndex == UInt64(index), "a frozen copy has changed")
+            try expect(one.revision >= frozen.revision, "the revision has decreased")
             if case .malformed = reply {
                 try expect(one.revision == frozen.revision, "a malformed command changed something")
             }

@@ -1,20 +1,20 @@
-// Requests and responses: the same bytes mean the same, in whatever pieces they arrive (RFC 9112).
+// Fuzzing HTTP messages: the result must not depend on how the bytes are split (RFC 9112).
 import API
 import HTTP
 import KeyValue
 
-/// What some bytes were read as.
-private struct Reading {
+/// The result of parsing some bytes.
+private struct ParsedMessage {
     var numbers: [Int] = []
     var ranges: [Range<Int>?] = []
-    var content: [UInt8] = []
-    /// Where the next message begins; 0 where this one is not whole.
+    var body: [UInt8] = []
+    /// The offset of the next message; 0 if this one is incomplete.
     var end = 0
     var flaw: Flaw?
     var head: RequestHead?
 
-    func isSame(as other: Reading) -> Bool {
-        numbers == other.numbers && ranges == other.ranges && content == other.content && end == other.end
+    func isSame(as other: ParsedMessage) -> Bool {
+        numbers == other.numbers && ranges == other.ranges && body == other.body && end == other.end
             && flaw == other.flaw
     }
 }
@@ -28,30 +28,30 @@ extension FuzzTarget {
         try readAll(bytes, isRequest: false)
     }
 
-    /// Reads one message after the other, each at once, byte by byte, and in pieces of some bytes.
+    /// Parses one message after the other: at once, byte by byte, and in larger steps.
     private func readAll(_ bytes: [UInt8], isRequest: Bool) throws(Contradiction) {
         var start = 0
         for _ in 0..<8 where start < bytes.count {
             let unread = bytes.span.extracting(start..<bytes.count)
-            let whole = Reading(unread, step: .max, isRequest: isRequest)
-            try whole.check(count: unread.count)
+            let atOnce = ParsedMessage(unread, step: .max, isRequest: isRequest)
+            try atOnce.check(count: unread.count)
             for step in [1, 5, 64] {
-                let pieces = Reading(unread, step: step, isRequest: isRequest)
-                // Limits are looked at where a piece ends, so the flaw may be another, but not its presence.
+                let inSteps = ParsedMessage(unread, step: step, isRequest: isRequest)
+                // Limits are checked at the end of each step, so the error may differ, but there must be one.
                 try expect(
-                    pieces.isSame(as: whole) || pieces.flaw != nil && whole.flaw != nil,
-                    "in pieces of \(step): \(pieces); at once: \(whole)")
+                    inSteps.isSame(as: atOnce) || inSteps.flaw != nil && atOnce.flaw != nil,
+                    "in steps of \(step): \(inSteps); at once: \(atOnce)")
             }
-            guard whole.end > 0 else { return }
-            if let head = whole.head {
-                try understand(head, unread.extracting(0..<head.count))
+            guard atOnce.end > 0 else { return }
+            if let head = atOnce.head {
+                try interpret(head, unread.extracting(0..<head.count))
             }
-            start += whole.end
+            start += atOnce.end
         }
     }
 
-    /// What a request asks for; and what a list is answered.
-    func understand(_ head: RequestHead, _ bytes: Span<UInt8>) throws(Contradiction) {
+    /// Interprets a request, and responds to lists.
+    func interpret(_ head: RequestHead, _ bytes: Span<UInt8>) throws(Contradiction) {
         var scratch: [UInt8] = []
         var limits = RequestLimits()
         limits.valueBytesMax = 1_000
@@ -60,7 +60,7 @@ extension FuzzTarget {
             request = try Request(head, in: bytes, limits: limits, scratch: &scratch)
         } catch {
             var answer: [UInt8] = []
-            Answer(Context(node: 1), Manner(head)).append(error, to: &answer)
+            ResponseWriter(CommonFields(node: 1), ResponseOptions(head)).append(error, to: &answer)
             return
         }
         _ = Accept(head).quality(of: "application/json", in: bytes)
@@ -71,10 +71,14 @@ extension FuzzTarget {
         }
         if let listing = request.listing {
             var answer: [UInt8] = []
-            Answer(Context(node: 1), Manner(head)).appendPage(listing, of: Self.smallStore, to: &answer)
+            ResponseWriter(CommonFields(node: 1), ResponseOptions(head)).appendPage(
+                listing, of: Self.smallStore, to: &answer)
             var stream: [UInt8] = []
             var walk = ListWalk(listing)
-            Answer(Context(node: 1), Manner(head)).appendStreamHead(storeRevision: Revision(3), to: &stream)
+            ResponseWriter(CommonFields(node: 1), ResponseOptions(head)).appendStreamHead(
+                listing.tag(at: Revision(3)), to: &stream)
+            // A second request names the copy that the first has brought.
+            _ = listing.isUnchanged(in: Self.smallStore)
             for _ in 0..<8 where !walk.isOver {
                 walk.appendChunk(
                     from: Self.smallStore, now: .zero, bytesMax: 100, lines: &scratch, to: &stream)
@@ -84,26 +88,26 @@ extension FuzzTarget {
 
     private static let smallStore: Store = {
         var store = Store()
-        for (place, key) in ["a", "a/b", "a/b/c", "b", "b/ä", "c%2F", "z"].enumerated() {
+        for (position, key) in ["a", "a/b", "a/b/c", "b", "b/ä", "c%2F", "z"].enumerated() {
             var command: [UInt8] = []
             let key = Array(key.utf8)
             Command.appendPut(
                 key: key.span, value: key.span, contentType: [UInt8]().span, precondition: Precondition(),
                 at: ClusterTime(milliseconds: 1), to: &command)
-            _ = store.apply(command.span, index: UInt64(place) + 1)
+            _ = store.apply(command.span, index: UInt64(position) + 1)
         }
         return store
     }()
 }
 
-extension Reading {
-    /// The limits are small, so that small inputs reach them.
-    private static var limits: Limits {
-        Limits(requestLineBytesMax: 256, fieldBytesMax: 512, fieldCountMax: 12)
+extension ParsedMessage {
+    /// Small limits, so that small inputs reach them.
+    private static var limits: HeadLimits {
+        HeadLimits(requestLineBytesMax: 256, fieldBytesMax: 512, fieldCountMax: 12)
     }
-    private static let contentBytesMax = 4_096
+    private static let bodyBytesMax = 4_096
 
-    /// Reads the first message of `bytes`, which arrive `step` at a time.
+    /// Parses the first message of `bytes`, with `step` more bytes available each time.
     init(_ bytes: Span<UInt8>, step: Int, isRequest: Bool) {
         do throws(MessageError) {
             if isRequest {
@@ -156,18 +160,18 @@ extension Reading {
     private mutating func readContent(
         _ framing: Framing, at start: Int, of bytes: Span<UInt8>, _ arrived: Int, _ step: Int
     ) throws(MessageError) {
-        var decoder = ContentDecoder(framing, contentBytesMax: Self.contentBytesMax)
+        var decoder = BodyDecoder(framing, bodyBytesMax: Self.bodyBytesMax)
         var arrived = arrived
-        var place = start
+        var position = start
         while true {
-            switch try decoder.next(bytes.extracting(0..<arrived), at: &place) {
+            switch try decoder.next(bytes.extracting(0..<arrived), at: &position) {
             case .content(let range):
-                for place in range { content.append(bytes[place]) }
+                for position in range { body.append(bytes[position]) }
             case .needMore:
                 guard arrived < bytes.count else { return }
                 arrived = step < bytes.count - arrived ? arrived + step : bytes.count
             case .complete:
-                end = place
+                end = position
                 return
             }
         }
@@ -179,6 +183,6 @@ extension Reading {
                 range.lowerBound >= 0 && range.upperBound <= count, "\(range) is not in \(count) bytes")
         }
         try expect(end >= 0 && end <= count, "a message ends at \(end) of \(count)")
-        try expect(content.count <= Self.contentBytesMax, "more content than is taken")
+        try expect(body.count <= Self.bodyBytesMax, "the body exceeds its limit")
     }
 }

@@ -1,51 +1,51 @@
-// The scanner and the writer: what is read and written again is read as the same (RFC 8259).
+// Fuzzing JSON: written tokens must parse as the same tokens (RFC 8259).
 import JSON
 
-/// A token as it means, without the place at which it stood.
-private enum Meaning: Equatable {
-    case mark(Token)
+/// A token with its decoded value, without its position.
+private enum DecodedToken: Equatable {
+    case mark(JSONToken)
     case name([UInt8])
-    /// Also the bytes that it stands for as base64, if it does.
+    /// Also the decoded bytes if the string is valid base64.
     case string([UInt8], base64: [UInt8]?)
     case number([UInt8])
 }
 
 extension FuzzTarget {
     func feedJSON(_ bytes: [UInt8]) throws(Contradiction) {
-        let meanings: [Meaning]
-        do throws(SyntaxError) {
-            meanings = try Self.meanings(of: bytes)
+        let tokens: [DecodedToken]
+        do throws(JSONSyntaxError) {
+            tokens = try Self.tokens(of: bytes)
         } catch {
             try expect(error.offset >= 0 && error.offset <= bytes.count, "an error at \(error.offset)")
             try expect((try? Self.skip(bytes)) == nil, "a text with an error is skipped")
             return
         }
         try expect((try? Self.skip(bytes)) != nil, "a text without an error cannot be skipped")
-        let again = Self.write(meanings)
+        let again = Self.write(tokens)
         try expect(
-            (try? Self.meanings(of: again)) == meanings,
+            (try? Self.tokens(of: again)) == tokens,
             "written again as \(String(decoding: again, as: UTF8.self))")
-        for case .string(let text, let base64) in meanings {
+        for case .string(let text, let base64) in tokens {
             try expect(String(validating: text, as: UTF8.self) != nil, "a string that is not UTF-8")
             guard let base64 else { continue }
             var encoded: [UInt8] = []
             encoded.append(base64: base64.span)
-            // Strict: no two texts stand for the same bytes.
+            // Decoding is strict: different texts never decode to the same bytes.
             try expect(encoded == text, "base64 that is not strict")
         }
     }
 
-    private static func skip(_ bytes: [UInt8]) throws(SyntaxError) {
-        var scanner = Scanner()
+    private static func skip(_ bytes: [UInt8]) throws(JSONSyntaxError) {
+        var scanner = JSONScanner()
         try scanner.skipValue(in: bytes.span)
         guard try scanner.next(in: bytes.span) == .end else {
-            throw SyntaxError(at: scanner.position, .trailingBytes)
+            throw JSONSyntaxError(at: scanner.position, .trailingBytes)
         }
     }
 
-    private static func meanings(of bytes: [UInt8]) throws(SyntaxError) -> [Meaning] {
-        var scanner = Scanner()
-        var found: [Meaning] = []
+    private static func tokens(of bytes: [UInt8]) throws(JSONSyntaxError) -> [DecodedToken] {
+        var scanner = JSONScanner()
+        var found: [DecodedToken] = []
         while true {
             let token = try scanner.next(in: bytes.span)
             switch token {
@@ -62,16 +62,16 @@ extension FuzzTarget {
         }
     }
 
-    private static func meaning(of text: Text, in bytes: [UInt8]) -> [UInt8] {
+    private static func meaning(of text: JSONString, in bytes: [UInt8]) -> [UInt8] {
         var plain: [UInt8] = []
         text.append(from: bytes.span, to: &plain)
         return plain
     }
 
-    private static func write(_ meanings: [Meaning]) -> [UInt8] {
+    private static func write(_ tokens: [DecodedToken]) -> [UInt8] {
         var out: [UInt8] = []
         var mayNeedComma = false
-        for meaning in meanings {
+        for meaning in tokens {
             let isClosing = meaning == .mark(.objectEnd) || meaning == .mark(.arrayEnd)
             if mayNeedComma && !isClosing { out.append(UInt8(ascii: ",")) }
             mayNeedComma = true

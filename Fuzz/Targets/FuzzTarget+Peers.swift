@@ -1,13 +1,13 @@
-// What peers send: decoders of requests, answers and hellos, entries, and requests that are sent on.
+// Fuzzing peer messages: requests, responses, hellos, entries and forwarded requests.
 import API
 import Consensus
 import HTTP
 import Wire
 
-/// What a body was read as.
-private enum Said {
+/// The result of decoding a body.
+private enum DecodedBody {
     case hello(Hello)
-    case message(Envelope, entries: Range<Int>, Block?)
+    case message(Envelope, entries: Range<Int>, EntryBlock?)
 
     init(_ route: PeerRoute, isAnswer: Bool, _ body: [UInt8]) throws(WireError) {
         if route == .hello {
@@ -16,9 +16,9 @@ private enum Said {
             self = .message(try Envelope.answer(route, body.span), entries: body.count..<body.count, nil)
         } else {
             let (envelope, entries) = try Envelope.request(route, body.span)
-            var block: Block?
+            var block: EntryBlock?
             if case .append(let append) = envelope.message.body {
-                block = try Block(body.span, in: entries, after: append.after, runs: append.runs)
+                block = try EntryBlock(body.span, in: entries, after: append.after, runs: append.runs)
             }
             self = .message(envelope, entries: entries, block)
         }
@@ -26,35 +26,38 @@ private enum Said {
 }
 
 extension FuzzTarget {
-    /// The first byte says which route, whether question or answer, and whether checksums are set right, for
-    /// no chance ever would.
+    /// The first byte selects the route, request or response, and whether to fix the checksums of entries:
+    /// random ones are never valid.
     func feedPeers(_ bytes: [UInt8]) throws(Contradiction) {
         guard let selector = bytes.first else { return }
         var body = Array(bytes.dropFirst())
         if selector & 0x20 != 0 { Self.seal(&body) }
         let routes = PeerRoute.allCases
         let route = routes[Int(selector & 0xF) % routes.count]
-        let said: Said
+        let decoded: DecodedBody
         do throws(WireError) {
-            said = try Said(route, isAnswer: selector & 0x10 != 0, body)
+            decoded = try DecodedBody(route, isAnswer: selector & 0x10 != 0, body)
         } catch {
             try expect(error.offset >= 0 && error.offset <= body.count, "an error at \(error.offset)")
             return
         }
         var again: [UInt8] = []
-        switch said {
+        switch decoded {
         case .hello(let hello): hello.encode(into: &again)
         case .message(let envelope, let entries, let block):
             envelope.encode(into: &again)
-            try expect(block.map { $0.bytes == Array(body[entries]) } ?? true, "other entries than were sent")
+            try expect(
+                block.map { $0.bytes == Array(body[entries]) } ?? true,
+                "different entries than were "
+                    + "sent")
             body.removeSubrange(entries)
         }
-        // The line's end may be left out.
+        // The newline at the end is optional.
         let isSame = again == body || again == body + [0x0A] || again + [0x0A] == body
-        try expect(isSame, "read, and written as \(String(decoding: again, as: UTF8.self))")
+        try expect(isSame, "decoded, and encoded again as \(String(decoding: again, as: UTF8.self))")
     }
 
-    /// Sets the checksum of each line that begins as an entry does.
+    /// Sets the checksum of each line that looks like an entry.
     static func seal(_ bytes: inout [UInt8]) {
         let beginning = Array("{\"sum\":\"".utf8)
         var start = 0
@@ -71,27 +74,28 @@ extension FuzzTarget {
         }
     }
 
-    /// A request that was sent on, as the leader takes it; and with another first byte, the leader's answer,
-    /// as the follower passes it on.
+    /// Decodes a forwarded request as the leader does, or a leader's response as the follower does. The first
+    /// byte selects one.
     func feedProposals(_ bytes: [UInt8]) throws(Contradiction) {
         guard let selector = bytes.first else { return }
         let body = Array(bytes.dropFirst())
         if selector & 1 == 1 {
             var out: [UInt8] = []
-            let status = Answer(Context(node: 1), Manner()).append(forwarded: body.span, to: &out)
-            try expect(status != nil || out.isEmpty, "no answer, and yet something is passed on")
+            let status = ResponseWriter(CommonFields(node: 1), ResponseOptions()).append(
+                forwarded: body.span, to: &out)
+            try expect(status != nil || out.isEmpty, "an invalid response is forwarded")
             return
         }
-        let read: (forwarding: Forwarding, request: Int)
+        let read: (forwarding: ForwardingHeader, request: Int)
         do throws(WireError) {
-            read = try Forwarding.read(body.span)
+            read = try ForwardingHeader.read(body.span)
         } catch {
             try expect(error.offset >= 0 && error.offset <= body.count, "an error at \(error.offset)")
             return
         }
         var again: [UInt8] = []
         read.forwarding.encode(into: &again)
-        try expect(again == Array(body[..<read.request]), "read, and written differently")
+        try expect(again == Array(body[..<read.request]), "decoded, and encoded differently")
         try feedRequests(Array(body[read.request...]))
     }
 }

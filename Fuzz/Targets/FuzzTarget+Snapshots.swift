@@ -1,4 +1,5 @@
-// Snapshots and backups from any bytes: refused with a place, or a store that reads back as the same.
+// Fuzzing snapshots and backups: refused with a position, or decoded to a store that encodes and decodes to
+// itself.
 import Consensus
 import JSON
 import KeyValue
@@ -6,31 +7,36 @@ import Snapshot
 import Wire
 
 extension FuzzTarget {
-    /// The first byte says what the rest is: a snapshot as it is, rows that the harness puts between lines
-    /// with right checksums, or a backup.
+    /// The first byte selects the kind of input: a snapshot, rows to which valid checksums are added, or a
+    /// backup.
     func feedSnapshots(_ bytes: [UInt8]) throws(Contradiction) {
         guard let selector = bytes.first else { return }
         let rest = Array(bytes.dropFirst())
         if selector % 4 == 2 { return try Self.feedBackup(rest) }
         let file = selector % 4 == 0 ? rest : Self.assemble(rest, isRight: selector & 0x80 == 0)
-        let whole = Self.read(file, step: .max)
+        let atOnce = Self.read(file, step: .max)
         for step in [1, 11, 100] {
-            let pieces = Self.read(file, step: step)
+            let inSteps = Self.read(file, step: step)
             try expect(
-                pieces.problem == whole.problem, "in pieces: \(pieces.problem), at once: \(whole.problem)")
-            try expect(pieces.found?.sum == whole.found?.sum, "in pieces, and at once: two checksums")
+                inSteps.problem == atOnce.problem, "in steps: \(inSteps.problem), at once: \(atOnce.problem)")
+            try expect(inSteps.found?.sum == atOnce.found?.sum, "different checksums in steps and at once")
             try expect(
-                pieces.found?.store.count == whole.found?.store.count, "in pieces, and at once: two stores")
+                inSteps.found?.store.count == atOnce.found?.store.count,
+                "different stores in steps and at once"
+            )
         }
-        guard let found = whole.found else { return }
+        guard let found = atOnce.found else { return }
         try expect(found.bytes == UInt64(file.count), "\(found.bytes) bytes of \(file.count)")
-        try expect(found.store.count == Int(found.head.keys), "other keys than announced")
-        var encoder = SnapshotEncoder(head: found.head, store: found.store)
+        try expect(found.store.count == Int(found.head.keys), "the number of keys differs from the header")
+        try Self.applyFurtherCommands(found)
+        var encoder = SnapshotEncoder(found.head.metadata, of: found.store)
         var again: [UInt8] = []
-        while let piece = encoder.next() { again += piece }
+        while let chunk = encoder.next() { again += chunk }
         let second = Self.read(again, step: .max)
         try expect(
-            second.found?.head == found.head, "what was read and written is refused: \(second.problem)")
+            second.found?.head == found.head,
+            "a decoded snapshot is refused after encoding: "
+                + "\(second.problem)")
         var rows: [[UInt8]] = []
         found.store.forEach(in: KeyRange()) { record in
             rows.append(record.key)
@@ -40,7 +46,39 @@ extension FuzzTarget {
             if rows.first == record.key { rows.removeFirst() }
             return true
         }
-        try expect(rows.isEmpty, "other keys after the journey")
+        try expect(rows.isEmpty, "the keys differ after encoding and decoding")
+    }
+
+    /// An accepted state must accept every command, and must be valid after them.
+    private static func applyFurtherCommands(_ found: SnapshotDecoder.Decoded) throws(Contradiction) {
+        var store = found.store
+        store.history.checkInvariants()
+        let leases = #""1","9","9223372036854775807""#
+        let idempotencyKey = #""once":{"key":"K","request":"00000000000000000000000000000007"}"#
+        for command in [
+            #"{"at":9,"put":{"key":"a","value":"x","ttl":1000}}"#, #"{"at":9,"expire":[\#(leases)]}"#,
+            #"{"at":99999,"txn":{"then":[{"list":{"prefix":"","limit":9}},{"delete":{"prefix":"b"}}]}}"#,
+            #"{"at":99999,\#(idempotencyKey),"grant":{"ttl":1000}}"#,
+            #"{"at":99999,"deleteRange":{"start":""}}"#,
+            #"{"at":99999,"settings":{"historyEvents":1,"historyBytes":1}}"#,
+        ] {
+            _ = store.apply(Array(command.utf8).span, index: store.appliedIndex + 1)
+        }
+        store.history.checkInvariants()
+        let metadata = SnapshotMetadata(
+            cluster: found.head.cluster,
+            last: EntryID(term: found.head.last.term, index: LogIndex(store.appliedIndex)),
+            configuration: found.head.configuration)
+        var encoder = SnapshotEncoder(metadata, of: store)
+        var file: [UInt8] = []
+        while let chunk = encoder.next() { file += chunk }
+        let again = read(file, step: .max)
+        // No entry can follow the largest index.
+        guard metadata.last.index.rawValue <= maxSafeInteger else { return }
+        try expect(
+            again.found?.store.hash == store.hash,
+            "the store is refused after further commands: "
+                + "\(again.problem)")
     }
 
     private static func read(
@@ -48,11 +86,11 @@ extension FuzzTarget {
     ) -> (found: SnapshotDecoder.Decoded?, problem: String) {
         var decoder = SnapshotDecoder()
         do throws(SnapshotError) {
-            var place = 0
-            while place < file.count {
-                let end = step < file.count - place ? place + step : file.count
-                try decoder.feed(file.span.extracting(place..<end))
-                place = end
+            var position = 0
+            while position < file.count {
+                let end = step < file.count - position ? position + step : file.count
+                try decoder.feed(file.span.extracting(position..<end))
+                position = end
             }
             return (try decoder.finish(), "none")
         } catch {
@@ -72,17 +110,29 @@ extension FuzzTarget {
         }
     }
 
-    /// A header, blocks of the input's lines (an empty line begins another), and the last line.
+    /// Builds a snapshot from the input's lines. An empty line starts a new block.
     ///
-    /// `isRight`: they say of the rows what is true, as far as these can be read.
+    /// With `isRight`, the header's counts match the rows, as far as they can be parsed.
     private static func assemble(_ rows: [UInt8], isRight: Bool) -> [UInt8] {
-        let sizes = rows.split(separator: 0x0A).map { size(ofRow: Array($0)) }
+        let lines = rows.split(separator: 0x0A).map { Array($0) }
+        func count(_ names: String...) -> Int {
+            lines.count { line in names.contains { line.starts(with: "{\"\($0)\":".utf8) } }
+        }
+        let (leases, answers, events) = (
+            count("lease"), count("answer"), count("put", "delete", "expire")
+        )
+        let keys = lines.dropFirst(leases).dropLast(answers + events)
+        let first = events > 0 ? revision(ofRow: lines[lines.count - events]) : nil
         let head = SnapshotHead(
             cluster: ClusterID(high: 7, low: 9), last: EntryID(term: Term(2), index: LogIndex(40)),
-            configuration: Configuration(
+            configuration: ClusterConfiguration(
                 index: .zero, membership: Membership(voters: [NodeID(1), NodeID(2)])),
-            revision: 30, clusterTime: 5, hash: 6, keys: UInt64(sizes.count) + (isRight ? 0 : 1),
-            bytes: UInt64(sizes.reduce(0, +)))
+            revision: 30, clusterTime: 5, hash: 6, keys: UInt64(keys.count) + (isRight ? 0 : 1),
+            bytes: UInt64(keys.reduce(0) { $0 + size(ofRow: $1) }), leases: UInt64(leases),
+            answers: UInt64(answers),
+            history: SnapshotHead.HistorySummary(
+                events: UInt64(events), after: first.map { max($0, 2) - 1 } ?? 30, eventsMax: 100_000,
+                bytesMax: 64 << 20))
         var file: [UInt8] = []
         head.encode(into: &file)
         var sum = checksum(file.span, in: 0..<file.count)
@@ -114,12 +164,22 @@ extension FuzzTarget {
         return file
     }
 
-    /// The bytes of a row's key and value, if it can be read.
+    /// The revision in an event's row, limited to that of the store.
+    private static func revision(ofRow row: [UInt8]) -> UInt64 {
+        let name = Array("\"revision\":".utf8)
+        for position in row.indices where row[position...].starts(with: name) {
+            let digits = row[(position + name.count)...].prefix { $0 &- 0x30 < 10 }.prefix(2)
+            return min(digits.reduce(0) { $0 * 10 + UInt64($1 - 0x30) }, 30)
+        }
+        return 30
+    }
+
+    /// The size of a row's key and value, as far as it can be parsed.
     private static func size(ofRow row: [UInt8]) -> Int {
-        var scanner = Scanner()
+        var scanner = JSONScanner()
         var size = 0
         var name = ""
-        do throws(SyntaxError) {
+        do throws(JSONSyntaxError) {
             while true {
                 var plain: [UInt8] = []
                 switch try scanner.next(in: row.span) {

@@ -1,29 +1,29 @@
-// What is fed with bytes of any kind: each decoder of what comes from outside, and what must hold of it.
+// The fuzzing targets: each decoder of outside data, with the properties that must hold for every input.
 
-/// One decoder, or some that belong together, with the properties that any input must leave true.
+/// A decoder, or several related ones, with the properties that every input must satisfy.
 ///
-/// A trap is found by the fuzzer itself. What would go unnoticed (two readings of the same bytes, a range out
-/// of bounds, a log that is another after a restart) is a ``Contradiction``.
+/// The fuzzer itself detects traps. A ``Contradiction`` reports errors that would go unnoticed: different
+/// results for the same bytes, ranges out of bounds, or a changed log after a restart.
 public enum FuzzTarget: String, CaseIterable, Sendable {
-    /// Request heads and contents, in pieces of any size, and what they ask for.
+    /// Request headers and bodies, split at any position, and their meaning.
     case requests
-    /// Response heads and contents, as peers and the command line read them.
+    /// Response headers and bodies, as peers and the command line parse them.
     case responses
-    /// The JSON scanner, the meaning of strings, and the writer.
+    /// The JSON scanner, decoded strings, and the writer.
     case json
-    /// Commands as the store applies them.
+    /// Commands of the log, applied to a store.
     case commands
-    /// Transactions and leases as clients write them, and the commands that they become.
-    case contents
-    /// A data directory of valid and damaged pieces: vote, identity, segments, batches, entries.
+    /// Transactions and leases from clients, and the commands that they become.
+    case bodies
+    /// A data directory of valid and corrupted parts: vote, identity, segments, batches and entries.
     case journal
     /// Snapshots and backups.
     case snapshots
-    /// The bodies of peers' requests and answers.
+    /// Requests and responses between peers.
     case peers
-    /// One member among peers that say anything.
+    /// One member that receives arbitrary messages.
     case member
-    /// Requests of clients that another member sends on.
+    /// Client requests that another member forwards.
     case proposals
 
     public func feed(_ bytes: [UInt8]) throws(Contradiction) {
@@ -32,7 +32,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
         case .responses: try feedResponses(bytes)
         case .json: try feedJSON(bytes)
         case .commands: try feedCommands(bytes)
-        case .contents: try feedContents(bytes)
+        case .bodies: try feedBodies(bytes)
         case .journal: try feedJournal(bytes)
         case .snapshots: try feedSnapshots(bytes)
         case .peers: try feedPeers(bytes)
@@ -42,35 +42,35 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     }
 }
 
-/// Something that must hold for every input did not.
+/// A property that must hold for every input was violated.
 public struct Contradiction: Error, CustomStringConvertible {
     public let description: String
     init(_ description: String) { self.description = description }
 }
 
-/// Throws where `isTrue` is not.
+/// Throws if `isTrue` is false.
 func expect(_ isTrue: Bool, _ what: @autoclosure () -> String) throws(Contradiction) {
     if !isTrue { throw Contradiction(what()) }
 }
 
-/// Reads an input as a program: numbers and pieces, one after the other, and zeros after its end.
-struct Draw {
+/// Reads an input as a program: numbers and byte strings, and zeros after its end.
+struct FuzzInput {
     private let bytes: [UInt8]
-    private var place = 0
+    private var position = 0
     init(_ bytes: [UInt8]) { self.bytes = bytes }
 
-    var isAtEnd: Bool { place >= bytes.count }
+    var isAtEnd: Bool { position >= bytes.count }
 
     mutating func byte() -> UInt8 {
-        guard place < bytes.count else { return 0 }
-        defer { place += 1 }
-        return bytes[place]
+        guard position < bytes.count else { return 0 }
+        defer { position += 1 }
+        return bytes[position]
     }
 
     mutating func below(_ bound: Int) -> Int { Int(byte()) % bound }
     mutating func isTrue() -> Bool { byte() & 1 == 1 }
 
-    /// Mostly a small number; seldom a large one, also one that is over the limit of what is a number here.
+    /// Usually a small number, and sometimes a large one, also above the limit for numbers.
     mutating func number() -> UInt64 {
         let first = byte()
         if first < 0xF0 { return UInt64(first & 0x3F) }
@@ -83,15 +83,15 @@ struct Draw {
         }
     }
 
-    /// Some of the bytes that follow, at most `limit`.
-    mutating func piece(_ limit: Int = 255) -> [UInt8] {
-        let count = min(Int(byte()), limit, bytes.count - min(place, bytes.count))
-        defer { place += count }
-        return Array(bytes[place..<place + count])
+    /// Some of the next bytes, at most `limit`.
+    mutating func bytes(_ limit: Int = 255) -> [UInt8] {
+        let count = min(Int(byte()), limit, bytes.count - min(position, bytes.count))
+        defer { position += count }
+        return Array(bytes[position..<position + count])
     }
 
     mutating func rest() -> [UInt8] {
-        defer { place = bytes.count }
-        return place < bytes.count ? Array(bytes[place...]) : []
+        defer { position = bytes.count }
+        return position < bytes.count ? Array(bytes[position...]) : []
     }
 }

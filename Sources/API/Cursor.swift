@@ -1,28 +1,29 @@
-// Cursors: where a list goes on, as opaque base64url that any node can read (RFC 4648 §5, Interface §2).
+// Cursors of lists: opaque base64url that any node can decode (RFC 4648 §5, Interface §2).
 
-/// The bytes of a cursor: what the place is (0 key, 1 prefix), its bytes, the sum of place and parameters.
+/// The bytes of a cursor: the kind of position (0 key, 1 prefix), its bytes, and a checksum of all
+/// parameters.
 enum Cursor {
-    /// Appends the cursor with which a list of these parameters goes on after `place`.
-    static func append(_ place: ListPlace, of parameters: ListParameters, to out: inout [UInt8]) {
+    /// Appends the cursor that continues a list with these parameters after `position`.
+    static func append(_ position: ListPosition, of parameters: ListParameters, to out: inout [UInt8]) {
         var plain: [UInt8]
-        switch place {
+        switch position {
         case .key(let key): plain = [0] + key
         case .prefix(let prefix): plain = [1] + prefix
         }
-        let sum = self.sum(plain, parameters)
+        let checksum = self.checksum(plain, parameters)
         for shift in stride(from: UInt64(0), to: 64, by: 8) {
-            plain.append(UInt8(truncatingIfNeeded: sum &>> shift))
+            plain.append(UInt8(truncatingIfNeeded: checksum &>> shift))
         }
         append(base64URL: plain, to: &out)
     }
 
-    /// The place that a cursor names; nil: it is none of this list.
-    static func place(_ text: Span<UInt8>, of parameters: ListParameters) -> ListPlace? {
+    /// Decodes a cursor; nil if it does not belong to a list with these parameters.
+    static func position(_ text: Span<UInt8>, of parameters: ListParameters) -> ListPosition? {
         guard var plain = decode(text), plain.count > 9 else { return nil }
-        var sum: UInt64 = 0
-        for byte in plain.suffix(8).reversed() { sum = sum &<< 8 | UInt64(byte) }
+        var checksum: UInt64 = 0
+        for byte in plain.suffix(8).reversed() { checksum = checksum &<< 8 | UInt64(byte) }
         plain.removeLast(8)
-        guard self.sum(plain, parameters) == sum else { return nil }
+        guard self.checksum(plain, parameters) == checksum else { return nil }
         let bytes = Array(plain.dropFirst())
         switch plain[0] {
         case 0: return .key(bytes)
@@ -31,11 +32,11 @@ enum Cursor {
         }
     }
 
-    private static func sum(_ place: [UInt8], _ parameters: ListParameters) -> UInt64 {
-        var sum = Sum()
-        parameters.mix(into: &sum)
-        sum.mix(place)
-        return sum.value
+    private static func checksum(_ position: [UInt8], _ parameters: ListParameters) -> UInt64 {
+        var checksum = Checksum()
+        parameters.mix(into: &checksum)
+        checksum.mix(position)
+        return checksum.value
     }
 
     private static let digits: StaticString =
@@ -57,7 +58,7 @@ enum Cursor {
 
     private static func digit(_ bits: UInt32) -> UInt8 { unsafe digits.utf8Start[Int(bits & 0x3F)] }
 
-    /// Nil: it is not strict base64url without padding.
+    /// Decodes strict base64url without padding; nil if it is malformed.
     private static func decode(_ text: Span<UInt8>) -> [UInt8]? {
         guard text.count % 4 != 1 else { return nil }
         var bytes: [UInt8] = []
@@ -72,7 +73,7 @@ enum Cursor {
                 bytes.append(UInt8(truncatingIfNeeded: bits >> UInt32(count)))
             }
         }
-        // What is left over must be zero, so that a place has one cursor only.
+        // The remaining bits must be zero, so that each position has only one cursor.
         return bits & (1 << UInt32(count) - 1) == 0 ? bytes : nil
     }
 

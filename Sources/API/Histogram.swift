@@ -1,13 +1,13 @@
-// A histogram of durations whose bounds double, so that the place of a duration is one instruction away.
+// A histogram of durations. Its bounds double, so that a bucket is found without a search.
 
-/// How many durations fell below each of 18 bounds, from 50 µs to 6.5536 s, each twice the one before.
+/// Counts durations by 18 bounds, from 50 µs to 6.5536 s. Each bound is twice the previous one.
 public struct Histogram: Sendable {
-    /// The last one counts what is longer than every bound.
+    /// The last bucket has the durations above all bounds.
     private var counts = InlineArray<19, UInt64>(repeating: 0)
     public private(set) var count: UInt64 = 0
     public private(set) var sumNanoseconds: UInt64 = 0
 
-    /// How many bounds there are.
+    /// The number of bounds.
     public static let boundsCount = 18
     private static let firstBoundNanoseconds: UInt64 = 50_000
 
@@ -21,13 +21,13 @@ public struct Histogram: Sendable {
         sumNanoseconds &+= nanoseconds
     }
 
-    /// A bound in nanoseconds; `index` is below ``boundsCount``.
+    /// A bound in nanoseconds. `index` must be less than ``boundsCount``.
     public static func bound(_ index: Int) -> UInt64 { firstBoundNanoseconds << UInt64(index) }
 
-    /// How many durations were at most as long as that bound.
+    /// The number of durations up to this bound.
     public func count(upTo index: Int) -> UInt64 {
         var total: UInt64 = 0
-        for place in 0...index { total &+= counts[place] }
+        for bucket in 0...index { total &+= counts[bucket] }
         return total
     }
 }

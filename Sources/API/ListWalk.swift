@@ -1,49 +1,50 @@
-// A list on its way through the store: entries and folded prefixes in order, from wherever it stood.
+// Iterates over the store for a list: keys, and prefixes that are folded by a delimiter.
 internal import JSON
 internal import KeyValue
 
-/// Goes through the store as a list asks, item by item, and remembers where it stands.
+/// Iterates over the items of a list, and remembers its position.
 public struct ListWalk: Sendable {
-    /// What a list is made of.
+    /// An item of a list.
     enum Item {
         case entry(Record)
-        /// All keys that begin with these bytes, folded by the delimiter.
+        /// All keys with this prefix, folded by the delimiter.
         case prefix([UInt8])
     }
 
-    let listing: Listing
+    let listing: ListRequest
     private let delimiter: Delimiter?
-    /// After the last item that was taken.
-    private(set) var place: ListPlace?
-    /// Nothing more follows.
+    /// The position after the last item that was accepted.
+    private(set) var position: ListPosition?
+    /// Whether the list has ended.
     public private(set) var isOver = false
     private var left: Int
 
-    public init(_ listing: Listing) {
+    public init(_ listing: ListRequest) {
         self.listing = listing
         let delimiter = listing.parameters.delimiter
         self.delimiter = delimiter.isEmpty ? nil : Delimiter(delimiter)
-        place = listing.place
+        position = listing.position
         left = listing.limit
     }
 
-    /// Hands items to `body` until it answers false, which leaves that item to the next call, or the list's
-    /// limit is reached.
+    /// Calls `body` with items until it returns false, or the list's limit is reached. The next call repeats
+    /// the item for which `body` returned false.
     mutating func forEach(in store: borrowing Store, _ body: (Item) -> Bool) {
         var goesOn = true
         while goesOn, !isOver {
-            guard let range = listing.range(after: place) else {
+            guard let range = listing.range(after: position) else {
                 isOver = true
                 return
             }
             goesOn = walk(range, in: store, body)
         }
-        // What a page leaves is for its cursor; a stream has none, and ends.
+        // A page continues with its cursor. A stream has no cursor, so it ends at its limit.
         if listing.isStream, left == 0 { isOver = true }
     }
 
-    /// One way through the tree: up to the end, or up to a prefix, behind which the next one begins. Answers
-    /// whether there is more to be done.
+    /// Iterates to the end of the range, or to a folded prefix. After a prefix, the next range begins.
+    ///
+    /// - Returns: whether the list continues with another range.
     private mutating func walk(
         _ range: KeyRange, in store: borrowing Store, _ body: (Item) -> Bool
     ) -> Bool {
@@ -54,7 +55,7 @@ public struct ListWalk: Sendable {
         let delimiter = delimiter
         let start = listing.parameters.prefix.count
         store.forEach(in: range, reversed: listing.parameters.isReverse) { record in
-            // An item more than the limit was there: the list goes on.
+            // There is another item after the limit, so the list has not ended.
             guard left > 0 else {
                 isStopped = true
                 return false
@@ -73,9 +74,9 @@ public struct ListWalk: Sendable {
             return true
         }
         self.left = left
-        if let last { place = .key(last.key) }
+        if let last { position = .key(last.key) }
         if let folded {
-            place = .prefix(folded)
+            position = .prefix(folded)
             self.left -= 1
             return true
         }
@@ -84,27 +85,27 @@ public struct ListWalk: Sendable {
     }
 }
 
-/// What keys are folded at. It is found in time that grows with the key alone, whatever both are made of
-/// (Knuth, Morris, Pratt): a list of many keys is made in one piece.
+/// Finds the delimiter in keys. The time is linear in the length of the key, for all inputs (Knuth, Morris,
+/// Pratt), because a page with many keys is built without interruption.
 struct Delimiter: Sendable {
     private let bytes: [UInt8]
-    /// Of so many bytes that match, so many match still where the next one does not.
+    /// The failure function: if the byte after `n` matching bytes differs, `borders[n]` bytes still match.
     private let borders: [Int]
 
     /// - Precondition: `bytes` are not empty.
     init(_ bytes: [UInt8]) {
         var borders = Array(repeating: 0, count: bytes.count + 1)
         var border = 0
-        for place in 1..<bytes.count {
-            while border > 0, bytes[place] != bytes[border] { border = borders[border] }
-            if bytes[place] == bytes[border] { border += 1 }
-            borders[place + 1] = border
+        for index in 1..<bytes.count {
+            while border > 0, bytes[index] != bytes[border] { border = borders[border] }
+            if bytes[index] == bytes[border] { border += 1 }
+            borders[index + 1] = border
         }
         self.bytes = bytes
         self.borders = borders
     }
 
-    /// The offset behind its first occurrence from `start` on; nil: there is none.
+    /// The offset after the first occurrence from `start` on; nil if there is none.
     func end(in key: Span<UInt8>, from start: Int) -> Int? {
         var matched = 0
         var offset = start
@@ -117,7 +118,7 @@ struct Delimiter: Sendable {
         return nil
     }
 
-    /// The prefix that stands for this key and all alike; nil: the key stands for itself.
+    /// The prefix that this key is folded into; nil if the key stays an item of its own.
     fileprivate func fold(_ record: Record, from start: Int) -> [UInt8]? {
         record.withKey { key in
             guard let end = end(in: key, from: start) else { return nil }

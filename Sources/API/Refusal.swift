@@ -1,9 +1,9 @@
-// Why a request is not served: what becomes a problem body (RFC 9457, Interface §5).
+// Errors of requests, which are sent as problem objects (RFC 9457, Interface §5).
 public import HTTP
 internal import KeyValue
 
-/// What programs match on in a problem (Interface §5).
-public enum Code: String, Sendable, CaseIterable {
+/// The error codes of problem objects, for programs (Interface §5).
+public enum ErrorCode: String, Sendable, CaseIterable {
     case notLeader = "not_leader"
     case badRequest = "bad_request"
     case badKey = "bad_key"
@@ -42,21 +42,23 @@ public enum Code: String, Sendable, CaseIterable {
     case timeout
     case badVersion = "bad_version"
     case diskFull = "disk_full"
+    case storeFull = "store_full"
 }
 
-/// A request that is answered with a problem and nothing else.
+/// An error that is sent as a problem object.
 public struct Refusal: Error, Equatable, Sendable {
     public let status: Int
-    public let code: Code
-    /// What is wrong and where, for people.
+    public let code: ErrorCode
+    /// A description for people: the problem, and its position.
     public let detail: String
-    /// The route whose methods the Allow field names.
+    /// The route whose methods are in the Allow field.
     public let allowing: Route?
-    /// The seconds of a Retry-After field; on every 429 and 503.
+    /// The value of the Retry-After field. Every 429 and 503 has one.
     public let retryAfterSeconds: Int?
 
     public init(
-        _ status: Int, _ code: Code, _ detail: String, allowing: Route? = nil, retryAfterSeconds: Int? = nil
+        _ status: Int, _ code: ErrorCode, _ detail: String, allowing: Route? = nil,
+        retryAfterSeconds: Int? = nil
     ) {
         self.status = status
         self.code = code
@@ -65,14 +67,14 @@ public struct Refusal: Error, Equatable, Sendable {
         self.retryAfterSeconds = retryAfterSeconds ?? (status == 429 || status == 503 ? 1 : nil)
     }
 
-    /// A message that could not be read. Its connection is to be closed after the answer.
+    /// A message that cannot be parsed. Its connection must be closed after the response.
     ///
     /// - Parameters:
-    ///   - error: what is wrong with it.
-    ///   - limits: those that its head was read with.
-    ///   - contentBytesMax: how much of content is taken.
-    public init(_ error: MessageError, limits: Limits = Limits(), contentBytesMax: Int? = nil) {
-        let code: Code =
+    ///   - error: the parser's error.
+    ///   - limits: the limits of its head.
+    ///   - bodyBytesMax: the maximum length of the body.
+    public init(_ error: MessageError, limits: HeadLimits = HeadLimits(), bodyBytesMax: Int? = nil) {
+        let code: ErrorCode =
             switch error.status {
             case 413: .tooLarge
             case 414, 431: .headTooLarge
@@ -84,33 +86,33 @@ public struct Refusal: Error, Equatable, Sendable {
             case .requestLineTooLong: "\(limits.requestLineBytesMax) bytes"
             case .headTooLarge: "\(limits.fieldBytesMax) bytes"
             case .tooManyFields: "\(limits.fieldCountMax)"
-            case .contentTooLarge: contentBytesMax.map { "\($0) bytes" }
+            case .contentTooLarge: bodyBytesMax.map { "\($0) bytes" }
             default: nil
             }
-        let limit = most.map { ", which is \($0) at most" } ?? ""
+        let limit = most.map { " (at most \($0))" } ?? ""
         self.init(error.status, code, "At byte \(error.offset): \(error.message)\(limit).")
     }
 
-    /// The message did not arrive in time. Its connection is to be closed after the answer.
+    /// The message did not arrive in time. Its connection must be closed after the response.
     public static let requestTimeout = Refusal(408, .requestTimeout, "The request did not arrive in time.")
-    /// A bound of the queue or of memory is reached; certainly not applied.
+    /// A limit of the queue or of memory is reached. The request was not applied.
     public static let overloaded = Refusal(
         429, .overloaded, "Too many requests are under way; nothing was applied.")
-    /// Connections hold as much as they may together; certainly not applied.
-    public static let crowded = Refusal(
-        429, .overloaded, "Contents and answers take as much memory as they may; nothing was applied.")
-    /// As many backups as there may be at a time are under way.
+    /// The connections together use the maximum memory. The request was not applied.
+    public static let bodyMemoryFull = Refusal(
+        429, .overloaded, "Request and response bodies use the maximum memory; nothing was applied.")
+    /// The maximum number of backups is in progress.
     public static let tooManyBackups = Refusal(
-        429, .overloaded, "Four backups are under way on this node; try again when one is done.")
-    /// This node is on its way down.
+        429, .overloaded, "This node is already sending four backups; try again when one has ended.")
+    /// This node is shutting down.
     public static let shuttingDown = Refusal(503, .shuttingDown, "This node is shutting down.")
-    /// No further connection is taken.
+    /// The maximum number of connections is open.
     public static let tooManyConnections = Refusal(
         503, .tooManyConnections, "This node has too many connections.")
-    /// The write was refused before it was proposed.
+    /// The disk is full. The write was refused before it was proposed.
     public static let diskFull = Refusal(507, .diskFull, "The disk is full; nothing was applied.")
 
-    /// A range delete or a transaction was too large to be applied: so many keys would change.
+    /// A range delete or a transaction would change too many keys.
     static func tooManyKeys(_ count: Int) -> Refusal {
         let most = Transaction.changesMax
         return Refusal(
@@ -118,41 +120,44 @@ public struct Refusal: Error, Equatable, Sendable {
             "\(count) keys would change at once, and at most \(most) may: delete in parts. "
                 + "Nothing was changed.")
     }
-    /// A transaction was not applied, for it reads too much.
+    /// A transaction was not applied, because its response would be too large.
     public static let answerTooLarge = Refusal(
         400, .answerTooLarge,
         "The answer would be larger than \(Transaction.answerBytesMax) bytes. Nothing was changed.")
 
-    /// A transaction with an idempotency key was not applied, for its answer cannot be kept.
+    /// A transaction with an idempotency key was not applied, because its response is too large to store.
     public static let answerTooLargeToKeep = Refusal(
         400, .answerTooLarge,
-        "With an Idempotency-Key an answer has at most \(Once.answerBytesMax) bytes. Nothing was changed.")
-    /// A lease has as many keys as it may.
+        """
+        With an Idempotency-Key an answer has at most \(IdempotencyKey.answerBytesMax) bytes. Nothing was \
+        changed.
+        """)
+    /// The lease has the maximum number of keys.
     public static let leaseFull = Refusal(
         422, .tooManyKeys, "The lease holds \(Lease.keysMax) keys already; nothing was changed.")
-    /// A write names a lease that is not there.
+    /// `409`: the lease that a write names does not exist.
     public static let noSuchLease = Refusal(
         409, .leaseNotFound, "There is no such lease: it has expired, or was revoked. Nothing was changed.")
-    /// The lease that the request is about is not there.
+    /// `404`: the lease in the request's path does not exist.
     public static let leaseAbsent = Refusal(
         404, .leaseNotFound, "There is no such lease: it has expired, was revoked, or never was.")
     public static let leaseExists = Refusal(409, .leaseExists, "There is a lease of this id.")
     /// The idempotency key was used for another request.
     public static let keyReused = Refusal(
         422, .idempotencyKeyReused, "This Idempotency-Key was used for another request; nothing was changed.")
-    /// As many idempotency keys are kept as may be.
+    /// The maximum number of idempotency keys is stored.
     public static let keysFull = Refusal(
         429, .idempotencyFull,
-        "No further Idempotency-Key can be kept before older ones are ten minutes old; nothing was applied.",
+        "The maximum number of idempotency keys of the last ten minutes is stored; nothing was applied.",
         retryAfterSeconds: 60)
 
-    /// A content that is larger than it may be.
+    /// `413`: the body is too large.
     public static func tooLarge(bytesMax: Int) -> Refusal {
         Refusal(413, .tooLarge, "The content is larger than the \(bytesMax) bytes that this node takes.")
     }
 
-    /// What the contract has and this version does not.
-    public static func notBuilt(_ what: String) -> Refusal {
+    /// `501`: the API has this, but this version does not implement it.
+    public static func notImplemented(_ what: String) -> Refusal {
         Refusal(501, .notImplemented, "\(what) is not built yet.")
     }
 

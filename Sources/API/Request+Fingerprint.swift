@@ -1,20 +1,22 @@
-// What a request under an idempotency key is, in 128 bits: the same again, or another one (Interface §6).
+// Hashes requests with an idempotency key, to tell repeated requests from other ones (Interface §6).
 public import HTTP
 internal import JSON
 public import KeyValue
 
 extension Request {
-    /// The client's own name for this write, and what it asks for; nil: it has no name.
+    /// The idempotency key and the hash of this request; nil if it has no key.
     ///
-    /// The same request gives the same, on every node: method, path, query (but for `timeout` and
-    /// `redirect`), Content-Type, conditions and content.
+    /// The hash is the same on every node. It covers method, path, query (except `timeout` and `redirect`),
+    /// Content-Type, conditions and body.
     ///
     /// - Parameters:
     ///   - head: the request's head.
-    ///   - bytes: the bytes in which it stands.
-    ///   - content: the content, decoded.
-    /// - Returns: both, if it has a name.
-    public func once(_ head: borrowing RequestHead, in bytes: Span<UInt8>, content: Span<UInt8>) -> Once? {
+    ///   - bytes: the bytes that contain the head.
+    ///   - content: the decoded body.
+    /// - Returns: the key with the fingerprint; nil if the request has no key.
+    public func idempotencyKey(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>, content: Span<UInt8>
+    ) -> IdempotencyKey? {
         guard let idempotencyKey else { return nil }
         var key: [UInt8] = []
         key.append(bytes: bytes.extracting(idempotencyKey))
@@ -40,32 +42,43 @@ extension Request {
             hash.end()
         }
         hash.mix(content)
-        return Once(key: key, request: hash.value)
+        return IdempotencyKey(key: key, request: hash.value)
     }
 }
 
-/// Two chains of 64 bits over parts of bytes, each with its length: against chance, not against a forger, who
-/// could only be refused his own requests.
+/// Two chains of 64 bits over byte strings and their lengths. They detect accidental reuse of a key, not
+/// forgery: a forger could only have requests of his own refused.
 private struct RequestHash {
     private var words: (UInt64, UInt64) = (0x243F_6A88_85A3_08D3, 0x1319_8A2E_0370_7344)
 
-    var value: Once.Fingerprint { Once.Fingerprint(high: words.0, low: words.1) }
+    var value: IdempotencyKey.Fingerprint { IdempotencyKey.Fingerprint(high: words.0, low: words.1) }
 
-    /// A list of parts is over.
+    /// Marks the end of a list.
     mutating func end() { mix(.max) }
 
+    /// Mixes in the count, then eight bytes at a time. For the rest, it uses the last eight bytes.
     mutating func mix(_ bytes: Span<UInt8>) {
         mix(UInt64(bytes.count))
-        var word: UInt64 = 0
-        for place in bytes.indices {
-            word = word &<< 8 | UInt64(bytes[place])
-            if place & 7 == 7 { mix(word) }
+        var offset = 0
+        while offset &+ 8 <= bytes.count {
+            mix(word(bytes, at: offset))
+            offset &+= 8
         }
-        if bytes.count & 7 != 0 { mix(word) }
+        if offset == bytes.count { return }
+        if offset > 0 { return mix(word(bytes, at: bytes.count - 8)) }
+        var last: UInt64 = 0
+        for offset in bytes.indices { last = last << 8 | UInt64(bytes[offset]) }
+        mix(last)
     }
 
-    /// Both steps can be undone, so that no part is lost; the two differ, so that what meets in one does
-    /// not in the other.
+    /// The eight bytes at `offset`, big-endian.
+    @inline(__always)
+    private func word(_ bytes: Span<UInt8>, at offset: Int) -> UInt64 {
+        UInt64(bigEndian: unsafe bytes.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self))
+    }
+
+    /// Both steps are invertible, so that no part is lost. They differ, so that parts which collide in one do
+    /// not collide in the other.
     @inline(__always)
     private mutating func mix(_ word: UInt64) {
         words.0 = (words.0 ^ word) &* 0x9FB2_1C65_1E98_DF25

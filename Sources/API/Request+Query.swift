@@ -1,14 +1,14 @@
-// The parameters of a query: each known, each once, each with a value of its kind (Interface §1, §2).
+// Parses query parameters. Each must be known, valid, and given once (Interface §1, §2).
 internal import HTTP
 internal import JSON
 internal import KeyValue
 
-/// The parameters that a route of this version has, or is to have.
-private enum Name: UInt8, CaseIterable {
+/// The query parameters of all routes.
+private enum QueryParameter: UInt8, CaseIterable {
     case timeout, redirect, format, consistency, verbose
     case ttl, lease, wait, after, minRevision
     case prefix, start, end, limit, keys, delimiter, reverse, cursor, all
-    case key, since
+    case key, since, initial
 
     var text: StaticString {
         switch self {
@@ -33,10 +33,11 @@ private enum Name: UInt8, CaseIterable {
         case .all: "all"
         case .key: "key"
         case .since: "since"
+        case .initial: "initial"
         }
     }
 
-    func belongs(to action: Action) -> Bool {
+    func belongs(to action: RequestAction) -> Bool {
         switch self {
         case .timeout where action == .watch: true
         case .timeout, .redirect:
@@ -48,11 +49,12 @@ private enum Name: UInt8, CaseIterable {
                 false
             }
         case .consistency, .minRevision: action == .read || action == .list || action == .backup
-        case .format, .wait, .after: action == .read
+        case .format: action == .read
+        case .wait, .after: action == .read || action == .list
         case .ttl, .lease: action == .put
         case .verbose: if case .ready = action { true } else { false }
         case .prefix where action == .watch: true
-        case .key, .since: action == .watch
+        case .key, .since, .initial: action == .watch
         case .prefix, .start, .end: action == .list || action == .deleteRange
         case .limit, .cursor: action == .list || action == .leases
         case .keys, .delimiter, .reverse: action == .list
@@ -60,29 +62,29 @@ private enum Name: UInt8, CaseIterable {
         }
     }
 
-    /// Whether it says something of the request itself, and its value is only looked at.
-    var isOfRequest: Bool {
+    /// Whether it is a property of the request itself. Its value is then read without a copy.
+    var isRequestProperty: Bool {
         switch self {
         case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .minRevision: true
         case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
-            .since:
+            .since, .initial:
             false
         }
     }
 
-    /// Whether its value is bytes: a name alone then says nothing.
-    var isBytes: Bool {
+    /// Whether its value is a byte string. A name without a value is then empty, not `true`.
+    var isByteString: Bool {
         switch self {
         case .prefix, .start, .end, .delimiter, .cursor, .key: true
         case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .wait, .after, .minRevision,
-            .limit, .keys, .reverse, .all, .since:
+            .limit, .keys, .reverse, .all, .since, .initial:
             false
         }
     }
 }
 
 extension Request {
-    /// Reads all parameters: those that say what is in a list go to `list`. Answers the cursor.
+    /// Parses all parameters. Those of lists are stored in `list`. Returns the cursor.
     mutating func readQuery(
         _ head: borrowing RequestHead, in bytes: Span<UInt8>, list: inout ListParameters
     ) throws(Refusal) -> [UInt8]? {
@@ -91,27 +93,27 @@ extension Request {
         var cursor: [UInt8]?
         var (wait, after): (UInt64?, Revision?)
         while let parameter = parameters.next(in: bytes) {
-            guard let name = known(parameter, in: bytes) else {
+            guard let name = find(parameter, in: bytes) else {
                 throw Refusal(
                     400, .unknownParameter,
-                    "\(route.name) has no parameter \"\(shown(parameter.name, in: bytes))\".")
+                    "\(route.name) has no parameter \"\(excerpt(parameter.name, in: bytes))\".")
             }
             let bit: UInt32 = 1 << UInt32(name.rawValue)
             guard seen & bit == 0 else {
                 throw Refusal(400, .unknownParameter, "The parameter \"\(name.text)\" is given twice.")
             }
             seen |= bit
-            if name.isOfRequest, let range = parameter.value, isAsWritten(range, in: bytes) {
+            if name.isRequestProperty, let range = parameter.value, isPlain(range, in: bytes) {
                 try read(name, bytes.extracting(range))
                 continue
             }
             let value = try decodedValue(parameter, of: name, in: bytes)
             switch name {
             case .cursor: cursor = value
-            case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since:
+            case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial:
                 try read(name, value, into: &list)
             case .wait:
-                guard let time = milliseconds(value.span), time <= KeyWait.millisecondsMax else {
+                guard let time = milliseconds(value.span), time <= WaitRequest.millisecondsMax else {
                     throw Refusal.badRequest("wait is a time up to 10m, as in wait=30s.")
                 }
                 wait = time
@@ -125,40 +127,41 @@ extension Request {
             }
         }
         if let wait {
-            more = .wait(KeyWait(milliseconds: wait, after: after))
+            details = .wait(WaitRequest(milliseconds: wait, after: after))
         } else if after != nil {
             throw Refusal.badRequest("after goes with wait, as in wait=30s&after=7.")
         }
         return cursor
     }
 
-    private func known(_ parameter: Parameter, in bytes: Span<UInt8>) -> Name? {
-        for name in Name.allCases where name.belongs(to: action) && parameter.isNamed(name.text, in: bytes) {
+    private func find(_ parameter: Parameter, in bytes: Span<UInt8>) -> QueryParameter? {
+        for name in QueryParameter.allCases
+        where name.belongs(to: action) && parameter.isNamed(name.text, in: bytes) {
             return name
         }
         return nil
     }
 
-    /// A part of a query for people to read, cut to a bearable length.
-    private func shown(_ range: Range<Int>, in bytes: Span<UInt8>) -> String {
+    /// A part of a query for error messages, limited to 64 bytes.
+    private func excerpt(_ range: Range<Int>, in bytes: Span<UInt8>) -> String {
         var text: [UInt8] = []
         for offset in range.prefix(64) { text.append(bytes[offset]) }
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Whether a value has nothing that would have to be decoded.
-    private func isAsWritten(_ range: Range<Int>, in bytes: Span<UInt8>) -> Bool {
+    /// Whether the value needs no decoding.
+    private func isPlain(_ range: Range<Int>, in bytes: Span<UInt8>) -> Bool {
         for offset in range where bytes[offset] == UInt8(ascii: "%") || bytes[offset] == UInt8(ascii: "+") {
             return false
         }
         return true
     }
 
-    /// A name alone means `true`.
+    /// The decoded value. A name without a value means `true`.
     private func decodedValue(
-        _ parameter: Parameter, of name: Name, in bytes: Span<UInt8>
+        _ parameter: Parameter, of name: QueryParameter, in bytes: Span<UInt8>
     ) throws(Refusal) -> [UInt8] {
-        guard let range = parameter.value else { return name.isBytes ? [] : Array("true".utf8) }
+        guard let range = parameter.value else { return name.isByteString ? [] : Array("true".utf8) }
         var value: [UInt8] = []
         do {
             try appendDecoded(range, in: bytes, plusIsSpace: true, to: &value)
@@ -168,7 +171,7 @@ extension Request {
         return value
     }
 
-    private mutating func read(_ name: Name, _ value: Span<UInt8>) throws(Refusal) {
+    private mutating func read(_ name: QueryParameter, _ value: Span<UInt8>) throws(Refusal) {
         switch name {
         case .timeout:
             guard let time = milliseconds(value), time >= 1, time <= Request.timeoutMillisecondsMax else {
@@ -176,7 +179,7 @@ extension Request {
             }
             timeoutMilliseconds = time
         case .redirect:
-            let isAllowed = try flag(value, yes: "yes", no: "no", of: name)
+            let isAllowed = try flag(value, of: name)
             mayRedirect = mayRedirect && isAllowed
         case .format:
             guard value.equals("json") else { throw Refusal.badRequest("format is json, or left out.") }
@@ -188,8 +191,7 @@ extension Request {
                 throw Refusal.badRequest("consistency is linearizable or local.")
             }
         case .verbose:
-            let isVerbose = try flag(value, yes: "true", no: "false", of: name)
-            self = replacing(.ready(isVerbose: isVerbose))
+            self = replacing(.ready(isVerbose: try flag(value, of: name)))
         case .minRevision:
             guard let revision = unsignedInteger(0..<value.count, in: value) else {
                 throw Refusal.badRequest("min-revision is a revision, a number up to 9007199254740991.")
@@ -199,20 +201,25 @@ extension Request {
             guard let time = milliseconds(value, atMost: Lifetime.ttlMilliseconds.upperBound),
                 Lifetime.ttlMilliseconds.contains(time)
             else { throw Refusal.badRequest("ttl is a time from 1s to ten years, as in ttl=30s.") }
-            try set(time | Request.isTime)
+            try setExpiry(time | Request.ttlBit)
         case .lease:
             guard let id = Lease.id(decimal: value) else {
-                throw Refusal.badRequest("lease is a lease's id, as POST /leases answers with.")
+                throw Refusal.badRequest("lease is a lease's id, as returned by POST /leases.")
             }
-            try set(id)
+            try setExpiry(id)
         case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .wait, .after, .key,
-            .since:
+            .since, .initial:
             break
         }
     }
 
-    private func read(_ name: Name, _ value: [UInt8], into list: inout ListParameters) throws(Refusal) {
-        list.hasBounds = list.hasBounds || name == .prefix || name == .start || name == .end
+    private func read(
+        _ name: QueryParameter, _ value: [UInt8], into list: inout ListParameters
+    ) throws(Refusal) {
+        if name == .prefix || name == .start || name == .end {
+            list.hasBounds = true
+            list.hasEmptyBound = list.hasEmptyBound || value.isEmpty
+        }
         switch name {
         case .prefix:
             list.prefix = value
@@ -231,14 +238,20 @@ extension Request {
             list.since = id
         case .start: list.start = value
         case .end: list.end = value
-        case .all: list.isForAll = try flag(value.span, yes: "true", no: "false", of: name)
+        case .all:
+            // As with empty bounds: a script's unset variable must not delete everything.
+            guard !value.isEmpty else {
+                throw Refusal.badRequest("all is empty; to delete all keys, say all=true.")
+            }
+            list.isForAll = try flag(value.span, of: name)
         case .limit:
             guard let limit = unsignedInteger(0..<value.count, in: value.span), limit >= 1,
-                limit <= UInt64(Listing.limitMax)
-            else { throw Refusal.badRequest("limit is a number from 1 to \(Listing.limitMax).") }
+                limit <= UInt64(ListRequest.limitMax)
+            else { throw Refusal.badRequest("limit is a number from 1 to \(ListRequest.limitMax).") }
             list.limit = Int(limit)
-        case .keys: list.hasValues = !(try flag(value.span, yes: "true", no: "false", of: name))
-        case .reverse: list.isReverse = try flag(value.span, yes: "true", no: "false", of: name)
+        case .keys: list.hasValues = !(try flag(value.span, of: name))
+        case .reverse: list.isReverse = try flag(value.span, of: name)
+        case .initial: list.isInitial = try flag(value.span, of: name)
         case .delimiter:
             guard !value.isEmpty, isUTF8(value.span) else {
                 throw Refusal.badRequest("delimiter is text of at least one character, such as /.")
@@ -250,32 +263,37 @@ extension Request {
         }
     }
 
-    private mutating func set(_ life: UInt64) throws(Refusal) {
-        guard self.life == 0 else { throw Refusal.badRequest("ttl or lease is given, not both.") }
-        self.life = life
+    private mutating func setExpiry(_ expiryBits: UInt64) throws(Refusal) {
+        guard self.expiryBits == 0 else { throw Refusal.badRequest("ttl or lease is given, not both.") }
+        self.expiryBits = expiryBits
     }
 
-    private func flag(
-        _ value: Span<UInt8>, yes: StaticString, no: StaticString, of name: Name
-    ) throws(Refusal) -> Bool {
-        if value.equals(yes) || value.equals("true") { return true }
-        if value.equals(no) || value.equals("false") { return false }
-        throw Refusal.badRequest("\(name.text) is \(yes) or \(no).")
+    /// The value of a flag as clients write it. An empty one means `true`: some libraries write `keys=` for a
+    /// name without a value.
+    private func flag(_ value: Span<UInt8>, of name: QueryParameter) throws(Refusal) -> Bool {
+        if value.isEmpty { return true }
+        for yes in ["true", "yes", "1", "on"] as [StaticString] where value.equalsIgnoringCase(yes) {
+            return true
+        }
+        for no in ["false", "no", "0", "off"] as [StaticString] where value.equalsIgnoringCase(no) {
+            return false
+        }
+        throw Refusal.badRequest("\(name.text) is true, yes, on or 1, or else false, no, off or 0.")
     }
 
-    private func replacing(_ action: Action) -> Request {
+    private func replacing(_ action: RequestAction) -> Request {
         var request = Request(action, route)
-        request.contentBytesMax = contentBytesMax
+        request.bodyBytesMax = bodyBytesMax
         return request
     }
 }
 
-/// The milliseconds of a length of time: `30s`, `500ms`, `2m`, `1.5s`, or a bare number of seconds; nil if it
-/// is none of these, or longer than `most`, a day if nothing else is said.
+/// Parses a duration to milliseconds: `30s`, `500ms`, `2m`, `1.5s`, or a number of seconds. Returns nil if it
+/// is malformed or longer than `most`, which is one day by default.
 func milliseconds(_ text: Span<UInt8>, atMost most: UInt64 = 86_400_000) -> UInt64? {
     var index = 0
     var number: UInt64 = 0
-    // The number counts units of 1/scale.
+    // `number` is in units of 1/`scale`.
     var scale: UInt64 = 1
     while index < text.count, text[index] &- 0x30 < 10 {
         number = number * 10 + UInt64(text[index] &- 0x30)

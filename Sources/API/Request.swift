@@ -1,17 +1,17 @@
-// What a request asks for: settled from its head alone, before any content is read.
+// Requests of clients and peers, as determined by their heads alone.
 public import HTTP
 public import KeyValue
 
-/// What a node takes.
+/// A node's limits for requests.
 public struct RequestLimits: Sendable {
-    /// The largest value in bytes.
+    /// The maximum size of a value in bytes.
     public var valueBytesMax: Int
-    /// The largest content of a peer's message in bytes.
+    /// The maximum size of a peer's message in bytes.
     public var peerBytesMax: Int
-    /// Whether a node that does not lead may send clients to the one that does.
+    /// Whether a follower may redirect clients to the leader.
     public var mayRedirect: Bool
-    /// What a request may name as its origin and its host; nil: the node's own origin, and any host.
-    public var places: AcceptedPlaces?
+    /// The accepted origins and hosts; nil for the node's own origin, and any host.
+    public var originPolicy: OriginPolicy?
 
     public init(valueBytesMax: Int = 1 << 20, peerBytesMax: Int = 16 << 20, mayRedirect: Bool = true) {
         self.valueBytesMax = valueBytesMax
@@ -20,20 +20,20 @@ public struct RequestLimits: Sendable {
     }
 }
 
-/// What a request is to do.
-public enum Action: Sendable, Equatable {
+/// The action that a request asks for.
+public enum RequestAction: Sendable, Equatable {
     /// GET or HEAD of one key.
     case read
     case put, delete
-    /// `/txn`: conditions and operations, all of it atomic.
+    /// `/txn`: conditions and operations, applied atomically.
     case transaction
-    /// DELETE of many keys.
+    /// DELETE of a range of keys.
     case deleteRange
-    /// GET or HEAD of many keys.
+    /// GET or HEAD of a list of keys.
     case list
-    /// `/leases`: all of them, or a new one.
+    /// `/leases`: lists all leases, or grants a new one.
     case leases, grant
-    /// `/leases/{id}`: one of them, or its end.
+    /// `/leases/{id}`: reads a lease, or revokes it.
     case lease, revoke
     /// `/leases/{id}/keepalive`
     case keepAlive
@@ -43,117 +43,126 @@ public enum Action: Sendable, Equatable {
     case status, metrics, openapi, dashboard
     /// `/cluster/members`
     case members
-    /// `/cluster/leader`: leadership is to go to another member.
+    /// `/cluster/leader`: transfers leadership to another member.
     case transfer
-    /// `/cluster/snapshot`: this node takes a snapshot.
+    /// `/cluster/snapshot`: takes a snapshot on this node.
     case snapshot
-    /// `/watch`: what happens to keys, as a stream.
+    /// `/watch`: a stream of events.
     case watch
-    /// `/backup`: everything, as a file.
+    /// `/backup`: the whole store as a file.
     case backup
-    /// OPTIONS: which methods the route takes.
+    /// OPTIONS: the methods of a route.
     case options(Route)
     case peer(PeerCall)
 }
 
-/// How old an answer may be.
-public enum Consistency: Sendable, Equatable {
+/// How current the response to a read must be.
+public enum ReadConsistency: Sendable, Equatable {
     case linearizable
-    /// This node's applied state, however old.
+    /// The state that this node has applied, however old it is.
     case local
 }
 
-/// A request whose head has been found good. Its ranges are those of the head: offsets in the connection's
-/// bytes.
+/// A request with a valid head. Its ranges are offsets in the connection's bytes, like those of the head.
 public struct Request: Sendable {
-    public let action: Action
+    public let action: RequestAction
     public let route: Route
-    /// The key as it stands in the path; empty where the route has none.
+    /// The key in the path, not decoded; empty if the route has none.
     public internal(set) var rawKey = 0..<0
     /// Whether the key has percent-escapes.
     public internal(set) var isKeyEscaped = false
     /// A PUT's content type; nil means `application/octet-stream`.
     public internal(set) var contentType: Range<Int>?
-    /// What If-Match and If-None-Match demand.
+    /// The conditions in If-Match and If-None-Match.
     public internal(set) var precondition = Precondition()
-    /// How long the client waits, in milliseconds.
+    /// The client's timeout in milliseconds.
     public internal(set) var timeoutMilliseconds = Request.timeoutMillisecondsDefault
-    public internal(set) var consistency = Consistency.linearizable
-    /// A lease's id, or, with the highest bit, milliseconds; one word, for requests are copied.
-    var life: UInt64 = 0
-    static let isTime: UInt64 = 1 << 63
-    /// Where the client's own name for a write begins, and how long it is; 0: it has none.
-    var nameStart: UInt32 = 0
-    var nameCount: UInt32 = 0
+    public internal(set) var consistency = ReadConsistency.linearizable
+    /// A lease's id, or milliseconds if the highest bit is set. It is one word, because requests are copied.
+    var expiryBits: UInt64 = 0
+    static let ttlBit: UInt64 = 1 << 63
+    /// The offset and the length of the idempotency key. The length is 0 if there is none.
+    var idempotencyKeyStart: UInt32 = 0
+    var idempotencyKeyCount: UInt32 = 0
 
-    /// How long a PUT's key is to live.
+    /// The expiry that a PUT requests for its key.
     public var lifetime: Lifetime {
-        if action != .put || life == 0 { return .unbounded }
-        return life & Self.isTime == 0 ? .lease(life) : .ttl(milliseconds: life & ~Self.isTime)
+        if action != .put || expiryBits == 0 { return .unbounded }
+        return expiryBits & Self.ttlBit == 0
+            ? .lease(expiryBits) : .ttl(milliseconds: expiryBits & ~Self.ttlBit)
     }
-    /// The id in the path of a lease; 0: the path has none, or nothing that is one.
-    public var lease: UInt64 { action == .put ? 0 : life }
-    /// The client's own name for a write, without the quotes that it may have.
+    /// The lease's id in the path; 0 if it is absent or invalid.
+    public var lease: UInt64 { action == .put ? 0 : expiryBits }
+    /// The idempotency key, without quotes around it.
     public var idempotencyKey: Range<Int>? {
-        nameCount == 0 ? nil : Int(nameStart)..<Int(nameStart) + Int(nameCount)
+        idempotencyKeyCount == 0
+            ? nil : Int(idempotencyKeyStart)..<Int(idempotencyKeyStart) + Int(idempotencyKeyCount)
     }
-    /// The answer comes from a state that has this revision; 0: any will do.
+    /// A read waits until the store has this revision. 0 means any.
     public internal(set) var revisionMin = Revision(0)
-    /// What some requests ask for besides; one word, for requests are copied.
-    var more = More.nothing
+    /// Parameters that only some requests have. It is one word, because requests are copied.
+    var details = Details.nothing
 
-    /// A request has one of these at most.
-    enum More: Sendable {
+    /// A request has at most one of these.
+    enum Details: Sendable {
         case nothing
-        case listing(Listing)
-        case watch(Watch)
-        case wait(KeyWait)
+        case listing(ListRequest)
+        case watch(WatchRequest)
+        case wait(WaitRequest)
     }
 
-    /// What a list asks for, or which range a delete; nil where the request is neither.
-    public var listing: Listing? { if case .listing(let listing) = more { listing } else { nil } }
-    /// What a watch asks for; nil where the request is none.
-    public var watch: Watch? { if case .watch(let watch) = more { watch } else { nil } }
-    /// What a read of a key waits for before it is answered.
-    public var wait: KeyWait? { if case .wait(let wait) = more { wait } else { nil } }
-    /// Whether the answer is the JSON form of the key (`format=json`).
+    /// The parameters of a list or a range delete.
+    public var listing: ListRequest? { if case .listing(let listing) = details { listing } else { nil } }
+    /// The parameters of a watch.
+    public var watch: WatchRequest? { if case .watch(let watch) = details { watch } else { nil } }
+    /// The parameters of a read that waits for a change.
+    public var wait: WaitRequest? {
+        switch details {
+        case .wait(let wait): wait
+        case .listing(let listing): listing.wait
+        case .nothing, .watch: nil
+        }
+    }
+    /// Whether the response is a JSON object (`format=json`).
     public internal(set) var wantsJSON = false
-    /// How a large answer may be coded.
+    /// Whether the client prefers a web page, as browsers do that open an address.
+    var prefersHTML = false
+    /// How a large response may be compressed.
     public internal(set) var coding = ContentCoding.identity
-    /// Whether a follower may answer with a redirect: not with `redirect=no`, and not where the client has
-    /// shown credentials, which it would drop on the way to another host.
+    /// Whether a follower may redirect the client. It may not with `redirect=no`, nor if the client may be
+    /// unable to repeat the request (``isRepeatable(_:)``).
     public internal(set) var mayRedirect = true
-    /// The most bytes of content that are taken.
-    public internal(set) var contentBytesMax = 0
+    /// The maximum length of the body in bytes.
+    public internal(set) var bodyBytesMax = 0
 
-    /// The most bytes of a transaction.
+    /// The maximum size of a transaction in bytes.
     public static let transactionBytesMax = 4 << 20
     /// 5 s.
     public static let timeoutMillisecondsDefault: UInt64 = 5_000
     /// 60 s.
     public static let timeoutMillisecondsMax: UInt64 = 60_000
 
-    /// Asks for nothing: what stands where there is no request.
+    /// A placeholder where there is no request.
     public static var nothing: Request { Request(.live, .livez) }
 
-    init(_ action: Action, _ route: Route) {
+    init(_ action: RequestAction, _ route: Route) {
         self.action = action
         self.route = route
     }
 
-    /// Lends the key's bytes, decoded. `scratch` is used only where the key has escapes.
+    /// Calls `body` with the decoded key. `scratch` is used only if the key has percent-escapes.
     @inlinable
     public func withKey<R, E: Error>(
         in bytes: Span<UInt8>, scratch: inout [UInt8], _ body: (Span<UInt8>) throws(E) -> R
     ) throws(E) -> R {
         guard isKeyEscaped else { return try body(bytes.extracting(rawKey)) }
         scratch.removeAll(keepingCapacity: true)
-        // Settled when the request was read: the escapes are good.
+        // The escapes were checked when the request was read.
         _ = try? appendDecoded(rawKey, in: bytes, plusIsSpace: false, to: &scratch)
         return try body(scratch.span)
     }
 
-    /// Lends the content type of a PUT; empty means `application/octet-stream`.
+    /// Calls `body` with the content type of a PUT. It is empty for `application/octet-stream`.
     @inlinable
     public func withContentType<R, E: Error>(
         in bytes: Span<UInt8>, _ body: (Span<UInt8>) throws(E) -> R

@@ -1,21 +1,20 @@
-// How many requests were answered, by route, method and status, and how long each took: arrays only, since
-// every request is counted.
+// Counts answered requests and their durations, by route, method and status.
 public import HTTP
 
-/// Counts of answered requests.
+/// Counts of answered requests. They are in arrays, not dictionaries, because every request is counted.
 public struct RequestCounts: Sendable {
-    /// What one histogram is of.
-    struct Row: Sendable {
+    /// The requests with the same route, method and status.
+    struct Series: Sendable {
         let route: Route?
         let method: Method
         let status: Int
         var durations = Histogram()
     }
 
-    /// In the order in which they were first needed.
-    private(set) var rows: [Row] = []
-    /// By route, method and status: the place in `rows`, plus one; 0 where there is none.
-    private var places = [UInt16](
+    /// In the order of their first requests.
+    private(set) var series: [Series] = []
+    /// By route, method and status: the index in `series` plus one, or 0 if there is none.
+    private var seriesIndexes = [UInt16](
         repeating: 0, count: RequestCounts.routesMax * RequestCounts.methodsMax * RequestCounts.statusesMax)
 
     private static let routesMax = 24
@@ -24,20 +23,20 @@ public struct RequestCounts: Sendable {
 
     public init() {}
 
-    /// Counts an answer. `route` is nil where no route was found.
+    /// Counts a response. `route` is nil if no route was found.
     public mutating func observe(_ route: Route?, _ method: Method, status: Int, nanoseconds: UInt64) {
-        let place =
+        let slot =
             ((route?.number ?? 0) * RequestCounts.methodsMax + Int(method.rawValue))
             * RequestCounts.statusesMax + number(of: status)
-        if places[place] == 0 {
-            rows.append(Row(route: route, method: method, status: status))
-            places[place] = UInt16(rows.count)
+        if seriesIndexes[slot] == 0 {
+            series.append(Series(route: route, method: method, status: status))
+            seriesIndexes[slot] = UInt16(series.count)
         }
-        rows[Int(places[place]) - 1].durations.observe(nanoseconds: nanoseconds)
+        series[Int(seriesIndexes[slot]) - 1].durations.observe(nanoseconds: nanoseconds)
     }
 
-    /// The rows in an order that does not depend on what was asked first.
-    var sorted: [Row] { places.filter { $0 > 0 }.map { rows[Int($0) - 1] } }
+    /// The rows in an order that does not depend on the order of the requests.
+    var sorted: [Series] { seriesIndexes.filter { $0 > 0 }.map { series[Int($0) - 1] } }
 
     private func number(of status: Int) -> Int {
         switch status {
@@ -74,7 +73,7 @@ public struct RequestCounts: Sendable {
 }
 
 extension Route {
-    /// A number below 24 for each name; 0 is free.
+    /// A number below 24. 0 is for requests without a route.
     fileprivate var number: Int {
         switch self {
         case .key: 1
@@ -105,7 +104,7 @@ extension Route {
 }
 
 extension Method {
-    /// As it stands in metrics.
+    /// The method's name in metrics.
     var name: StaticString {
         switch self {
         case .get: "GET"

@@ -1,8 +1,7 @@
-// The routes: which paths there are, which methods each takes, and which are built (they mirror
-// openapi.yaml).
+// The routes of the API, with their paths and methods, as in openapi.yaml.
 public import HTTP
 
-/// A peer's question, by the last part of its path (Interface §9); the raw values are those parts.
+/// The requests between peers. The raw value is the last part of the path (Interface §9).
 public enum PeerCall: String, CaseIterable, Sendable, Equatable {
     case hello, append, vote
     case preVote = "pre-vote"
@@ -11,15 +10,15 @@ public enum PeerCall: String, CaseIterable, Sendable, Equatable {
     case readIndex = "read-index"
     case snapshot, propose
 
-    /// Whether this version answers it.
-    public var isBuilt: Bool {
+    /// Whether this version implements it.
+    public var isImplemented: Bool {
         switch self {
         case .hello, .append, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex, .snapshot, .propose: true
         }
     }
 }
 
-/// What a path names.
+/// The route of a request, by its path.
 public enum Route: Sendable, Equatable {
     case key, list, transaction, watch, leases, lease, keepalive
     case livez, healthz, readyz, status, metrics, openapi, dashboard
@@ -28,7 +27,7 @@ public enum Route: Sendable, Equatable {
     /// `OPTIONS *`.
     case server
 
-    /// The route's name, as `openapi.yaml` and the metrics have it; never a key.
+    /// The route's name in `openapi.yaml` and in metrics. It never contains a key.
     public var name: StaticString {
         switch self {
         case .key: "/kv/{key}"
@@ -57,21 +56,21 @@ public enum Route: Sendable, Equatable {
         }
     }
 
-    /// The value of the Allow field.
+    /// The value of the Allow field: the methods that this version implements.
     public var allow: StaticString {
         switch self {
         case .key: "GET, HEAD, PUT, DELETE, OPTIONS"
         case .list, .lease: "GET, HEAD, DELETE, OPTIONS"
-        case .leases, .members: "GET, HEAD, POST, OPTIONS"
-        case .transaction, .keepalive, .promote, .demote, .leader, .snapshot, .peer: "POST, OPTIONS"
-        case .member: "DELETE, OPTIONS"
-        case .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup:
+        case .leases: "GET, HEAD, POST, OPTIONS"
+        case .transaction, .keepalive, .leader, .snapshot, .peer: "POST, OPTIONS"
+        case .member, .promote, .demote: "OPTIONS"
+        case .members, .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup:
             "GET, HEAD, OPTIONS"
         case .server: "GET, HEAD, PUT, POST, DELETE, OPTIONS"
         }
     }
 
-    /// Whether the route takes this method.
+    /// Whether the route has this method.
     public func takes(_ method: Method) -> Bool {
         switch method {
         case .options: return true
@@ -90,15 +89,15 @@ public enum Route: Sendable, Equatable {
         }
     }
 
-    /// Whether this version answers that method on it; otherwise it is `501` `not_implemented`.
-    public func isBuilt(for method: Method) -> Bool {
+    /// Whether this version implements the method. Otherwise, the response is `501` `not_implemented`.
+    public func isImplemented(for method: Method) -> Bool {
         switch self {
         case .key, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .leader, .snapshot,
             .server:
             true
         case .list, .transaction: true
         case .members, .backup, .watch: method == .get || method == .head
-        case .peer(let call): call.isBuilt
+        case .peer(let call): call.isImplemented
         case .leases, .lease, .keepalive: true
         case .member, .promote, .demote: false
         }
@@ -106,7 +105,7 @@ public enum Route: Sendable, Equatable {
 }
 
 extension Route {
-    /// The route of a path as it was received; nil where there is none.
+    /// The route of a path, as it was received; nil if there is none.
     public static func find(_ path: Span<UInt8>) -> Route? {
         // An absolute target without a path asks for the root (RFC 9110 §4.2.3).
         guard path.count > 1 else { return .dashboard }
@@ -163,12 +162,12 @@ extension Route {
 }
 
 extension Span<UInt8> {
-    /// Whether the bytes are `literal`.
+    /// Whether the bytes are equal to `literal`.
     func equals(_ literal: StaticString) -> Bool {
         count == literal.utf8CodeUnitCount && begins(with: literal)
     }
 
-    /// Whether `literal` stands at the beginning.
+    /// Whether the bytes begin with `literal`.
     func begins(with literal: StaticString) -> Bool {
         guard count >= literal.utf8CodeUnitCount else { return false }
         for index in 0..<literal.utf8CodeUnitCount {
@@ -177,18 +176,11 @@ extension Span<UInt8> {
         return true
     }
 
-    /// Whether the bytes are `literal`, whatever the case of their ASCII letters; `literal` is in lower case.
-    func equalsIgnoringCase(_ literal: StaticString) -> Bool {
-        guard count == literal.utf8CodeUnitCount else { return false }
-        for index in 0..<count {
-            let byte = self[index]
-            let lower = byte &- 0x41 < 26 ? byte | 0x20 : byte
-            guard unsafe lower == literal.utf8Start[index] else { return false }
-        }
-        return true
-    }
+    /// Whether the bytes are equal to `literal`, ignoring the case of ASCII letters. `literal` must be
+    /// lowercase.
+    func equalsIgnoringCase(_ literal: StaticString) -> Bool { matches(literal, 0..<count, in: self) }
 
-    /// How many bytes stand before the first slash, or all of them.
+    /// The number of bytes before the first slash, or of all bytes.
     var prefixWithoutSlash: Int {
         var index = 0
         while index < count, self[index] != UInt8(ascii: "/") { index += 1 }

@@ -1,24 +1,26 @@
-// What a node says of itself: /status and /readyz as plain values (Interface §7).
+// The state of a node, for /status and /readyz (Interface §7).
 
-/// Whether a node's disk and state are what they should be.
-public enum Condition: String, Sendable, CaseIterable {
-    case whole
-    /// Its log lacks something that was durable, and the others are repairing it.
-    case damaged
-    /// It has lost its vote or all its data, and does not count until the leader has let it in.
-    case wiped
-    /// Its state is not what a majority made of the same log, and is being repaired.
-    case wrongState = "wrong_state"
-    /// Its disk has no room for further writes; everything else goes on.
+/// The condition of a node's disk and state.
+public enum NodeCondition: String, Sendable, CaseIterable {
+    case healthy = "whole"
+    /// Its log lacks entries that were durable. Its peers are repairing it.
+    case corrupted = "damaged"
+    /// It has lost its vote or all its data. It does not vote until the leader has readmitted it.
+    case lostData = "wiped"
+    /// Its state differs from that of a majority, and is being repaired.
+    case divergedState = "wrong_state"
+    /// Configured peers of this node have the data of another cluster. It accepts no writes.
+    case otherCluster = "other_cluster"
+    /// Its disk has no space for further writes. Everything else continues.
     case diskFull = "disk_full"
-    /// A write or a sync has failed: it must be started again.
+    /// A write or a sync has failed. The process must be restarted.
     case diskFailed = "disk_failed"
 }
 
-/// The content of `GET /status`; what is nil is left out.
+/// The content of `GET /status`. Values that are nil are omitted.
 public struct Status: Sendable, Equatable {
-    /// A node and where clients reach it.
-    public struct Place: Sendable, Equatable {
+    /// A node's id, and its URL for clients.
+    public struct NodeAddress: Sendable, Equatable {
         public var id: UInt64
         public var url: String
         public init(id: UInt64, url: String) {
@@ -27,7 +29,7 @@ public struct Status: Sendable, Equatable {
         }
     }
 
-    /// One member of the cluster; what only the leader knows is nil elsewhere.
+    /// A member of the cluster. Values that only the leader knows are nil on other nodes.
     public struct Member: Sendable, Equatable {
         public var id: UInt64
         public var url: String
@@ -35,10 +37,11 @@ public struct Status: Sendable, Equatable {
         public var isVoter: Bool
         public var isSelf: Bool
         public var isHealthy: Bool?
-        /// Whether its disk is full, where that is known.
+        /// Whether its disk is full, if this is known.
         public var isFull: Bool?
+        /// The last entry that it durably holds. The leader does not know it until the member has answered.
         public var matchIndex: UInt64?
-        /// How many entries it lacks.
+        /// The number of entries that it lacks, if `matchIndex` is known.
         public var lag: UInt64?
         public var roundTripMicroseconds: UInt64?
 
@@ -51,16 +54,16 @@ public struct Status: Sendable, Equatable {
         }
     }
 
-    public var node: Place
+    public var node: NodeAddress
     public var version: String
     public var uptimeSeconds: UInt64 = 0
     /// `leader`, `follower`, `candidate` or `learner`.
     public var role: String
-    /// What is known of its disk and its state.
-    public var condition = Condition.whole
+    /// The condition of the node's disk and state.
+    public var condition = NodeCondition.healthy
     /// The cluster's id, once it has one.
     public var clusterID: String?
-    public var leader: Place?
+    public var leader: NodeAddress?
     public var term: UInt64 = 0
 
     public var commitIndex: UInt64 = 0
@@ -75,29 +78,34 @@ public struct Status: Sendable, Equatable {
     public var bytes: UInt64 = 0
     public var leases: UInt64 = 0
     public var watchers: UInt64 = 0
+    /// The memory that the store takes, and its maximum on this node.
+    public var memoryBytes: UInt64?
+    public var memoryBytesMax: UInt64?
+    /// Whether the store is too large for further writes. Only the leader refuses them.
+    public var isStoreFull: Bool?
 
     public var logBytes: UInt64 = 0
     public var snapshotBytes: UInt64 = 0
     public var freeBytes: UInt64 = 0
-    /// What of it is kept for a snapshot.
+    /// The part of the free space that is reserved for a snapshot.
     public var reserveBytes: UInt64 = 0
 
     public var members: [Member] = []
 
-    public init(node: Place, version: String, role: String) {
+    public init(node: NodeAddress, version: String, role: String) {
         self.node = node
         self.version = version
         self.role = role
     }
 }
 
-/// Whether this node can serve, by its checks (`GET /readyz`).
+/// Whether this node can serve requests, by its checks (`GET /readyz`).
 public struct Readiness: Sendable, Equatable {
     public struct Check: Sendable, Equatable {
         /// One word, such as `leader`.
         public var name: String
         public var isOK: Bool
-        /// Why it is not; where it is, what is to be known all the same. Mostly empty.
+        /// Why the check fails. If it passes, this is a warning, and usually empty.
         public var detail: String
         public init(_ name: String, isOK: Bool, detail: String = "") {
             self.name = name

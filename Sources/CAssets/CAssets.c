@@ -1,21 +1,40 @@
-// The dashboard page and openapi.yaml, compiled in (C23 #embed).
+// Embeds the dashboard page and openapi.yaml into the binary (C23 #embed).
 #include "CAssets.h"
 
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
+// The page consists of these files in this order, without a byte between them. scripts/page_policy.py reads this list.
 static const unsigned char dashboard[] = {
-#embed "dashboard.html"
+#embed "dashboard/begin.html" suffix(, )
+#embed "dashboard/style.css" suffix(, )
+#embed "dashboard/body.html" suffix(, )
+#embed "dashboard/elements.js" suffix(, )
+#embed "dashboard/requests.js" suffix(, )
+#embed "dashboard/status.js" suffix(, )
+#embed "dashboard/members.js" suffix(, )
+#embed "dashboard/samples.js" suffix(, )
+#embed "dashboard/plots.js" suffix(, )
+#embed "dashboard/value.js" suffix(, )
+#embed "dashboard/routes.js" suffix(, )
+#embed "dashboard/list.js" suffix(, )
+#embed "dashboard/search.js" suffix(, )
+#embed "dashboard/editor.js" suffix(, )
+#embed "dashboard/changes.js" suffix(, )
+#embed "dashboard/live.js" suffix(, )
+#embed "dashboard/leases.js" suffix(, )
+#embed "dashboard/start.js" suffix(, )
+#embed "dashboard/end.html"
 };
 
 static const unsigned char openapi[] = {
 #embed "../../openapi.yaml"
 };
 
-// The hashes are those of the page's script and style: `scripts/check-page --policy` writes them.
+// `scripts/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-j9jdSn4ndBNbFfR6emUqnKAmyJvz0JU8yjT/CLU1nFU='; "
-    "style-src 'sha256-AuO5xxNjrRlLTOdigunedsdFEjbyP8cMt4t5g2FUVNs='; "
+    "script-src 'sha256-hFolZ8D7QDoBz3vr+deC0QLPcYULYV7K34B13kSEjZY='; "
+    "style-src 'sha256-K4uZabgVMRNcOEk2aAs0mS9am64/w7nEcfmub/+DzRI='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 const unsigned char *rast_asset_dashboard(size_t *count) {

@@ -1,35 +1,60 @@
-// All members at a glance: what each says of itself, and the leader of the others (Interface §7).
+// The status of all members: each node's own report, and the leader's report on the others (Interface §7).
 
-/// What one node says of itself: its answer to `GET /status`.
+/// A node's response to `GET /status`.
 public struct NodeStatus: Sendable {
-    public struct Member: Sendable {
+    public struct MemberReport: Sendable {
         public let id: UInt64
         public let url: String
         public let isVoter: Bool
         public let isHealthy: Bool?
-        /// Whether its disk is full, as the leader knows it.
+        /// Whether its disk is full, according to the leader.
         public let isFull: Bool?
+        /// The number of entries that it lacks. Nil if the leader does not know it.
         public let lag: UInt64?
-        /// Milliseconds, as written.
+        /// Milliseconds, as the JSON number is written.
         public let roundTrip: String?
+
+        init?(_ member: JSONValue) {
+            guard let id = member["id"]?.number else { return nil }
+            self.id = id
+            url = member["url"]?.string ?? ""
+            isVoter = member["role"]?.string != "learner"
+            isHealthy = member["healthy"]?.boolean
+            isFull = member["full"]?.boolean
+            // Earlier versions report 0 for a member that has not answered a new leader yet.
+            let isUnknown = isHealthy == false && member["matchIndex"]?.number == 0
+            lag = isUnknown ? nil : member["lag"]?.number
+            roundTrip = member["rttMs"]?.digits
+        }
+
+        /// The members in a response of `/status` or `/cluster/members`.
+        static func all(in document: JSONValue) -> [MemberReport] {
+            (document["members"]?.elements ?? []).compactMap { MemberReport($0) }
+        }
     }
 
     public let id: UInt64
     public let url: String
     public let role: String
-    /// What its disk and its state are, in the word of the interface: `whole`, `disk_full`, …
+    /// The node's condition as in the HTTP API: `whole`, `disk_full`, …
     public let condition: String?
     public let clusterID: String?
     public let leader: UInt64?
+    /// The leader's URL, as the node knows it.
+    public let leaderURL: String?
+    /// The time since the node last heard the leader.
+    public let leaderContactMilliseconds: UInt64?
     public let term: UInt64
     public let commitIndex: UInt64
     public let appliedIndex: UInt64
     public let revision: UInt64
     public let keys: UInt64
-    public let members: [Member]
+    /// Whether the store has reached its memory limit.
+    public let isStoreFull: Bool
+    public let members: [MemberReport]
 
-    /// Reads the answer; nil if it is no status.
-    public init?(_ document: Document) {
+    /// Parses a status; nil if the JSON is not one.
+    public init?(_ document: JSONValue) {
         guard let node = document["node"], let id = node["id"]?.number, let role = node["role"]?.string else {
             return nil
         }
@@ -39,119 +64,173 @@ public struct NodeStatus: Sendable {
         condition = node["condition"]?.string
         clusterID = document["cluster"]?["id"]?.string
         leader = document["cluster"]?["leader"]?["id"]?.number
+        leaderURL = document["cluster"]?["leader"]?["url"]?.string
+        leaderContactMilliseconds = document["raft"]?["lastLeaderContactMs"]?.number
         term = document["cluster"]?["term"]?.number ?? 0
         commitIndex = document["raft"]?["commitIndex"]?.number ?? 0
         appliedIndex = document["raft"]?["appliedIndex"]?.number ?? 0
         revision = document["store"]?["revision"]?.number ?? 0
         keys = document["store"]?["keys"]?.number ?? 0
-        members = (document["members"]?.elements ?? []).compactMap { member in
-            guard let id = member["id"]?.number else { return nil }
-            return Member(
-                id: id, url: member["url"]?.string ?? "", isVoter: member["role"]?.string != "learner",
-                isHealthy: member["healthy"]?.boolean, isFull: member["full"]?.boolean,
-                lag: member["lag"]?.number, roundTrip: member["rttMs"]?.digits)
-        }
+        isStoreFull = document["store"]?["full"]?.boolean ?? false
+        members = MemberReport.all(in: document)
     }
 }
 
-/// One look at a whole cluster.
+/// A snapshot of the status of all members.
 public struct ClusterView: Sendable {
-    /// One member, or an endpoint that did not say which member it is.
-    public struct Row: Sendable {
+    /// A member, or an endpoint whose member id is unknown because it did not respond.
+    public struct MemberRow: Sendable {
         public let id: UInt64?
         public let url: String
-        /// What it says of itself; nil where it did not answer.
+        /// The endpoint at which it responded, or did not; nil if it was not asked. Its URL may be unknown to
+        /// this client.
+        public let endpoint: Endpoint?
+        /// The node's own report; nil if it did not respond.
         public let status: NodeStatus?
-        /// Its answer, whole.
+        /// The complete JSON of its response.
         public let document: [UInt8]?
-        /// Why it did not answer.
-        public let trouble: String?
-        /// What the leader says of it; nil without a leader.
-        public let member: NodeStatus.Member?
+        /// Why there is no report.
+        public let errorText: String?
+        /// The leader's report on it, or else what another node knows about it.
+        public let member: NodeStatus.MemberReport?
     }
 
-    /// In the order of ids; those without one last.
-    public let rows: [Row]
-    /// What the leader says of itself, if one answered.
-    public let leader: NodeStatus?
+    /// A node that knows a leader which does not respond to this client.
+    public struct LeaderContact: Sendable {
+        public let endpoint: Endpoint
+        public let status: NodeStatus
+    }
 
-    /// Asks the endpoints, and then every member that they name and that is not known yet.
-    public init(of endpoints: [Endpoint], timeoutNanoseconds: UInt64) {
+    /// Sorted by id; rows without an id come last.
+    public let rows: [MemberRow]
+    /// The leader's own report, if a leader responded.
+    public let leader: NodeStatus?
+    /// If no leader responded: the node with the highest term that knows one. It forwards requests there.
+    public let contact: LeaderContact?
+
+    /// The leader, by its own report or that of another node.
+    public var leaderID: UInt64? { leader?.id ?? contact?.status.leader }
+
+    /// Requests the status of the endpoints, then of all other members that their responses list.
+    ///
+    /// - Parameters:
+    ///   - endpoints: the nodes to ask first.
+    ///   - timeoutNanoseconds: the limit for each response.
+    ///   - needsReports: whether another node must request the leader's report on the members, if the leader
+    ///     does not respond to this client.
+    public init(of endpoints: [Endpoint], timeoutNanoseconds: UInt64, needsReports: Bool = true) {
         var asked: [Endpoint] = []
-        var findings: [Finding] = []
+        var replies: [StatusReply] = []
         var next = endpoints
-        // Those who are named by the first ones may name others, once: no circle.
-        for _ in 0..<2 where !next.isEmpty {
-            let call = Call(.get, path: "/status")
-            let answers = Cluster.ask(call, each: next, timeoutNanoseconds: timeoutNanoseconds)
-            findings += zip(next, answers).map { Finding($0, $1) }
+        // The endpoints, the members that they list, and those that only these list.
+        for _ in 0..<3 where !next.isEmpty {
+            let request = ClientRequest(.get, path: "/status")
+            let answers = ClusterClient.send(request, toEach: next, timeoutNanoseconds: timeoutNanoseconds)
+            replies += zip(next, answers).map { StatusReply($0, $1) }
             asked += next
-            let members = findings.compactMap(\.status).flatMap(\.members)
-            let known = findings.compactMap { $0.status?.id }
+            let members = replies.compactMap(\.status).flatMap(\.members)
+            let known = replies.compactMap { $0.status?.id }
             next = []
             for member in members where !known.contains(member.id) {
                 guard let endpoint = try? Endpoint(member.url) else { continue }
                 if !asked.contains(endpoint) && !next.contains(endpoint) { next.append(endpoint) }
             }
         }
-        self.init(findings)
+        let found = ClusterView(replies)
+        guard needsReports, let contact = found.contact else {
+            self = found
+            return
+        }
+        var request = ClientRequest(.get, path: "/cluster/members")
+        request.sendsTimeout = true
+        let answer = ClusterClient.send(
+            request, toEach: [contact.endpoint], timeoutNanoseconds: timeoutNanoseconds
+        ).first
+        guard case .success(let response) = answer, response.isSuccess,
+            let document = JSONValue(response.body)
+        else {
+            self = found
+            return
+        }
+        self.init(replies, reports: NodeStatus.MemberReport.all(in: document))
     }
 
-    struct Finding {
+    struct StatusReply {
         let endpoint: Endpoint
         let status: NodeStatus?
         let document: [UInt8]?
-        let trouble: String?
+        let errorText: String?
 
-        init(_ endpoint: Endpoint, _ answer: Result<Response, Miss>) {
+        init(_ endpoint: Endpoint, _ answer: Result<ClientResponse, NodeFailure>) {
             self.endpoint = endpoint
             switch answer {
             case .success(let response):
-                status = response.isSuccess ? Document(response.content).flatMap { NodeStatus($0) } : nil
-                document = status == nil ? nil : response.content
-                trouble =
+                status = response.isSuccess ? JSONValue(response.body).flatMap { NodeStatus($0) } : nil
+                document = status == nil ? nil : response.body
+                errorText =
                     status != nil
                     ? nil
-                    : response.isSuccess ? "its answer is no status of rast" : response.trouble
-            case .failure(let miss):
-                (status, document, trouble) = (nil, nil, miss.reason)
+                    : response.isSuccess ? "its answer is no status of rast" : response.errorText
+            case .failure(let failure):
+                (status, document, errorText) = (nil, nil, failure.reason)
             }
         }
     }
 
-    init(_ findings: [Finding]) {
-        // A leader that was cut off and has not noticed is of an older term.
-        let statuses = findings.compactMap(\.status)
-        leader = statuses.filter { $0.role == "leader" }.max { $0.term < $1.term }
-        let members = leader?.members ?? statuses.max { $0.term < $1.term }?.members ?? []
-        let said = leader?.members ?? []
-        var rows: [Row] = []
-        func add(id: UInt64?, url: String, _ finding: Finding?) {
+    /// `reports`: those of a leader that did not respond itself.
+    init(_ replies: [StatusReply], reports: [NodeStatus.MemberReport] = []) {
+        // A deposed leader that has not noticed yet has an older term.
+        let statuses = replies.compactMap(\.status)
+        let leader = statuses.filter { $0.role == "leader" }.max { $0.term < $1.term }
+        self.leader = leader
+        contact =
+            leader != nil
+            ? nil
+            : replies.compactMap { reply in
+                guard let status = reply.status, status.leader != nil else { return nil }
+                return LeaderContact(endpoint: reply.endpoint, status: status)
+            }.max { $0.status.term < $1.status.term }
+        let known = leader?.members ?? statuses.max { $0.term < $1.term }?.members ?? []
+        let members = reports.isEmpty ? known : reports
+        var rows: [MemberRow] = []
+        func add(id: UInt64?, url: String, _ reply: StatusReply?) {
             rows.append(
-                Row(
-                    id: id, url: url, status: finding?.status, document: finding?.document,
-                    trouble: finding?.trouble, member: said.first { $0.id == id }))
+                MemberRow(
+                    id: id, url: url, endpoint: reply?.endpoint, status: reply?.status,
+                    document: reply?.document,
+                    errorText: reply == nil ? Self.reasonNotAsked(url, replies) : reply?.errorText,
+                    member: members.first { $0.id == id }))
         }
         for member in members {
-            let own = findings.first { $0.status?.id == member.id }
+            let own = replies.first { $0.status?.id == member.id }
+            let endpoint = try? Endpoint(member.url)
             add(
                 id: member.id, url: member.url,
-                own ?? findings.first { $0.status == nil && $0.endpoint.description == member.url })
+                own ?? replies.first { $0.status == nil && $0.endpoint == endpoint })
         }
-        for finding in findings {
-            if let status = finding.status {
-                // Of another cluster, or not a member any more.
+        for reply in replies {
+            if let status = reply.status {
+                // It belongs to another cluster, or is no longer a member.
                 let isNew = !rows.contains { $0.id == status.id }
-                if isNew { add(id: status.id, url: finding.endpoint.description, finding) }
-            } else if !rows.contains(where: { $0.url == finding.endpoint.description }) {
-                add(id: nil, url: finding.endpoint.description, finding)
+                if isNew { add(id: status.id, url: reply.endpoint.description, reply) }
+            } else if !rows.contains(where: { $0.url == reply.endpoint.description }) {
+                add(id: nil, url: reply.endpoint.description, reply)
             }
         }
         self.rows = rows.sorted { ($0.id ?? .max) < ($1.id ?? .max) }
     }
+
+    /// Why no request was sent to a member with this URL.
+    private static func reasonNotAsked(_ url: String, _ replies: [StatusReply]) -> String {
+        if url.isEmpty { return "the nodes that answer have no URL for it in --peers" }
+        guard let endpoint = try? Endpoint(url) else { return "this client cannot use its URL, \(url)" }
+        let other = replies.first { $0.endpoint == endpoint }?.status?.id
+        return other.map { "node \($0) answers at its URL, \(url)" }
+            ?? "only the leader knows its URL, \(url)"
+    }
 }
 
 extension ClusterView {
-    /// Where the members are reached.
+    /// The endpoints of all members.
     public var members: [Endpoint] { rows.compactMap { $0.id == nil ? nil : try? Endpoint($0.url) } }
 }

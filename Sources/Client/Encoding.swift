@@ -1,44 +1,43 @@
-// Keys in paths and queries: percent-encoding (RFC 3986 §2.1, §2.3, §5.2.4), and bytes as people read them.
+// Percent-encodes keys in paths and queries (RFC 3986 §2.1, §2.3, §5.2.4), and escapes text for terminals.
 internal import JSON
 
-/// The path of a key: `/kv/` and the key.
+/// The path of a key: `/kv/` and the percent-encoded key.
 ///
-/// Everything but unreserved characters and slashes is escaped. A `.` or `..` between slashes would be folded
-/// away by whoever normalises paths, and an escaped dot too (RFC 3986 §6.2.2.2 makes them equal), so there
-/// the slashes next to it are escaped: then it is part of a longer segment, which nothing folds. So is a
-/// slash that follows another, or that begins or ends the key.
+/// Unreserved characters and slashes stay as they are. Proxies and libraries normalise paths: they remove the
+/// segments `.` and `..`, escaped dots included (RFC 3986 §6.2.2.2), and may merge slashes. So the slashes
+/// next to an empty, `.` or `..` segment are escaped, which makes it a part of a longer segment.
 public func keyPath(_ key: [UInt8]) -> [UInt8] {
     var path = Array("/kv/".utf8)
     let segments = key.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-    func isPlain(_ place: Int) -> Bool {
-        let segment = segments[place]
+    func isOrdinary(_ index: Int) -> Bool {
+        let segment = segments[index]
         return !segment.isEmpty && !segment.elementsEqual(".".utf8) && !segment.elementsEqual("..".utf8)
     }
-    for (place, segment) in segments.enumerated() {
-        if place > 0 {
-            if isPlain(place - 1) && isPlain(place) {
+    for (index, segment) in segments.enumerated() {
+        if index > 0 {
+            if isOrdinary(index - 1) && isOrdinary(index) {
                 path.append(UInt8(ascii: "/"))
             } else {
                 path.append(contentsOf: "%2F".utf8)
             }
         }
-        // A key that is nothing but dots has no slash to escape.
-        let isLoneDots = segments.count == 1 && !isPlain(place)
+        // The keys `.` and `..` have no slash to escape.
+        let isLoneDots = segments.count == 1 && !isOrdinary(index)
         appendEscaped(segment, keepingDots: !isLoneDots, to: &path)
     }
     return path
 }
 
-/// Appends `name=value` to a query, with a `&` before it if something is there.
+/// Appends `name=value` to a query, with `&` if the query is not empty.
 public func appendParameter(_ name: StaticString, _ value: [UInt8]? = nil, to query: inout [UInt8]) {
     if !query.isEmpty { query.append(UInt8(ascii: "&")) }
     query.append(contentsOf: String(describing: name).utf8)
     guard let value else { return }
     query.append(UInt8(ascii: "="))
-    for (place, part) in value.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+    for (index, part) in value.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
         .enumerated()
     {
-        if place > 0 { query.append(UInt8(ascii: "/")) }
+        if index > 0 { query.append(UInt8(ascii: "/")) }
         appendEscaped(part, keepingDots: true, to: &query)
     }
 }
@@ -63,12 +62,12 @@ private func hexadecimalDigit(_ nibble: UInt8) -> UInt8 {
     nibble < 10 ? UInt8(ascii: "0") + nibble : UInt8(ascii: "A") + nibble - 10
 }
 
-/// The bytes as one line that is safe on a terminal: controls, backslashes and what is not UTF-8 are escaped
-/// as in C.
+/// Formats bytes as one line that is safe to print on a terminal. Control characters, backslashes and invalid
+/// UTF-8 are escaped as in C.
 ///
 /// - Parameters:
 ///   - bytes: any bytes.
-///   - charactersMax: how many characters of them are shown; `…` stands for the rest.
+///   - charactersMax: the number of characters to show; `…` replaces the rest.
 /// - Returns: the line.
 public func printable(_ bytes: [UInt8], charactersMax: Int = .max) -> String {
     var text = ""
@@ -77,7 +76,7 @@ public func printable(_ bytes: [UInt8], charactersMax: Int = .max) -> String {
     while !rest.isEmpty {
         if shown == charactersMax { return text + "…" }
         shown += 1
-        // A scalar has at most four bytes; each of them alone is looked at where they are no scalar.
+        // A scalar has at most four bytes. Invalid bytes are escaped one at a time.
         var decoder = UTF8()
         var iterator = rest.prefix(4).makeIterator()
         guard case .scalarValue(let scalar) = decoder.decode(&iterator) else {
@@ -102,7 +101,7 @@ private func escape(_ byte: UInt8) -> String {
     return "\\x" + String(decoding: digits, as: UTF8.self).lowercased()
 }
 
-/// Controls move the cursor or worse, and the invisible marks of direction reorder a line.
+/// Control characters can move the cursor, and directional marks can reorder a line.
 private func isUnsafe(_ scalar: Unicode.Scalar) -> Bool {
     switch scalar.properties.generalCategory {
     case .control, .format, .lineSeparator, .paragraphSeparator, .surrogate, .privateUse, .unassigned: true
@@ -110,7 +109,7 @@ private func isUnsafe(_ scalar: Unicode.Scalar) -> Bool {
     }
 }
 
-/// The text as a JSON string, with its quotes.
+/// The text as a quoted JSON string.
 public func jsonString(_ text: String) -> [UInt8] {
     var out: [UInt8] = []
     out.append(jsonString: Array(text.utf8).span)

@@ -1,29 +1,31 @@
-// Where a node is reached: its URL, and what a Location field names (RFC 3986 §3.2, RFC 9110 §10.2.2).
+// Parses node URLs and `Location` fields (RFC 3986 §3.2, RFC 9110 §10.2.2).
 
-/// A node as clients reach it: `http://host:port`.
+/// The URL of a node: `http://host:port`.
 public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
-    /// A name or an IP address, without brackets.
+    /// A host name, or an IP address without brackets.
     public let host: String
     public let port: UInt16
 
-    /// Why a text is no endpoint; a sentence for people, without its beginning.
-    public struct Flaw: Error, Equatable, Sendable, CustomStringConvertible {
+    /// Thrown for a text that is not a node's URL. The description completes "--endpoints expects …".
+    public struct InvalidURL: Error, Equatable, Sendable, CustomStringConvertible {
         public let description: String
     }
 
-    /// Reads `http://host:port`; without a port it is 80. A slash may follow, and nothing else.
-    public init(_ url: String) throws(Flaw) {
+    /// Parses `http://host:port`. The port defaults to 80. Only a slash may follow.
+    public init(_ url: String) throws(InvalidURL) {
         let expected = "a URL such as http://127.0.0.1:8001, not \"\(url)\""
-        guard !url.hasPrefix("https://") else { throw Flaw(description: "\(expected): TLS is not built yet") }
-        guard url.hasPrefix("http://") else { throw Flaw(description: expected) }
+        guard !url.hasPrefix("https://") else {
+            throw InvalidURL(description: "\(expected): TLS is not supported yet")
+        }
+        guard url.hasPrefix("http://") else { throw InvalidURL(description: expected) }
         var authority = url.dropFirst(7)
         if authority.hasSuffix("/") { authority = authority.dropLast() }
-        guard let endpoint = Endpoint(authority: authority) else { throw Flaw(description: expected) }
+        guard let endpoint = Endpoint(authority: authority) else { throw InvalidURL(description: expected) }
         self = endpoint
     }
 
-    /// Reads `URL,URL,…`.
-    public static func list(_ text: String) throws(Flaw) -> [Endpoint] {
+    /// Parses `URL,URL,…`, without duplicates.
+    public static func list(_ text: String) throws(InvalidURL) -> [Endpoint] {
         var endpoints: [Endpoint] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
             let endpoint = try Endpoint(String(part.drop { $0 == " " }))
@@ -64,10 +66,10 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     public var authority: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
     public var description: String { "http://\(authority)" }
 
-    /// What a Location field of this endpoint's answer names: an endpoint, and the target to ask it for; nil
-    /// if that cannot be asked for here.
-    func following(_ location: [UInt8]) -> (endpoint: Endpoint, target: [UInt8])? {
-        // The field becomes a request line.
+    /// Resolves the `Location` field of a response from this endpoint: the next endpoint and request target.
+    /// Nil if it is not an HTTP URL that this client supports.
+    func resolving(_ location: [UInt8]) -> (endpoint: Endpoint, target: [UInt8])? {
+        // The value becomes part of a request line, so it must not contain spaces or control characters.
         guard !location.isEmpty, location.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else { return nil }
         let target = location.prefix { $0 != UInt8(ascii: "#") }
         if target.first == UInt8(ascii: "/") {

@@ -1,22 +1,23 @@
-// Everything that can happen to a member, and everything it can ask for.
+// Inputs and outputs of consensus: events that happen to a member, and its requests to the replica.
 
-/// A question from a peer that the shell holds open until it is answered: opaque to consensus.
+/// Identifies a peer's request that the shell keeps open until it is answered. Consensus only passes it on.
 public struct Exchange: Hashable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
     @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
     public var description: String { "#\(rawValue)" }
 }
 
-/// A read that waits for its index: a number that the asker chose.
+/// Identifies a waiting read. The caller chooses the number.
 public struct ReadID: Hashable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
     @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
     public var description: String { "r\(rawValue)" }
 }
 
-/// The name of one disk write of entries: writes are numbered from 1 within a boot, and complete in order.
+/// Identifies one disk write of entries. Writes are numbered from 1 in each incarnation, and complete in
+/// order.
 public struct WriteID: Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// The term in which it was asked for.
+    /// The term in which the write was requested.
     public let term: Term
     public let sequence: UInt64
     @inlinable public init(term: Term, sequence: UInt64) {
@@ -27,11 +28,11 @@ public struct WriteID: Hashable, Comparable, Sendable, CustomStringConvertible {
     public var description: String { "\(term)/\(sequence)" }
 }
 
-/// Term and vote as they must stand on disk (§5.1): `count` rises with each change, so that a late
-/// completion is recognised.
+/// Term and vote, which must be durable (§5.1). `count` increases with each change, to recognise a late
+/// completion.
 public struct HardState: Hashable, Sendable {
     public let term: Term
-    /// Whom this node voted for in `term`.
+    /// The candidate that this node voted for in `term`.
     public let vote: NodeID?
     public let count: UInt64
     public init(term: Term, vote: NodeID?, count: UInt64) {
@@ -41,72 +42,75 @@ public struct HardState: Hashable, Sendable {
     }
 }
 
-public enum Input: Sendable {
+public enum RaftInput: Sendable {
     /// Time has passed.
     case tick(now: Instant)
-    /// A peer's request, to be answered under `exchange`, or its answer (`exchange` is then ignored).
+    /// A peer's request, to be answered under `exchange`, or a peer's response, for which `exchange` is
+    /// ignored.
     case received(Message, exchange: Exchange)
-    /// Somebody wants `count` entries appended; answered at once by `.appended` or `.refused`.
+    /// Appends `count` entries. Answered at once by `.appended` or `.refused`.
     case propose(count: UInt64)
-    /// Somebody wants to read; answered by `.readable` or `.unreadable`, now or later.
+    /// Starts a linearizable read. Answered by `.readable` or `.unreadable`, now or later.
     case read(ReadID)
-    /// A follower's read: ask the leader for a read index (thesis §6.4). Without an answer within an election
-    /// timeout it is `.unreadable`.
-    case ask(ReadID)
-    /// All that was ready has been taken in: what was gathered goes out, one write and one append a peer.
-    case turnEnded
-    /// The replica's answer to `.replicate`, in the same turn: it sends what is after the offered place up to
-    /// `through`, at least one entry.
+    /// Starts a read on a follower, which requests a read index from its leader (thesis §6.4). Without a
+    /// response within an election timeout, the read is `.unreadable`.
+    case requestReadIndex(ReadID)
+    /// All events of this loop iteration are processed. Consensus now issues one disk write, and one append
+    /// to each peer.
+    case iterationEnded
+    /// Answers `.replicate` in the same iteration: the replica sends the entries after the offered position
+    /// up to `through`, at least one.
     case sent(to: NodeID, through: LogIndex)
-    /// The replica's other answer to `.replicate`: the bytes are being fetched; `fetched` follows.
+    /// Answers `.replicate` too: the entries are being read from disk. `fetched` follows.
     case fetching(for: NodeID)
     case fetched(for: NodeID)
-    /// The connection to a peer broke: appends in flight there are lost.
-    case lost(to: NodeID)
-    /// The disk has finished the write that an ``Output/persist`` named, and all before it.
+    /// The connection to a peer broke. Appends in flight on it are lost.
+    case connectionLost(to: NodeID)
+    /// The disk has completed the write of an ``RaftOutput/persist``, and all earlier ones.
     case persisted(WriteID)
-    /// The disk holds this term and vote.
+    /// This term and vote are durable.
     case persistedVote(HardState)
-    /// Hand leadership to this voter, or to the one that has got furthest (thesis §3.10).
+    /// Transfers leadership to this voter, or to the most up-to-date one (thesis §3.10).
     case transfer(to: NodeID?)
-    /// This node can lead no longer (a failed disk): step down, and neither stand nor vote from now on.
+    /// This node can no longer lead, because its disk failed. It steps down, and neither campaigns nor votes
+    /// from now on.
     case retire
-    /// Whether the state that was made of the log here is the majority's (rule 25). One that is not neither
-    /// stands nor leads; its log, its vote and its acknowledgements are as good as any.
-    case trust(Bool)
-    /// What the disk has room for from now on.
-    case room(Room)
-    /// Entries up to here are gone from this node's log: they are applied, and a durable snapshot covers
+    /// Whether the state applied here matches the majority's (rule 25). A member whose state has diverged
+    /// neither campaigns nor leads. Its log, votes and acknowledgements still count.
+    case stateTrusted(Bool)
+    /// The free disk space has changed.
+    case diskSpace(DiskSpaceLevel)
+    /// This node's log no longer has the entries up to here. They are applied, and a durable snapshot covers
     /// them.
     case compacted(through: LogIndex)
-    /// The replica's answer to `.piece`, now or later: the next byte that it wants of that file, or that the
+    /// Answers `.chunk`, now or later: the next byte that the replica needs of that file, or that the
     /// snapshot is installed and durable.
-    case answerPiece(Exchange, Message, next: UInt64, isInstalled: Bool)
-    /// A snapshot that ends with this entry has been received whole and verified, and tells this
-    /// configuration; answered by `.installed` or `.stale`.
-    case install(EntryID, Configuration)
-    /// Somebody wants another membership; answered by `.configured` or `.unchanged`.
-    case change(Change)
-    /// A wiped node has been told the entry that made it a learner: committed, and of the term of the leader
-    /// that tells (rule 1).
+    case answerChunk(Exchange, Message, next: UInt64, isInstalled: Bool)
+    /// A snapshot that ends with this entry is completely received and verified, and contains this
+    /// configuration. Answered by `.installed` or `.staleSnapshot`.
+    case install(EntryID, ClusterConfiguration)
+    /// Changes the membership. Answered by `.configurationAppended` or `.changeRefused`.
+    case changeMembership(MembershipChange)
+    /// A node that lost its data learns the committed entry that made it a learner (rule 1). The id has the
+    /// term of the leader that reports it.
     case admitted(at: EntryID)
 }
 
-public enum Output: Hashable, Sendable {
+public enum RaftOutput: Hashable, Sendable {
     /// The proposed entries have these indexes and this term.
     case appended(first: LogIndex, count: UInt64, term: Term)
-    case refused(Refusal)
+    case refused(ProposalRefusal)
     /// Entries after `after` are no longer in this node's log.
     case truncated(after: LogIndex)
-    /// Of the append just received, the entries from `first` to `last` are new: the replica keeps their
-    /// bytes.
+    /// Of the received append, the entries from `first` to `last` are new. The replica keeps their bytes.
     case accepted(first: LogIndex, last: LogIndex)
-    /// Write everything up to `through` that is not yet handed to the disk.
+    /// Write everything up to `through` that was not yet submitted to the disk.
     case persist(WriteID, through: EntryID)
     case persistVote(HardState)
-    /// This peer may be sent entries after `after`, up to `through`; answered by `.sent` or `.fetching`.
+    /// The replica may send this peer entries after `after`, up to `through`. Answered by `.sent` or
+    /// `.fetching`.
     case replicate(to: NodeID, after: EntryID, through: LogIndex)
-    /// A request to a peer. An append's entries are the ones its `runs` name.
+    /// A request to a peer. The `runs` of an append identify its entries.
     case send(Message)
     /// The answer to a peer's request.
     case answer(Exchange, Message)
@@ -114,46 +118,53 @@ public enum Output: Hashable, Sendable {
     case commit(LogIndex)
     /// The read may be answered once this index is applied.
     case readable(ReadID, LogIndex)
-    /// The read cannot be answered here any more.
+    /// This node can no longer answer the read.
     case unreadable(ReadID)
-    /// Role, term or the known leader changed.
+    /// The role, the term or the known leader has changed.
     case became(Role, Term, leader: NodeID?)
-    /// The transfer that was asked for is over: another node leads, or it was given up.
+    /// The requested leadership transfer has ended: another node leads, or the transfer failed.
     case transferred(Bool)
-    /// A damaged node has caught up: it may vote again once this is durably recorded.
-    case whole
-    /// A wiped node durably holds, and knows to be committed, the entry that let it in: from now on it may
-    /// vote, and stand where its log's membership says so.
-    case admitted
-    /// This peer needs what the log no longer has. Said once: it gets nothing but heartbeats and pieces
-    /// until it has installed a snapshot, or is lost or restarts and is probed again.
+    /// A corrupted node has caught up. It may vote again once this is durably recorded.
+    case recovered
+    /// A node that lost its data durably holds the entry that readmitted it, and that entry is committed.
+    /// From now on it may vote, and campaign if its log's membership makes it a voter.
+    case rejoined
+    /// This peer needs entries that the log no longer has. Reported once. Until it has installed a snapshot,
+    /// it receives only heartbeats and chunks. A lost connection or a restart leads to a new probe.
     case needsSnapshot(NodeID)
-    /// A piece from this term's leader, to be answered by `.answerPiece`.
-    case piece(Exchange, Message)
-    /// A peer that needs a snapshot has answered a piece.
-    case pieced(NodeID, snapshot: EntryID, next: UInt64, isInstalled: Bool)
-    /// The snapshot takes the place of the store, now; and, unless the log goes on after its last entry, of
-    /// the whole log. The write is completed when that is durable.
+    /// A snapshot chunk from this term's leader, to be answered by `.answerChunk`.
+    case chunk(Exchange, Message)
+    /// A peer has answered a snapshot chunk.
+    case chunkReceived(NodeID, snapshot: EntryID, next: UInt64, isInstalled: Bool)
+    /// The snapshot replaces the store now. It replaces the whole log too, unless the log continues after the
+    /// snapshot's last entry. The write completes when the snapshot is durable.
     case installed(WriteID, EntryID, discardsLog: Bool)
-    /// The snapshot to install came too late, or cannot be right: this node has committed so far by itself,
-    /// or leads.
-    case stale(EntryID)
-    /// The entry just appended in this term holds this membership: the answer to `.change`, the end of a
-    /// joint one, a learner that has caught up, or the first entry of a first leader.
-    case configured(Configuration, Term)
-    case unchanged(ChangeRefusal)
-    /// Another configuration is in force, or the one in force is committed by now.
-    case reconfigured(Configuration, isCommitted: Bool)
+    /// The snapshot is not installed: this node has already committed its last entry, or leads, or the
+    /// snapshot is invalid.
+    case staleSnapshot(EntryID)
+    /// The entry just appended in this term holds this membership. It answers `.changeMembership`, ends joint
+    /// consensus, promotes a learner, or is the first entry of a new log.
+    case configurationAppended(ClusterConfiguration, Term)
+    case changeRefused(MembershipChangeRefusal)
+    /// This incarnation of the peer started from an older state of its disk. It lacks entries that it had
+    /// acknowledged, and may have forgotten a vote. The leader probes it again, and the replica decides
+    /// whether to readmit it as a learner.
+    case rolledBack(by: NodeID, incarnation: Incarnation)
+    /// A majority has elected a leader whose log contradicts entries up to `commit`, which this node knows to
+    /// be committed. So that majority has lost data. Reported once.
+    case commitContradicted(by: NodeID, commit: LogIndex)
+    /// Another configuration is in force, or the current one is now committed.
+    case configurationChanged(ClusterConfiguration, isCommitted: Bool)
 }
 
-public enum Refusal: Hashable, Sendable {
-    /// This node does not lead; the leader it knows.
+public enum ProposalRefusal: Hashable, Sendable {
+    /// This node does not lead. The value is the leader, if it is known.
     case notLeader(NodeID?)
-    /// Leadership is being handed over.
+    /// A leadership transfer is in progress.
     case transferring
 }
 
-/// What a member is at present (Figure 2), without the state that goes with it.
+/// The role of a member (Figure 2), without the state of that role.
 public enum Role: Hashable, Sendable, CustomStringConvertible {
     case follower, preCandidate, candidate, leader
     public var description: String {

@@ -1,16 +1,17 @@
-// What consensus remembers of the log: which term starts where, run-length. No entry, no byte.
+// The log as consensus sees it: the index at which each term starts, without any entries.
 
-/// The terms of the log, as runs of entries of one term.
+/// The terms of the log's entries, run-length encoded.
 ///
-/// Invariants: runs are in order of index and of term, none is empty, and the first begins just after `base`.
+/// Invariants: the runs are ordered by index and by term, none is empty, and the first one starts just after
+/// `base`.
 public struct LogShape: Hashable, Sendable {
-    /// The place before the first entry it knows: a snapshot covers everything up to here (§7). Or
-    /// ``EntryID/zero``.
+    /// The entry just before the first one in the log, or ``EntryID/zero``. A snapshot covers everything up
+    /// to here (§7).
     public private(set) var base: EntryID
-    private(set) var runs: [Start] = []
+    private(set) var runs: [RunStart] = []
     public private(set) var lastIndex: LogIndex
 
-    struct Start: Hashable, Sendable {
+    struct RunStart: Hashable, Sendable {
         let term: Term
         let first: LogIndex
     }
@@ -22,17 +23,18 @@ public struct LogShape: Hashable, Sendable {
     }
 
     public var lastTerm: Term { runs.last?.term ?? base.term }
-    /// The name of the last entry.
+    /// The id of the last entry.
     public var last: EntryID { EntryID(term: lastTerm, index: lastIndex) }
 
-    /// The term of the entry at `index`; nil outside the log. The base counts as inside.
+    /// The term of the entry at `index`, or nil outside the log. The base counts as inside.
     public func term(at index: LogIndex) -> Term? {
         guard index <= lastIndex, index >= base.index else { return nil }
         if index == base.index { return base.term }
         return runs[position(of: index)].term
     }
 
-    /// Which run holds `index`. Almost always the last or the one before: look there before halving.
+    /// The run that contains `index`. It is almost always one of the last two, so these are checked before
+    /// the binary search.
     private func position(of index: LogIndex) -> Int {
         var high = runs.count - 1
         if runs[high].first <= index { return high }
@@ -49,7 +51,7 @@ public struct LogShape: Hashable, Sendable {
     mutating func append(_ count: UInt64, of term: Term) {
         guard count > 0 else { return }
         if runs.last?.term != term || runs.isEmpty {
-            runs.append(Start(term: term, first: lastIndex.next))
+            runs.append(RunStart(term: term, first: lastIndex.next))
         }
         lastIndex = lastIndex + count
     }
@@ -61,7 +63,7 @@ public struct LogShape: Hashable, Sendable {
         lastIndex = index
     }
 
-    /// Forgets every entry up to `index`, which becomes the base (§7). Precondition: `index` is in the log.
+    /// Removes every entry up to `index`, which becomes the base (§7). Precondition: `index` is in the log.
     mutating func compact(through index: LogIndex) {
         guard index > base.index else { return }
         precondition(index <= lastIndex)
@@ -71,7 +73,7 @@ public struct LogShape: Hashable, Sendable {
         if end == index {
             runs.removeFirst(at + 1)
         } else {
-            runs[at] = Start(term: base.term, first: index.next)
+            runs[at] = RunStart(term: base.term, first: index.next)
             runs.removeFirst(at)
         }
     }
@@ -91,8 +93,10 @@ public struct LogShape: Hashable, Sendable {
         return found
     }
 
-    /// The last place at or before `place.index` whose term is at most `place.term`: logs that disagree at
-    /// `place` cannot agree after it. One exchange walks back over a whole term (§5.3, the optimisation).
+    /// The last entry at or before `place.index` whose term is at most `place.term`.
+    ///
+    /// Logs that disagree at `place` cannot agree after that entry. So one rejection skips a whole term
+    /// (§5.3).
     public func lastAgreement(before place: EntryID) -> EntryID {
         if place.index < base.index { return .zero }
         var index = min(place.index, lastIndex)
@@ -104,8 +108,8 @@ public struct LogShape: Hashable, Sendable {
         return base
     }
 
-    /// How far the entries that `runs` names, from just after `index`, are in this log already.
-    /// Precondition: `index` is in the log.
+    /// The last index up to which this log already contains the entries that `runs` describes, starting after
+    /// `index`. Precondition: `index` is in the log.
     func agreement(after index: LogIndex, with runs: [Message.Run]) -> LogIndex {
         var agreed = index
         for run in runs {
@@ -126,7 +130,7 @@ public struct LogShape: Hashable, Sendable {
         var first = base.index.next
         for (at, run) in runs.enumerated() {
             precondition(run.term > before || at == 0 && run.term >= before, "terms rise from run to run")
-            precondition(at == 0 ? run.first == first : run.first > first, "runs are in order, none empty")
+            precondition(at == 0 ? run.first == first : run.first > first, "runs are in order and not empty")
             before = run.term
             first = run.first
         }

@@ -1,14 +1,14 @@
-// Who belongs to the cluster, and what a majority of it is (§6: both majorities in joint consensus).
+// The members of the cluster, and quorums of them (§6: in joint consensus, both majorities).
 
-/// The members that consensus counts. Arrays are sorted by id.
+/// The members that consensus knows. All arrays are sorted by id.
 public struct Membership: Hashable, Sendable {
-    /// Those whose majority decides.
+    /// Members whose majority decides.
     public let voters: [NodeID]
-    /// In joint consensus, those whose majority decides as well; otherwise empty.
+    /// In joint consensus, the previous voters, whose majority must agree too. Otherwise empty.
     public let outgoing: [NodeID]
-    /// Replicated to, and never counted.
+    /// Members that receive entries and do not vote.
     public let learners: [NodeID]
-    /// Those of the learners that the leader promotes by itself once they have caught up.
+    /// Learners that the leader promotes automatically when they have caught up.
     public let rising: [NodeID]
 
     public init(
@@ -20,14 +20,14 @@ public struct Membership: Hashable, Sendable {
         self.rising = rising.sorted()
     }
 
-    /// Everybody, each once, sorted by id.
+    /// All members, each once, sorted by id.
     public var all: [NodeID] {
         var all: [NodeID] = []
         for id in (voters + outgoing + learners).sorted() where all.last != id { all.append(id) }
         return all
     }
 
-    /// How many ``all`` are.
+    /// The number of members in ``all``.
     var count: Int {
         var count = voters.count
         for id in outgoing where !voters.contains(id) { count += 1 }
@@ -39,15 +39,15 @@ public struct Membership: Hashable, Sendable {
 
     public func isVoter(_ id: NodeID) -> Bool { voters.contains(id) || outgoing.contains(id) }
 
-    /// Whether those for which `holds` is true are a majority of each set of voters.
+    /// Whether the voters for which `holds` is true are a majority of each set of voters.
     @inlinable
     public func isQuorum(where holds: (NodeID) -> Bool) -> Bool {
         Self.isMajority(of: voters, where: holds)
             && (outgoing.isEmpty || Self.isMajority(of: outgoing, where: holds))
     }
 
-    /// The highest number that a quorum has reached: the n-th best of each set of voters, and the lower of
-    /// both.
+    /// The highest number that a quorum has reached. In joint consensus, this is the lower one of both
+    /// majorities' numbers.
     @inlinable
     public func reached<Number: Comparable>(_ zero: Number, by number: (NodeID) -> Number) -> Number {
         var best = zero
@@ -56,7 +56,8 @@ public struct Membership: Hashable, Sendable {
             if candidate > best, isQuorum(where: { number($0) >= candidate }) { best = candidate }
         }
         for voter in voters { consider(voter) }
-        // The lower of both majorities may be a number of one of the outgoing.
+        // In joint consensus, only an outgoing voter may have exactly the number that both majorities have
+        // reached.
         for voter in outgoing { consider(voter) }
         return best
     }
@@ -65,16 +66,13 @@ public struct Membership: Hashable, Sendable {
     static func isMajority(of set: [NodeID], where holds: (NodeID) -> Bool) -> Bool {
         var count = 0
         for id in set where holds(id) { count += 1 }
-        #if PlantedFaults
-            if Planted.is(.wrongMajorityForEven) { return count > (set.count - 1) / 2 }
-        #endif
         return count > set.count / 2
     }
 }
 
-/// A membership and where it stands: the configuration in force is the last one in the log (rule 19).
-public struct Configuration: Hashable, Sendable {
-    /// The index of the entry that holds it; 0 for the one that was named at the first start.
+/// A membership and the index of its log entry. The last configuration in the log is in force (rule 19).
+public struct ClusterConfiguration: Hashable, Sendable {
+    /// The index of the entry that holds the membership; 0 for the initial one from `--peers`.
     public let index: LogIndex
     public let membership: Membership
 

@@ -1,7 +1,7 @@
-// Commitment (§5.3, §5.4.2): counted in the leader's own term only, and only what is durable.
+// The commit index (§5.3, §5.4.2): the leader counts durable entries of its own term.
 
 extension Raft {
-    mutating func persisted(_ write: WriteID, into out: inout [Output]) {
+    mutating func persisted(_ write: WriteID, into out: inout [RaftOutput]) {
         guard let through = writes.complete(write) else { return }
         durable = max(durable, min(through, log.lastIndex))
         if leadership != nil {
@@ -10,16 +10,11 @@ extension Raft {
         answerDurable(into: &out)
     }
 
-    /// The highest index that a majority holds durably: this node by its own disk, peers by their word.
+    /// The highest index that is durable on a majority. This node counts by its own disk, and peers by their
+    /// acknowledgements.
     private var quorumIndex: LogIndex {
-        #if PlantedFaults
-            if Planted.is(.commitWithoutMajority) { return durable }
-        #endif
         guard let peers = leadership?.peers else { return .zero }
         func match(_ voter: NodeID) -> LogIndex {
-            #if PlantedFaults
-                if voter == id, Planted.is(.countOwnBeforeSync) { return log.lastIndex }
-            #endif
             if voter == id { return durable }
             for peer in peers where peer.id == voter { return peer.match }
             return .zero
@@ -27,39 +22,34 @@ extension Raft {
         return membership.reached(.zero, by: match)
     }
 
-    /// §5.4.2: an entry of an older term is never committed by counting; it is when a later one is.
-    mutating func maybeCommit(into out: inout [Output]) {
+    /// An entry of an earlier term is never committed by counting replicas, only by a later entry (§5.4.2).
+    mutating func maybeCommit(into out: inout [RaftOutput]) {
         guard let leadership else { return }
         let index = quorumIndex
-        #if PlantedFaults
-            if Planted.is(.commitOlderTerm) { return advanceCommit(to: index, into: &out) }
-        #endif
         guard index >= leadership.firstIndex else { return }
         advanceCommit(to: index, into: &out)
     }
 
-    mutating func advanceCommit(to index: LogIndex, into out: inout [Output]) {
+    mutating func advanceCommit(to index: LogIndex, into out: inout [RaftOutput]) {
         let index = min(index, log.lastIndex)
         guard index > commit else { return }
         let before = commit
         commit = index
         out.append(.commit(index))
         if configurationIndex > before, configurationIndex <= index {
-            out.append(.reconfigured(configuration, isCommitted: true))
+            out.append(.configurationChanged(configuration, isCommitted: true))
         }
         if leadership != nil { maybeEndChange(committedBefore: before, into: &out) }
         maybeRecover(into: &out)
     }
 
-    /// Heartbeats, check-quorum (thesis §6.2), flights that got no answer, transfers that take too long.
-    mutating func tickLeader(into out: inout [Output]) {
-        #if PlantedFaults
-            if Planted.is(.checkQuorumOff) { leadership?.nextQuorumCheck = Instant(nanoseconds: .max) }
-        #endif
+    /// Periodic work of a leader: heartbeats, check-quorum (thesis §6.2), unanswered appends, transfers that
+    /// time out.
+    mutating func tickLeader(into out: inout [RaftOutput]) {
         guard let leadership else { return }
         if now >= leadership.nextQuorumCheck {
             guard membership.isQuorum(where: isHeard) else {
-                follow(nil, in: term, into: &out)
+                becomeFollower(of: nil, in: term, into: &out)
                 return
             }
             self.leadership?.nextQuorumCheck = now + settings.heartbeat
@@ -67,26 +57,27 @@ extension Raft {
         if let transfer = leadership.transfer, now >= transfer.deadline {
             self.leadership?.transfer = nil
             out.append(.transferred(false))
-            if mustResign {
-                follow(nil, in: term, into: &out)
+            if mustStepDown {
+                becomeFollower(of: nil, in: term, into: &out)
                 return
             }
         }
         tickMembership(into: &out)
-        if leadership.lacksRoom { tickRoom(into: &out) }
-        loseUnanswered()
+        if leadership.lacksDiskSpace { tickDiskSpace(into: &out) }
+        abandonUnanswered()
         if now >= leadership.nextHeartbeat { startRound(into: &out) }
     }
 
-    private mutating func loseUnanswered() {
+    private mutating func abandonUnanswered() {
         guard let leadership else { return }
         for at in leadership.peers.indices {
             let peer = leadership.peers[at]
-            // A late answer to a flight given up before counts for a later one: what is not acknowledged
-            // tells more than how many flights there seem to be.
-            let isUnanswered = peer.flights > 0 || peer.pace == .pipeline && peer.match.next < peer.next
-            guard isUnanswered, now - peer.flightSince > settings.electionTimeout else { continue }
-            lose(peer.id)
+            // A late response to an abandoned append is counted as one to a later append. So the number in
+            // flight alone is not reliable.
+            let isUnanswered =
+                peer.appendsInFlight > 0 || peer.state == .pipeline && peer.match.next < peer.next
+            guard isUnanswered, now - peer.inFlightSince > settings.electionTimeout else { continue }
+            abandonAppends(to: peer.id)
         }
     }
 }

@@ -1,184 +1,160 @@
 // Elections: pre-vote (thesis §9.6), votes (§5.2, §5.4.1), stickiness to a live leader (thesis §4.2.3).
 
-/// A member that stands, or asks whether it should.
+/// A pre-vote or an election in which this member is the candidate.
 struct Election: Hashable, Sendable {
-    let isPre: Bool
+    let isPreVote: Bool
     let isTransfer: Bool
-    /// Who has said yes, each once: an answer that comes twice is one vote.
+    /// The members that granted their vote. A repeated response counts once.
     var granted: [NodeID]
 }
 
 extension Raft {
-    /// §5.2: drawn anew each time, so that split votes are rare and resolved quickly.
+    /// The timeout is drawn anew each time, so that split votes are rare and resolved quickly (§5.2).
     mutating func drawElectionDeadline() {
         let base = settings.electionTimeout.nanoseconds
-        #if PlantedFaults
-            if Planted.is(.timeoutsNotRandom) {
-                electionDeadline = now + Interval(nanoseconds: base)
-                return
-            }
-        #endif
         let drawn = base + random.next(below: max(base, 1))
         electionDeadline = now + Interval(nanoseconds: drawn)
     }
 
-    var mayStand: Bool {
-        standing == .whole && isTrusted && term.rawValue < largestNumber
-            && (membership.isVoter(id) || mayBeNeeded)
+    var mayCampaign: Bool {
+        votingStatus == .healthy && isStateTrusted && term.rawValue < maxSafeInteger
+            && (membership.isVoter(id) || isVoterUntilCommit)
     }
 
-    /// Whether the configuration in force takes this node's vote away, and is not known to be committed: then
-    /// nobody else may have all that a leader must have, and it stands, without counting itself (thesis
-    /// §4.2.2).
-    private var mayBeNeeded: Bool {
+    /// Whether this node is a voter of an earlier configuration, and no later one is known to be committed.
+    ///
+    /// Then only this node may have all committed entries. So it campaigns, without counting its own vote
+    /// (thesis §4.2.2).
+    private var isVoterUntilCommit: Bool {
         guard configurationIndex > commit else { return false }
         let committed = configurations.lastIndex { $0.index <= commit } ?? 0
         return configurations[committed...].contains { $0.membership.isVoter(id) }
     }
 
     /// The election timeout has passed without a leader.
-    mutating func stand(into out: inout [Output]) {
+    mutating func campaign(into out: inout [RaftOutput]) {
         drawElectionDeadline()
-        // A candidate whose vote for itself is still on its way to the disk has not asked anybody yet.
-        if let election, !election.isPre, hardDurable < hard.count { return }
-        guard mayStand else {
-            if leader != nil { follow(nil, in: term, into: &out) }
+        // The candidate's vote for itself is not durable yet, so it has not sent any request.
+        if let election, !election.isPreVote, durableHardStateCount < hardState.count { return }
+        guard mayCampaign else {
+            if leader != nil { becomeFollower(of: nil, in: term, into: &out) }
             return
         }
-        #if PlantedFaults
-            if Planted.is(.preVoteOff) { return standForReal(isTransfer: false, into: &out) }
-        #endif
         failReads(into: &out)
         leader = nil
-        election = Election(isPre: true, isTransfer: false, granted: [id])
+        election = Election(isPreVote: true, isTransfer: false, granted: [id])
         announce(into: &out)
         for peer in voters where peer != id {
-            // A pre-vote names the term it would stand in, and changes nothing anywhere.
+            // A pre-vote carries the next term, and changes no state.
             let body = Message.Body.preVote(last: log.last)
             emit(
-                .send(Message(from: id, to: peer, boot: boot, term: term.next, body: body)), into: &out)
+                .send(Message(from: id, to: peer, incarnation: incarnation, term: term.next, body: body)),
+                into: &out)
         }
         maybeWin(into: &out)
     }
 
     private var voters: [NodeID] { membership.all.filter(membership.isVoter) }
 
-    private mutating func standForReal(isTransfer: Bool, into out: inout [Output]) {
+    private mutating func startElection(isTransfer: Bool, into out: inout [RaftOutput]) {
         drawElectionDeadline()
         failReads(into: &out)
         leader = nil
         enter(term.next, voteFor: id, into: &out)
-        election = Election(isPre: false, isTransfer: isTransfer, granted: [id])
+        election = Election(isPreVote: false, isTransfer: isTransfer, granted: [id])
         announce(into: &out)
         for peer in voters where peer != id {
             send(.vote(last: log.last, isTransfer: isTransfer), to: peer, into: &out)
         }
     }
 
-    /// Whether a leader was heard so lately that a vote now would only disturb it. A leader hears itself.
+    /// Whether a leader was active so recently that a vote would only disturb it. A leader counts as active
+    /// for itself.
     private var isSticky: Bool {
-        #if PlantedFaults
-            if Planted.is(.stickinessOff) { return false }
-        #endif
         if leadership != nil { return true }
         guard leader != nil, let heard = lastLeaderContact else { return false }
         return now - heard < settings.electionTimeout
     }
 
     mutating func receivePreVote(
-        _ message: Message, _ last: EntryID, _ exchange: Exchange, into out: inout [Output]
+        _ message: Message, _ last: EntryID, _ exchange: Exchange, into out: inout [RaftOutput]
     ) {
-        #if PlantedFaults
-            let last = Planted.is(.voteForShorterLog) ? max(last, log.last) : last
-        #endif
         let grants =
-            standing == .whole && !isSticky && message.term > term && last >= log.last
-        // A yes echoes the term asked about; a no tells the term here, so that the asker can join it.
+            votingStatus == .healthy && !isSticky && message.term > term && last >= log.last
+        // A granted pre-vote repeats the requested term. A refusal carries this node's term, so that the
+        // candidate can join it.
         let answer = Message(
-            from: id, to: message.from, boot: boot, term: grants ? message.term : term,
+            from: id, to: message.from, incarnation: incarnation, term: grants ? message.term : term,
             body: .preVoted(granted: grants))
         emit(.answer(exchange, answer), into: &out)
     }
 
-    mutating func receivePreVoted(_ message: Message, _ granted: Bool, into out: inout [Output]) {
+    mutating func receivePreVoted(_ message: Message, _ granted: Bool, into out: inout [RaftOutput]) {
         if granted {
-            guard election?.isPre == true, message.term == term.next else { return }
+            guard election?.isPreVote == true, message.term == term.next else { return }
             count(message.from, into: &out)
         } else if message.term > term {
-            follow(nil, in: message.term, into: &out)
+            becomeFollower(of: nil, in: message.term, into: &out)
         }
     }
 
     mutating func receiveVote(
         _ message: Message, _ last: EntryID, _ isTransfer: Bool, _ exchange: Exchange,
-        into out: inout [Output]
+        into out: inout [RaftOutput]
     ) {
-        #if PlantedFaults
-            let last = Planted.is(.voteForShorterLog) ? max(last, log.last) : last
-        #endif
-        // A node that must not vote, or hears a live leader, does not even take the newer term: it would
-        // bring that leader down. One that its own log does not call a voter votes: the candidate's log may
-        // know better, and need it (thesis §4.1).
-        let refuses = standing != .whole || isSticky && !isTransfer
+        // A node that must not vote, or that has an active leader, does not join the newer term: this would
+        // depose that leader.
+        //
+        // A node that is no voter in its own log still votes. The candidate's log may be newer, and need this
+        // vote (thesis §4.1).
+        let refuses = votingStatus != .healthy || isSticky && !isTransfer
         guard !refuses, message.term >= term else {
             answer(.voted(granted: false), to: message, exchange, into: &out)
             return
         }
         let isNewer = message.term > term
-        #if PlantedFaults
-            if Planted.is(.voteTwice), leader == nil {
-                hard = HardState(term: term, vote: nil, count: hard.count)
-            }
-        #endif
-        let mayVote = isNewer || leader == nil && (hard.vote == nil || hard.vote == message.from)
+        let mayVote = isNewer || leader == nil && (hardState.vote == nil || hardState.vote == message.from)
         let grants = mayVote && last >= log.last
         if isNewer {
-            // One write for the term and the vote in it.
-            follow(nil, in: message.term, voteFor: grants ? message.from : nil, into: &out)
-        } else if grants && hard.vote == nil {
+            // The term and the vote in it are written together.
+            becomeFollower(of: nil, in: message.term, voteFor: grants ? message.from : nil, into: &out)
+        } else if grants && hardState.vote == nil {
             changeHardState(term: term, vote: message.from, into: &out)
         }
         if grants {
             drawElectionDeadline()
-            // Who votes for another does not go on asking for itself.
-            if election != nil { follow(nil, in: term, into: &out) }
+            // A candidate that votes for another one ends its own campaign.
+            if election != nil { becomeFollower(of: nil, in: term, into: &out) }
         }
         answer(.voted(granted: grants), to: message, exchange, into: &out)
     }
 
-    mutating func receiveVoted(_ message: Message, _ granted: Bool, into out: inout [Output]) {
-        guard joinTerm(of: message, into: &out), granted, election?.isPre == false else { return }
+    mutating func receiveVoted(_ message: Message, _ granted: Bool, into out: inout [RaftOutput]) {
+        guard joinTerm(of: message, into: &out), granted, election?.isPreVote == false else { return }
         count(message.from, into: &out)
     }
 
-    private mutating func count(_ voter: NodeID, into out: inout [Output]) {
-        #if PlantedFaults
-            if Planted.is(.countVotesTwice), let election {
-                let isEnough = election.granted.count + 1 > membership.voters.count / 2
-                self.election?.granted = isEnough ? membership.voters : election.granted + [voter]
-                return maybeWin(into: &out)
-            }
-        #endif
+    private mutating func count(_ voter: NodeID, into out: inout [RaftOutput]) {
         guard membership.isVoter(voter), election?.granted.contains(voter) == false else { return }
         election?.granted.append(voter)
         maybeWin(into: &out)
     }
 
-    /// A majority said yes. This node's own vote counts only once it is durable.
-    mutating func maybeWin(into out: inout [Output]) {
-        guard let election, hardDurable == hard.count,
+    /// A majority has granted its votes. This node's own vote counts only when it is durable.
+    mutating func maybeWin(into out: inout [RaftOutput]) {
+        guard let election, durableHardStateCount == hardState.count,
             membership.isQuorum(where: election.granted.contains)
         else { return }
-        if election.isPre {
-            standForReal(isTransfer: false, into: &out)
+        if election.isPreVote {
+            startElection(isTransfer: false, into: &out)
         } else {
-            lead(into: &out)
+            becomeLeader(into: &out)
         }
     }
 
-    mutating func receiveTimeoutNow(_ message: Message, _ exchange: Exchange, into out: inout [Output]) {
+    mutating func receiveTimeoutNow(_ message: Message, _ exchange: Exchange, into out: inout [RaftOutput]) {
         answer(.noted, to: message, exchange, into: &out)
-        guard message.term == term, message.from == leader, mayStand else { return }
-        standForReal(isTransfer: true, into: &out)
+        guard message.term == term, message.from == leader, mayCampaign else { return }
+        startElection(isTransfer: true, into: &out)
     }
 }

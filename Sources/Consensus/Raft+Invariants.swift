@@ -1,30 +1,36 @@
-// What holds after every step; the simulator checks it, in release builds too.
+// Invariants of Raft's state after every step. The simulator checks them, in release builds too.
 
 extension Raft {
     public func checkInvariants() {
         log.checkInvariants()
-        precondition(durable <= handed && handed <= log.lastIndex, "durable ≤ handed ≤ last")
+        precondition(durable <= submitted && submitted <= log.lastIndex, "durable ≤ submitted ≤ last")
         precondition(commit <= log.lastIndex && commit >= log.base.index, "commit is in the log")
-        precondition(verified <= log.lastIndex, "what was verified is in the log")
-        precondition(hardDurable <= hard.count, "no vote is durable before it is given")
-        precondition(held.isEmpty || hardDurable < hard.count, "nothing waits for what is durable")
+        precondition(verified <= log.lastIndex, "verified entries are in the log")
+        precondition(durableHardStateCount <= hardState.count, "no vote is durable before it is granted")
+        precondition(
+            heldMessages.isEmpty || durableHardStateCount < hardState.count,
+            "no message waits for a durable term")
         precondition(log.lastTerm <= term, "no entry is newer than the term")
         checkConfigurations()
         if let leadership {
-            precondition(election == nil && leader == id && standing == .whole, "a leader leads itself")
-            precondition(hardDurable == hard.count, "a leader's term is durable")
+            precondition(
+                election == nil && leader == id && votingStatus == .healthy,
+                "a leader is healthy and follows no other")
+            precondition(durableHardStateCount == hardState.count, "a leader's term is durable")
             precondition(log.lastTerm == term, "a leader has an entry of its term")
             precondition(leadership.firstIndex <= log.lastIndex)
             for peer in leadership.peers {
                 precondition(peer.match < peer.next, "match < next")
                 precondition(peer.next <= log.lastIndex.next, "next is in the log or just after it")
-                precondition(peer.match <= log.lastIndex, "no peer agrees beyond the log")
-                precondition(peer.flights <= settings.flightsMax)
-                precondition(peer.pace != .snapshot || peer.flights == 0, "no append flies below the base")
+                precondition(peer.match <= log.lastIndex, "no peer matches beyond the log")
+                precondition(peer.appendsInFlight <= settings.appendsInFlightMax)
+                precondition(
+                    peer.state != .snapshot || peer.appendsInFlight == 0,
+                    "no append is in flight during a snapshot")
             }
             var named = membership.contains(id) ? 1 : 0
             var before: NodeID?
-            for peer in leadership.peers where !peer.isLeaving {
+            for peer in leadership.peers where !peer.isRemoved {
                 precondition(peer.id != id && membership.contains(peer.id), "a leader's peers are members")
                 precondition(before.map { $0 < peer.id } ?? true, "a leader's peers are in order")
                 before = peer.id
@@ -32,18 +38,18 @@ extension Raft {
             }
             precondition(named == membership.count, "a leader's peers are all members")
             let due = max(configurationIndex, leadership.firstIndex)
-            precondition(commit < due || membership.outgoing.isEmpty, "joint consensus ends by itself")
+            precondition(commit < due || membership.outgoing.isEmpty, "joint consensus ends automatically")
             let rounds = leadership.rounds
-            precondition(rounds.inRound <= rounds.waiting.count && rounds.done <= rounds.sent)
+            precondition(rounds.inRound <= rounds.waiting.count && rounds.confirmed <= rounds.sent)
         }
-        if election != nil { precondition(leader == nil, "who stands follows nobody") }
+        if election != nil { precondition(leader == nil, "a candidate has no leader") }
     }
 
     private func checkConfigurations() {
         guard let first = configurations.first, let last = configurations.last else {
             preconditionFailure("there is always a configuration")
         }
-        precondition(first.index <= commit, "a cut leaves a configuration")
+        precondition(first.index <= commit, "truncating the log leaves a configuration")
         precondition(last.index <= log.lastIndex, "no configuration is beyond the log")
         precondition(
             last.membership == membership && last.index == configurationIndex,
@@ -52,7 +58,7 @@ extension Raft {
             precondition(before.index < after.index, "configurations are in order")
         }
         if configurations.count > 1 {
-            precondition(configurations[1].index > log.base.index, "what is compacted is forgotten")
+            precondition(configurations[1].index > log.base.index, "compacted configurations are removed")
         }
     }
 }

@@ -1,42 +1,44 @@
-// The leader's side of replication (§5.3): its own entries, and what each peer may be sent.
+// The leader's side of replication (§5.3): its own entries, and the appends to each peer.
 
-/// What a leader keeps (Figure 2, volatile state on leaders).
-public struct Leadership: Sendable {
-    /// The first entry of this term: until it is committed, nothing is committed by counting, nor read.
+/// The volatile state of a leader (Figure 2).
+public struct LeaderState: Sendable {
+    /// The first entry of this term. Until it is committed, the leader neither commits by counting nor
+    /// answers reads.
     let firstIndex: LogIndex
-    public internal(set) var peers: [Progress]
+    public internal(set) var peers: [PeerProgress]
     var nextHeartbeat: Instant
     var nextQuorumCheck: Instant
     var transfer: Transfer?
-    var rounds = Rounds()
-    /// Its disk, or too many others', have no room for what it would propose.
-    var lacksRoom = false
-    var nextHandOver = Instant(nanoseconds: 0)
+    var rounds = ReadRounds()
+    /// The disk of this leader, or those of too many members, have no space for new proposals.
+    var lacksDiskSpace = false
+    var nextTransferAt = Instant(nanoseconds: 0)
 
     struct Transfer: Hashable, Sendable {
         let to: NodeID
         let deadline: Instant
-        var isAsked = false
+        var isTimeoutNowSent = false
     }
 
     func position(of peer: NodeID) -> Int? { peers.firstIndex { $0.id == peer } }
 }
 
 extension Raft {
-    /// The election is won: an empty entry of the new term first (§8), so that older ones can be committed.
-    mutating func lead(into out: inout [Output]) {
+    /// The leader first appends an empty entry of its term, so that entries of earlier terms can be committed
+    /// (§8).
+    mutating func becomeLeader(into out: inout [RaftOutput]) {
         let next = log.lastIndex.next
         election = nil
         leader = id
-        leadership = Leadership(
+        leadership = LeaderState(
             firstIndex: next,
-            peers: membership.all.filter { $0 != id }.map { Progress(id: $0, next: next, now: now) },
+            peers: membership.all.filter { $0 != id }.map { PeerProgress(id: $0, next: next, now: now) },
             nextHeartbeat: now, nextQuorumCheck: now + settings.electionTimeout)
-        // Its disk may have been full before.
-        findRoom()
+        // This node's disk may already be full.
+        updateDiskSpace()
         announce(into: &out)
         if configurationIndex == .zero {
-            // The first leader writes down who belongs, so that from now on the log says it.
+            // The first leader of a new log writes the initial membership into it.
             appendConfiguration(membership, into: &out)
         } else {
             append(1, into: &out)
@@ -44,13 +46,13 @@ extension Raft {
         tickLeader(into: &out)
     }
 
-    private mutating func append(_ count: UInt64, into out: inout [Output]) {
+    private mutating func append(_ count: UInt64, into out: inout [RaftOutput]) {
         let first = log.lastIndex.next
         log.append(count, of: term)
         out.append(.appended(first: first, count: count, term: term))
     }
 
-    mutating func propose(_ count: UInt64, into out: inout [Output]) {
+    mutating func propose(_ count: UInt64, into out: inout [RaftOutput]) {
         guard leadership != nil else {
             out.append(.refused(.notLeader(leader)))
             return
@@ -62,55 +64,59 @@ extension Raft {
         append(count, into: &out)
     }
 
-    /// New entries go to the disk, and from then on to the peers. A leader waits for its last write, so that
-    /// what comes meanwhile becomes one batch: load makes batches grow by itself.
-    mutating func handToDisk(into out: inout [Output]) {
-        guard handed < log.lastIndex else { return }
-        // A leader that hands over does not wait: its disk may be why.
+    /// Submits new entries to the disk. From then on they may be sent to peers.
+    ///
+    /// A leader has one write in progress at a time. Entries that arrive meanwhile form the next batch, so
+    /// batches grow with the load.
+    mutating func submitToDisk(into out: inout [RaftOutput]) {
+        guard submitted < log.lastIndex else { return }
+        // During a leadership transfer the leader does not wait, because its stalled disk may be the reason.
         guard leadership == nil || leadership?.transfer != nil || writes.isEmpty else { return }
-        handed = log.lastIndex
-        let write = writes.add(through: handed, in: term)
+        submitted = log.lastIndex
+        let write = writes.add(through: submitted, in: term)
         out.append(.persist(write, through: log.last))
     }
 
-    /// Offers each peer what it has not been sent.
-    mutating func replicate(into out: inout [Output]) {
+    /// Offers each peer the entries that it was not sent yet.
+    mutating func replicate(into out: inout [RaftOutput]) {
         guard let count = leadership?.peers.count else { return }
         for at in 0..<count { offer(at, into: &out) }
     }
 
-    private mutating func offer(_ at: Int, into out: inout [Output]) {
-        guard let peer = leadership?.peers[at], peer.pace != .snapshot, !peer.isFetching,
+    private mutating func offer(_ at: Int, into out: inout [RaftOutput]) {
+        guard let peer = leadership?.peers[at], peer.state != .snapshot, !peer.isFetching,
             peer.pausedUntil <= now
         else { return }
         let after = peer.next.previous
         guard let afterTerm = log.term(at: after) else {
-            // Who is to be forgotten need not have it all first.
-            if !peer.isLeaving { beginSnapshot(for: at, into: &out) }
+            // A removed peer does not need a snapshot.
+            if !peer.isRemoved { beginSnapshot(for: at, into: &out) }
             return
         }
         let place = EntryID(term: afterTerm, index: after)
-        switch peer.pace {
+        switch peer.state {
         case .probe:
-            guard peer.flights == 0, peer.match < handed || !peer.isToldWhole else { return }
+            guard peer.appendsInFlight == 0, peer.match < submitted || !peer.hasSentRecoveryIndex else {
+                return
+            }
             sendAppend(at, after: place, through: after, into: &out)
         case .snapshot: return
         case .pipeline:
-            if peer.next <= handed {
-                guard peer.flights < settings.flightsMax else { return }
-                out.append(.replicate(to: peer.id, after: place, through: handed))
-            } else if !peer.isToldWhole, peer.flights == 0 {
-                // Nothing new to send, but a damaged peer waits to hear when it is whole.
+            if peer.next <= submitted {
+                guard peer.appendsInFlight < settings.appendsInFlightMax else { return }
+                out.append(.replicate(to: peer.id, after: place, through: submitted))
+            } else if !peer.hasSentRecoveryIndex, peer.appendsInFlight == 0 {
+                // There are no new entries, but a corrupted peer needs the recovery index.
                 sendAppend(at, after: place, through: after, into: &out)
             }
         }
     }
 
-    /// The replica sends what follows the place it was offered, up to `through`.
-    mutating func sent(to peer: NodeID, through: LogIndex, into out: inout [Output]) {
+    /// The replica sends the entries after the offered position, up to `through`.
+    mutating func sent(to peer: NodeID, through: LogIndex, into out: inout [RaftOutput]) {
         guard let at = leadership?.position(of: peer), let progress = leadership?.peers[at],
-            progress.pace == .pipeline, progress.flights < settings.flightsMax,
-            through >= progress.next, through <= handed,
+            progress.state == .pipeline, progress.appendsInFlight < settings.appendsInFlightMax,
+            through >= progress.next, through <= submitted,
             let afterTerm = log.term(at: progress.next.previous)
         else { return }
         let place = EntryID(term: afterTerm, index: progress.next.previous)
@@ -119,16 +125,16 @@ extension Raft {
     }
 
     private mutating func sendAppend(
-        _ at: Int, after: EntryID, through: LogIndex, into out: inout [Output]
+        _ at: Int, after: EntryID, through: LogIndex, into out: inout [RaftOutput]
     ) {
         guard let peer = leadership?.peers[at] else { return }
         let append = Message.Append(
             after: after, runs: log.runs(after: after.index, through: through), commit: commit,
-            whole: peer.whole, wholeFor: peer.boot ?? Boot(0))
+            recoveryIndex: peer.recoveryIndex, recoveryIncarnation: peer.incarnation ?? Incarnation(0))
         leadership?.peers[at].next = through.next
-        leadership?.peers[at].flights += 1
-        if peer.flights == 0 { leadership?.peers[at].flightSince = now }
-        if peer.boot != nil { leadership?.peers[at].isToldWhole = true }
+        leadership?.peers[at].appendsInFlight += 1
+        if peer.appendsInFlight == 0 { leadership?.peers[at].inFlightSince = now }
+        if peer.incarnation != nil { leadership?.peers[at].hasSentRecoveryIndex = true }
         send(.append(append), to: peer.id, into: &out)
     }
 
@@ -137,8 +143,8 @@ extension Raft {
         leadership?.peers[at].isFetching = isFetching
     }
 
-    /// The connection broke: whatever was in flight may not have arrived.
-    mutating func lose(_ peer: NodeID) {
+    /// The connection broke, or the peer does not answer. Appends in flight may not have arrived.
+    mutating func abandonAppends(to peer: NodeID) {
         guard let at = leadership?.position(of: peer) else { return }
         probeAgain(at)
         leadership?.peers[at].pausedUntil = now + settings.heartbeat
@@ -146,59 +152,79 @@ extension Raft {
 
     private mutating func probeAgain(_ at: Int) {
         guard let peer = leadership?.peers[at] else { return }
-        let next = peer.pace == .probe ? peer.next : peer.match.next
-        // Where that is gone, it must first be heard of again: a silent peer needs no snapshot.
-        let isGone = peer.pace == .snapshot || next <= log.base.index
+        let next = peer.state == .probe ? peer.next : peer.match.next
+        // If the log no longer has that entry, the leader probes at its end: a silent peer may not need a
+        // snapshot.
+        let isGone = peer.state == .snapshot || next <= log.base.index
         leadership?.peers[at].probe(from: isGone ? log.lastIndex.next : next)
     }
 
-    /// Where the answering peer stands among ours, if the answer is of this term and this peer's last boot.
-    mutating func peer(answering message: Message, into out: inout [Output]) -> Int? {
+    /// The position of the responding peer in `peers`. Nil if the response belongs to another term or an
+    /// earlier incarnation.
+    mutating func peer(answering message: Message, into out: inout [RaftOutput]) -> Int? {
         guard joinTerm(of: message, into: &out), let at = leadership?.position(of: message.from),
             let known = leadership?.peers[at]
         else { return nil }
-        guard known.knows(message.boot) else { return nil }
+        guard known.isCurrent(message) else { return nil }
         leadership?.peers[at].lastHeard = now
-        #if PlantedFaults
-            if Planted.is(.keepMatchAcrossBoots), known.boot != nil { return at }
-        #endif
-        if known.boot != message.boot {
-            meet(message.boot, of: at)
-            if known.boot != nil { leadership?.peers[at].probe(from: log.lastIndex.next) }
+        if known.incarnation != message.incarnation {
+            trackIncarnation(message.incarnation, of: at)
+            if known.incarnation != nil { leadership?.peers[at].probe(from: log.lastIndex.next) }
+            if let before = known.incarnation, message.incarnation < before {
+                leadership?.peers[at].isRolledBack = true
+                reportRollback(at, into: &out)
+            }
         }
         return at
     }
 
-    /// A new boot: what the peer had before is no longer certain (rule 2).
-    mutating func meet(_ boot: Boot, of at: Int) {
-        leadership?.peers[at].boot = boot
-        leadership?.peers[at].whole = log.lastIndex
-        leadership?.peers[at].isToldWhole = false
-        leadership?.peers[at].match = .zero
-        leadership?.peers[at].chase = Progress.Chase(goal: log.lastIndex, since: now, wasShort: false)
+    /// Reports that this peer started from an older state of its disk. It has forgotten acknowledged entries,
+    /// and perhaps votes. Each such incarnation is reported once.
+    private mutating func reportRollback(_ at: Int, into out: inout [RaftOutput]) {
+        guard let peer = leadership?.peers[at], let incarnation = peer.incarnation else { return }
+        leadership?.peers[at].earlierMatch = .zero
+        leadership?.peers[at].matchRejections = 0
+        out.append(.rolledBack(by: peer.id, incarnation: incarnation))
     }
 
-    mutating func receiveAppended(_ message: Message, _ match: LogIndex, into out: inout [Output]) {
+    /// Starts to track a new incarnation. It is not certain that the peer still has its earlier entries (rule
+    /// 2).
+    mutating func trackIncarnation(_ incarnation: Incarnation, of at: Int) {
+        guard let before = leadership else { return }
+        leadership?.peers[at].earlierMatch = max(before.peers[at].earlierMatch, before.peers[at].match)
+        leadership?.peers[at].firstHeardInRound = before.rounds.sent
+        leadership?.peers[at].matchRejections = 0
+        leadership?.peers[at].incarnation = incarnation
+        leadership?.peers[at].recoveryIndex = log.lastIndex
+        leadership?.peers[at].hasSentRecoveryIndex = false
+        leadership?.peers[at].match = .zero
+        leadership?.peers[at].catchUp = PeerProgress.CatchUpRound(
+            goal: log.lastIndex, since: now, wasPreviousShort: false)
+    }
+
+    mutating func receiveAppended(_ message: Message, _ match: LogIndex, into out: inout [RaftOutput]) {
         guard let at = peer(answering: message, into: &out), match <= log.lastIndex,
             var progress = leadership?.peers[at]
         else { return }
-        progress.flights = max(0, progress.flights - 1)
-        progress.flightSince = now
+        progress.appendsInFlight = max(0, progress.appendsInFlight - 1)
+        progress.inFlightSince = now
+        progress.matchRejections = 0
         progress.match = max(progress.match, match)
         progress.next = max(progress.next, progress.match.next)
-        if progress.match >= progress.chase.goal {
-            let isShort = now - progress.chase.since <= settings.electionTimeout
-            progress.chase = Progress.Chase(goal: log.lastIndex, since: now, wasShort: isShort)
+        if progress.match >= progress.catchUp.goal {
+            let isShort = now - progress.catchUp.since <= settings.electionTimeout
+            progress.catchUp = PeerProgress.CatchUpRound(
+                goal: log.lastIndex, since: now, wasPreviousShort: isShort)
         }
-        switch progress.pace {
+        switch progress.state {
         case .pipeline: break
         case .probe:
-            progress.pace = .pipeline
+            progress.state = .pipeline
             progress.next = progress.match.next
         case .snapshot:
-            // It has come so far by itself that entries are enough.
+            // The peer has caught up by itself, so that entries are enough.
             guard progress.match >= log.base.index else { break }
-            progress.pace = .pipeline
+            progress.state = .pipeline
             progress.next = progress.match.next
         }
         leadership?.peers[at] = progress
@@ -206,29 +232,50 @@ extension Raft {
     }
 
     mutating func receiveRejected(
-        _ message: Message, _ after: LogIndex, _ hint: EntryID, into out: inout [Output]
+        _ message: Message, _ after: LogIndex, _ hint: EntryID, into out: inout [RaftOutput]
     ) {
         guard let at = peer(answering: message, into: &out), let progress = leadership?.peers[at] else {
             return
         }
-        #if PlantedFaults
-            if Planted.is(.rejectionIgnored) { return }
-        #endif
-        leadership?.peers[at].flights = max(0, progress.flights - 1)
-        leadership?.peers[at].flightSince = now
-        // An answer to something older than what is known by now says nothing.
-        switch progress.pace {
+        leadership?.peers[at].appendsInFlight = max(0, progress.appendsInFlight - 1)
+        leadership?.peers[at].inFlightSince = now
+        // The peer's log ends before an index that its earlier incarnations had acknowledged.
+        if hint.index < progress.earlierMatch { reportRollback(at, into: &out) }
+        // A response that does not belong to the current probe is outdated.
+        switch progress.state {
         case .pipeline: break
         case .probe: guard after == progress.next.previous else { return }
         case .snapshot: return
         }
         guard after > progress.match else {
-            // It takes nothing, not even what it has: asked again at once, it would only say so again.
-            if progress.pace == .probe { leadership?.peers[at].pausedUntil = now + settings.heartbeat }
+            // The peer rejects entries that it had acknowledged. An immediate retry would only repeat this.
+            if progress.state == .probe { leadership?.peers[at].pausedUntil = now + settings.heartbeat }
+            noteMatchRejection(at, after, hint, into: &out)
             return
         }
         let agreement = log.lastAgreement(before: hint)
-        // It walks back at every rejection, whatever the hint says.
+        // Each rejection moves the next index back, regardless of the hint.
         leadership?.peers[at].probe(from: min(agreement.index.next, after))
     }
+
+    /// The peer lacks entries that this same incarnation has acknowledged.
+    ///
+    /// One rejection may be late. Several in a row mean that the node restarted from an older state of its
+    /// disk, with the same incarnation number.
+    private mutating func noteMatchRejection(
+        _ at: Int, _ after: LogIndex, _ hint: EntryID, into out: inout [RaftOutput]
+    ) {
+        guard let peer = leadership?.peers[at], let incarnation = peer.incarnation, peer.state == .probe,
+            after == peer.match, hint.index > .zero, hint.index < after
+        else { return }
+        leadership?.peers[at].matchRejections += 1
+        // The leader probes the peer again, although the peer seems to have everything.
+        leadership?.peers[at].hasSentRecoveryIndex = false
+        guard peer.matchRejections + 1 >= Self.matchRejectionsMin else { return }
+        trackIncarnation(incarnation, of: at)
+        leadership?.peers[at].probe(from: log.lastIndex.next)
+        leadership?.peers[at].isRolledBack = true
+        reportRollback(at, into: &out)
+    }
+    private static let matchRejectionsMin = 3
 }

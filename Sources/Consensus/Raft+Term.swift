@@ -1,12 +1,13 @@
-// Terms (§5.1): a newer one makes a follower; nothing that depends on a term leaves before it is durable.
+// Terms (§5.1): a member joins newer terms, and sends no message before its term is durable.
 
 extension Raft {
-    /// Steps down, into `term` if that is newer, following `leader` if one is known, or voting for `vote`.
-    mutating func follow(
-        _ leader: NodeID?, in term: Term, voteFor vote: NodeID? = nil, into out: inout [Output]
+    /// Becomes a follower, joining `term` if it is newer. `leader` is the leader to follow, and `vote` the
+    /// candidate to vote for.
+    mutating func becomeFollower(
+        of leader: NodeID?, in term: Term, voteFor vote: NodeID? = nil, into out: inout [RaftOutput]
     ) {
-        precondition(term >= hard.term)
-        let isNewer = term > hard.term
+        precondition(term >= hardState.term)
+        let isNewer = term > hardState.term
         if isNewer { enter(term, voteFor: vote, into: &out) }
         failReads(into: &out)
         if let leadership {
@@ -19,70 +20,61 @@ extension Raft {
         announce(into: &out)
     }
 
-    /// Whether `message` is of a term that counts here: an older one does not, a newer one is joined first.
-    mutating func joinTerm(of message: Message, leader: NodeID? = nil, into out: inout [Output]) -> Bool {
-        #if PlantedFaults
-            if Planted.is(.staleLeaderServes), leadership != nil, message.body.isAnswer, message.term > term {
-                return true
-            }
-            if Planted.is(.appendOfOlderTerm), case .append = message.body, message.term < term {
-                return true
-            }
-        #endif
-        if message.term > term { follow(leader, in: message.term, into: &out) }
+    /// Joins the term of `message` if it is newer. Returns whether the message now belongs to the current
+    /// term.
+    mutating func joinTerm(of message: Message, leader: NodeID? = nil, into out: inout [RaftOutput]) -> Bool {
+        if message.term > term { becomeFollower(of: leader, in: message.term, into: &out) }
         return message.term == term
     }
 
-    /// Joins a newer term: what was verified against an older leader's log counts no more.
-    mutating func enter(_ term: Term, voteFor vote: NodeID?, into out: inout [Output]) {
+    /// Joins a newer term. Entries verified against an earlier leader's log are no longer verified.
+    mutating func enter(_ term: Term, voteFor vote: NodeID?, into out: inout [RaftOutput]) {
         changeHardState(term: term, vote: vote, into: &out)
         verified = .zero
-        wholeAt = .zero
+        recoveryIndex = .zero
+        leaderContradictions = LeaderContradictions()
         rejectAcknowledgements(after: .zero, into: &out)
     }
 
-    mutating func changeHardState(term: Term, vote: NodeID?, into out: inout [Output]) {
-        hard = HardState(term: term, vote: vote, count: hard.count + 1)
-        out.append(.persistVote(hard))
+    mutating func changeHardState(term: Term, vote: NodeID?, into out: inout [RaftOutput]) {
+        hardState = HardState(term: term, vote: vote, count: hardState.count + 1)
+        out.append(.persistVote(hardState))
     }
 
-    mutating func persistedVote(_ state: HardState, into out: inout [Output]) {
-        hardDurable = max(hardDurable, min(state.count, hard.count))
-        guard hardDurable == hard.count else { return }
-        out.append(contentsOf: held)
-        held.removeAll(keepingCapacity: true)
+    mutating func persistedVote(_ state: HardState, into out: inout [RaftOutput]) {
+        durableHardStateCount = max(durableHardStateCount, min(state.count, hardState.count))
+        guard durableHardStateCount == hardState.count else { return }
+        out.append(contentsOf: heldMessages)
+        heldMessages.removeAll(keepingCapacity: true)
         guard let election else { return }
-        // Its requests leave only now: the time for their answers begins here, and not when the disk was
-        // asked.
-        if !election.isPre { drawElectionDeadline() }
+        // The candidate's requests are sent only now. So the time for their responses starts here, not when
+        // the vote was submitted to the disk.
+        if !election.isPreVote { drawElectionDeadline() }
         maybeWin(into: &out)
     }
 
-    /// A request or answer leaves now, or once this node's term and vote are on disk.
-    mutating func emit(_ output: Output, into out: inout [Output]) {
-        #if PlantedFaults
-            if Planted.is(.voteWithoutPersisting) { return out.append(output) }
-        #endif
-        if hardDurable == hard.count {
+    /// Sends a message now, or when this node's term and vote are durable.
+    mutating func emit(_ output: RaftOutput, into out: inout [RaftOutput]) {
+        if durableHardStateCount == hardState.count {
             out.append(output)
-        } else if held.count < settings.heldMax {
-            held.append(output)
+        } else if heldMessages.count < settings.heldMessagesMax {
+            heldMessages.append(output)
         }
-        // Beyond the bound it is lost, as a network may lose it; whoever asked asks again.
+        // Above the limit, messages are dropped. The peers retry, as after a message lost by the network.
     }
 
-    mutating func send(_ body: Message.Body, to peer: NodeID, into out: inout [Output]) {
-        emit(.send(Message(from: id, to: peer, boot: boot, term: term, body: body)), into: &out)
+    mutating func send(_ body: Message.Body, to peer: NodeID, into out: inout [RaftOutput]) {
+        emit(.send(Message(from: id, to: peer, incarnation: incarnation, term: term, body: body)), into: &out)
     }
 
     mutating func answer(
-        _ body: Message.Body, to message: Message, _ exchange: Exchange, into out: inout [Output]
+        _ body: Message.Body, to message: Message, _ exchange: Exchange, into out: inout [RaftOutput]
     ) {
-        let answer = Message(from: id, to: message.from, boot: boot, term: term, body: body)
+        let answer = Message(from: id, to: message.from, incarnation: incarnation, term: term, body: body)
         emit(.answer(exchange, answer), into: &out)
     }
 
-    mutating func announce(into out: inout [Output]) {
+    mutating func announce(into out: inout [RaftOutput]) {
         let current = Announcement(role: role, term: term, leader: leader)
         guard current != announced else { return }
         announced = current

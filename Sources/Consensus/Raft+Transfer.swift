@@ -1,7 +1,7 @@
-// Leadership transfer (thesis §3.10): let the other catch up, then tell it to stand at once.
+// Leadership transfer (thesis §3.10): the target catches up, and then campaigns at once.
 
 extension Raft {
-    mutating func transfer(to wanted: NodeID?, into out: inout [Output]) {
+    mutating func transfer(to wanted: NodeID?, into out: inout [RaftOutput]) {
         guard let leadership, leadership.transfer == nil else {
             out.append(.transferred(false))
             return
@@ -22,27 +22,28 @@ extension Raft {
         beginTransfer(to: target, into: &out)
     }
 
-    /// The voter to be that was heard lately and has got furthest.
-    func successor(where isGood: (Progress) -> Bool = { _ in true }) -> NodeID? {
-        var best: Progress?
+    /// The most up-to-date voter among the active peers.
+    func successor(where isGood: (PeerProgress) -> Bool = { _ in true }) -> NodeID? {
+        var best: PeerProgress?
         for peer in leadership?.peers ?? [] where membership.voters.contains(peer.id) && isHeard(peer.id) {
             if isGood(peer), peer.match >= best?.match ?? .zero { best = peer }
         }
         return best?.id
     }
 
-    mutating func beginTransfer(to target: NodeID, into out: inout [Output]) {
-        leadership?.transfer = Leadership.Transfer(to: target, deadline: now + settings.electionTimeout)
-        maybeHandOver(into: &out)
+    mutating func beginTransfer(to target: NodeID, into out: inout [RaftOutput]) {
+        leadership?.transfer = LeaderState.Transfer(to: target, deadline: now + settings.electionTimeout)
+        maybeSendTimeoutNow(into: &out)
     }
 
-    /// Once it holds everything, the other is told, once. If it does not win in time, proposals go on here.
-    mutating func maybeHandOver(into out: inout [Output]) {
-        guard let leadership, let transfer = leadership.transfer, !transfer.isAsked,
+    /// Tells the target to campaign, once it has the whole log. If it does not win in time, this leader
+    /// accepts proposals again.
+    mutating func maybeSendTimeoutNow(into out: inout [RaftOutput]) {
+        guard let leadership, let transfer = leadership.transfer, !transfer.isTimeoutNowSent,
             let at = leadership.position(of: transfer.to),
             leadership.peers[at].match == log.lastIndex
         else { return }
-        self.leadership?.transfer?.isAsked = true
+        self.leadership?.transfer?.isTimeoutNowSent = true
         send(.timeoutNow, to: transfer.to, into: &out)
     }
 }

@@ -1,6 +1,6 @@
-// Chance that is given, not drawn: election timeouts follow from a seed (§5.2).
+// A deterministic random generator: election timeouts depend only on a seed (§5.2).
 
-/// SplitMix64 (Steele, Lea and Flood, 2014): small, fast, and every seed gives a good sequence.
+/// SplitMix64 (Steele, Lea and Flood, 2014): small and fast, with a good sequence for every seed.
 public struct Random: Sendable {
     private var state: UInt64
     public init(seed: UInt64) { state = seed }
@@ -13,7 +13,7 @@ public struct Random: Sendable {
         return z ^ (z >> 31)
     }
 
-    /// A number from 0 up to, but not with, `bound`. Precondition: `bound > 0`.
+    /// A number from 0 to `bound`, without `bound` itself. Precondition: `bound > 0`.
     public mutating func next(below bound: UInt64) -> UInt64 {
         next().multipliedFullWidth(by: bound).high
     }

@@ -1,12 +1,14 @@
-// The one language in which inputs, outputs and messages print: trace log, simulator and scenarios share it.
+// Text forms of inputs, outputs and messages, shared by the trace log, the simulator and the scenarios.
 
 extension Message: CustomStringConvertible {
-    /// `1→2 term 3: append after 2.4 [3.5] commit 4`; the boot is told from the second on.
-    public var description: String { "\(from)→\(to) \(content)" }
+    /// For example `1→2 term 3: append after 2.4 [3.5] commit 4`. The incarnation follows the term, unless it
+    /// is 1.
+    public var description: String { "\(from)→\(to) \(contentText)" }
 
-    /// The message without its ends.
-    fileprivate var content: String {
-        boot.rawValue > 1 ? "term \(term) boot \(boot): \(body)" : "term \(term): \(body)"
+    /// The message without sender and receiver.
+    fileprivate var contentText: String {
+        incarnation.rawValue > 1
+            ? "term \(term) incarnation \(incarnation): \(body)" : "term \(term): \(body)"
     }
 }
 
@@ -25,36 +27,37 @@ extension Message.Body: CustomStringConvertible {
         case .voted(let granted): granted ? "voted yes" : "voted no"
         case .timeoutNow: "timeout-now"
         case .noted: "noted"
-        case .readIndex(let question): "read-index \(question)"
-        case .readIndexed(let question, let index): "read-indexed \(question) at \(index)"
-        case .piece(let piece): "piece of \(piece.snapshot) bytes \(piece.bytes) offset \(piece.offset)"
-        case .pieced(let snapshot, let next, let isInstalled):
-            isInstalled ? "pieced \(snapshot) installed" : "pieced \(snapshot) next \(next)"
+        case .readIndex(let requestID): "read-index \(requestID)"
+        case .readIndexed(let requestID, let index): "read-indexed \(requestID) at \(index)"
+        case .chunk(let chunk): "chunk of \(chunk.snapshot) bytes \(chunk.bytes) offset \(chunk.offset)"
+        case .chunkReceived(let snapshot, let next, let isInstalled):
+            isInstalled ? "chunk-received \(snapshot) installed" : "chunk-received \(snapshot) next \(next)"
         }
     }
 }
 
 extension Message.Append: CustomStringConvertible {
-    /// `after 1.1 [1.2–1.3 2.4] commit 1`, and `whole 4 for 2` where that is told.
+    /// For example `after 1.1 [1.2–1.3 2.4] commit 1`, followed by `recovery 4 for 2` if the recovery index
+    /// is known.
     public var description: String {
         var text = "after \(after) ["
-        // Added without a trap: what a peer sent may name more entries than there are numbers.
+        // Uses wrapping arithmetic: a peer's message may describe more entries than there are indexes.
         var index = after.index.rawValue
         for (at, run) in runs.enumerated() {
             let first = LogIndex(index &+ 1)
             index &+= run.count
             text += at == 0 ? "" : " "
-            text += names(from: first, to: LogIndex(index), of: run.term)
+            text += entryRange(from: first, to: LogIndex(index), of: run.term)
         }
         text += "] commit \(commit)"
-        if whole > .zero { text += " whole \(whole) for \(wholeFor)" }
+        if recoveryIndex > .zero { text += " recovery \(recoveryIndex) for \(recoveryIncarnation)" }
         for configuration in configurations { text += " with \(configuration)" }
         return text
     }
 }
 
-/// `1.2`, or `1.2–1.4` for several.
-private func names(from first: LogIndex, to last: LogIndex, of term: Term) -> String {
+/// For example `1.2`, or `1.2–1.4` for several entries.
+private func entryRange(from first: LogIndex, to last: LogIndex, of term: Term) -> String {
     first == last ? "\(term).\(first)" : "\(term).\(first)–\(term).\(last)"
 }
 
@@ -66,7 +69,7 @@ extension HardState: CustomStringConvertible {
 }
 
 extension Membership: CustomStringConvertible {
-    /// `voters 1 2 3 outgoing 1 2 learners 4 rising 4`, without what is empty.
+    /// For example `voters 1 2 3 outgoing 1 2 learners 4 rising 4`, without empty lists.
     public var description: String {
         var text = "voters"
         for id in voters { text += " \(id)" }
@@ -79,69 +82,69 @@ extension Membership: CustomStringConvertible {
     }
 }
 
-extension Configuration: CustomStringConvertible {
+extension ClusterConfiguration: CustomStringConvertible {
     public var description: String { "\(index): \(membership)" }
 }
 
-extension Change: CustomStringConvertible {
+extension MembershipChange: CustomStringConvertible {
     public var description: String {
         switch self {
         case .learner(let id, let rises): rises ? "learner \(id) rising" : "learner \(id)"
         case .promote(let id): "promote \(id)"
         case .demote(let id, let rises): rises ? "demote \(id) rising" : "demote \(id)"
         case .remove(let id): "remove \(id)"
-        case .readmit(let id, let boot): "readmit \(id) boot \(boot)"
-        case .admit(let id, let boot): "admit \(id) boot \(boot)"
+        case .readmit(let id, let incarnation): "readmit \(id) incarnation \(incarnation)"
+        case .admit(let id, let incarnation): "admit \(id) incarnation \(incarnation)"
         }
     }
 }
 
-extension Raft.Standing: CustomStringConvertible {
+extension Raft.VotingStatus: CustomStringConvertible {
     public var description: String {
         switch self {
-        case .whole: "whole"
-        case .damaged: "damaged"
-        case .wiped(until: nil): "wiped"
-        case .wiped(until: let index?): "wiped until \(index)"
+        case .healthy: "healthy"
+        case .corrupted: "corrupted"
+        case .lostData(until: nil): "lost data"
+        case .lostData(until: let index?): "lost data, readmitted at \(index)"
         case .retired: "retired"
         }
     }
 }
 
-extension Input: CustomStringConvertible {
+extension RaftInput: CustomStringConvertible {
     public var description: String {
         switch self {
         case .tick(let now): "tick \(now.nanoseconds / 1_000_000)ms"
         case .received(let message, _): "received \(message)"
         case .propose(let count): "propose \(count)"
         case .read(let id): "read \(id)"
-        case .ask(let id): "ask \(id)"
-        case .turnEnded: "turn ended"
+        case .requestReadIndex(let id): "ask \(id)"
+        case .iterationEnded: "iteration ended"
         case .sent(let peer, let through): "sent→\(peer) through \(through)"
         case .fetching(let peer): "fetching for \(peer)"
         case .fetched(let peer): "fetched for \(peer)"
-        case .lost(let peer): "lost→\(peer)"
+        case .connectionLost(let peer): "lost→\(peer)"
         case .persisted(let write): "persisted \(write)"
         case .persistedVote(let state): "persisted vote \(state)"
         case .transfer(let peer): peer.map { "transfer→\($0)" } ?? "transfer"
         case .retire: "retire"
-        case .trust(let isTrusted): isTrusted ? "trust" : "doubt"
-        case .room(let room): "room \(room)"
+        case .stateTrusted(let isStateTrusted): isStateTrusted ? "state trusted" : "state diverged"
+        case .diskSpace(let space): "disk space \(space)"
         case .compacted(let index): "compacted through \(index)"
-        case .answerPiece(_, let message, let next, let isInstalled):
-            "answer piece of \(message.from): \(isInstalled ? "installed" : "next \(next)")"
+        case .answerChunk(_, let message, let next, let isInstalled):
+            "answer chunk of \(message.from): \(isInstalled ? "installed" : "next \(next)")"
         case .install(let snapshot, let configuration): "install \(snapshot) with \(configuration)"
-        case .change(let change): "change \(change)"
+        case .changeMembership(let change): "change \(change)"
         case .admitted(let entry): "admitted at \(entry)"
         }
     }
 }
 
-extension Output: CustomStringConvertible {
+extension RaftOutput: CustomStringConvertible {
     public var description: String {
         switch self {
         case .appended(let first, let count, let term):
-            "appended \(names(from: first, to: LogIndex(first.rawValue &+ count &- 1), of: term))"
+            "appended \(entryRange(from: first, to: LogIndex(first.rawValue &+ count &- 1), of: term))"
         case .refused(let refusal): "refused: \(refusal)"
         case .truncated(let after): "truncated after \(after)"
         case .accepted(let first, let last): "accepted \(first)–\(last)"
@@ -149,26 +152,29 @@ extension Output: CustomStringConvertible {
         case .persistVote(let state): "persist vote \(state)"
         case .replicate(let peer, let after, let through):
             "replicate→\(peer) after \(after) through \(through)"
-        case .send(let message): "send→\(message.to) \(message.content)"
-        case .answer(_, let message): "answer→\(message.to) \(message.content)"
+        case .send(let message): "send→\(message.to) \(message.contentText)"
+        case .answer(_, let message): "answer→\(message.to) \(message.contentText)"
         case .commit(let index): "commit \(index)"
         case .readable(let id, let index): "readable \(id) at \(index)"
         case .unreadable(let id): "unreadable \(id)"
         case .became(let role, let term, let leader): became(role, in: term, leader: leader)
         case .transferred(let isDone): isDone ? "transferred" : "not transferred"
-        case .whole: "whole"
-        case .admitted: "admitted"
+        case .recovered: "healthy"
+        case .rejoined: "rejoined"
         case .needsSnapshot(let peer): "needs snapshot→\(peer)"
-        case .piece(_, let message): "takes \(message.body)"
-        case .pieced(let peer, let snapshot, let next, let isInstalled):
+        case .chunk(_, let message): "receives \(message.body)"
+        case .chunkReceived(let peer, let snapshot, let next, let isInstalled):
             isInstalled ? "\(peer) has installed \(snapshot)" : "\(peer) has \(next) bytes of \(snapshot)"
         case .installed(let write, let snapshot, let discardsLog):
             "installed \(snapshot) by \(write)\(discardsLog ? ", discards the log" : "")"
-        case .stale(let snapshot): "stale \(snapshot)"
-        case .configured(let configuration, let term):
+        case .staleSnapshot(let snapshot): "stale \(snapshot)"
+        case .configurationAppended(let configuration, let term):
             "configured \(term).\(configuration.index) \(configuration.membership)"
-        case .unchanged(let refusal): "unchanged: \(refusal)"
-        case .reconfigured(let configuration, let isCommitted):
+        case .changeRefused(let refusal): "change refused: \(refusal)"
+        case .rolledBack(let peer, let incarnation): "\(peer) lost entries, incarnation \(incarnation)"
+        case .commitContradicted(let leader, let commit):
+            "leader \(leader) contradicts entries committed up to \(commit)"
+        case .configurationChanged(let configuration, let isCommitted):
             "in force from \(configuration)\(isCommitted ? ", committed" : "")"
         }
     }
@@ -181,27 +187,27 @@ extension Output: CustomStringConvertible {
     }
 }
 
-extension ChangeRefusal: CustomStringConvertible {
+extension MembershipChangeRefusal: CustomStringConvertible {
     public var description: String {
         switch self {
         case .notLeader: "this node does not lead"
-        case .transferring: "leadership is being handed over"
+        case .transferring: "a leadership transfer is in progress"
         case .notReady: "the leader has not committed an entry of its term yet"
-        case .inProgress: "an earlier change is under way"
+        case .inProgress: "an earlier change is in progress"
         case .notCaughtUp: "the learner is too far behind"
-        case .atRisk: "too few voters were heard of lately for anything to be committed after it"
+        case .atRisk: "too few voters are active to commit the change"
         case .unknown: "no such member"
-        case .unneeded: "it is so already"
+        case .noChange: "the membership already is as requested"
         }
     }
 }
 
-extension Refusal: CustomStringConvertible {
+extension ProposalRefusal: CustomStringConvertible {
     public var description: String {
         switch self {
         case .notLeader(let leader?): "\(leader) leads"
         case .notLeader(nil): "no leader is known"
-        case .transferring: "leadership is being handed over"
+        case .transferring: "a leadership transfer is in progress"
         }
     }
 }

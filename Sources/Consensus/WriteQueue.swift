@@ -1,47 +1,45 @@
-// Disk writes under way: which entries, as the log stands now, each of them makes durable.
+// Disk writes in progress, and the entries that each of them makes durable.
 
-/// Writes that the disk has not finished, oldest first.
+/// Unfinished disk writes, oldest first.
 ///
-/// A late completion must not vouch for entries that have since been replaced, even if the same entries are
-/// in the log again by a later write: a cut lowers what every earlier write stands for.
+/// A late completion must not confirm entries that were replaced meanwhile, even if a later write stored the
+/// same entries again. So truncating the log lowers the index that earlier writes confirm.
 struct WriteQueue: Hashable, Sendable {
-    private struct Write: Hashable, Sendable {
+    private struct DiskWrite: Hashable, Sendable {
         let id: WriteID
         var through: LogIndex
     }
-    private var writes: [Write] = []
-    private var done = 0
+    private var writes: [DiskWrite] = []
+    private var completed = 0
     private var count: UInt64 = 0
 
-    var isEmpty: Bool { done == writes.count }
+    var isEmpty: Bool { completed == writes.count }
 
     mutating func add(through: LogIndex, in term: Term) -> WriteID {
         count += 1
         let id = WriteID(term: term, sequence: count)
-        writes.append(Write(id: id, through: through))
+        writes.append(DiskWrite(id: id, through: through))
         return id
     }
 
-    mutating func cut(after index: LogIndex) {
-        #if PlantedFaults
-            if Planted.is(.lateCompletionCounts) { return }
-        #endif
-        for at in done..<writes.count { writes[at].through = min(writes[at].through, index) }
+    mutating func truncate(after index: LogIndex) {
+        for at in completed..<writes.count { writes[at].through = min(writes[at].through, index) }
     }
 
-    /// Takes out the writes up to `id`; the index up to which they made the log durable, if there were any.
+    /// Removes the writes up to `id`. Returns the index up to which they made the log durable, or nil if
+    /// there were none.
     mutating func complete(_ id: WriteID) -> LogIndex? {
         var through: LogIndex?
-        while done < writes.count, writes[done].id.sequence <= id.sequence {
-            through = max(through ?? .zero, writes[done].through)
-            done += 1
+        while completed < writes.count, writes[completed].id.sequence <= id.sequence {
+            through = max(through ?? .zero, writes[completed].through)
+            completed += 1
         }
-        if done == writes.count {
+        if completed == writes.count {
             writes.removeAll(keepingCapacity: true)
-            done = 0
-        } else if done > 64 {
-            writes.removeFirst(done)
-            done = 0
+            completed = 0
+        } else if completed > 64 {
+            writes.removeFirst(completed)
+            completed = 0
         }
         return through
     }

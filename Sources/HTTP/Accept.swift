@@ -1,6 +1,6 @@
-// The Accept field: which of the types that a resource has the client likes best (RFC 9110 §12.5.1).
+// The Accept field: the client's preferences among media types (RFC 9110 §12.5.1).
 
-/// How much a client likes a type, in thousandths; 0: not at all.
+/// A client's preference in thousandths. 0 means not acceptable.
 public struct Quality: Comparable, Sendable {
     public let thousandths: Int
     @inlinable public init(thousandths: Int) { self.thousandths = thousandths }
@@ -9,28 +9,43 @@ public struct Quality: Comparable, Sendable {
     public static let full = Quality(thousandths: 1_000)
 }
 
-/// What the Accept field of a request says.
+/// The Accept field of a request.
 public struct Accept: Sendable {
     private let fields: Fields
 
     public init(_ head: borrowing RequestHead) { fields = head.fields }
 
-    /// How much the client likes this type, by the most specific range that fits it; without the field
-    /// everything is liked. Members of the list that are malformed say nothing. `type` is in lower case and
-    /// has no parameters; parameters of a range other than `q` are not looked at.
+    /// The client's preference for a type, by the most specific range that matches it. Without the field, all
+    /// types are equally preferred.
+    ///
+    /// Malformed members of the list are ignored, and so are the parameters of a range, except `q`. `type`
+    /// must be lowercase and without parameters.
     public func quality(of type: StaticString, in bytes: Span<UInt8>) -> Quality {
-        guard var value = fields[.accept] else { return .full }
+        fields[.accept] == nil ? .full : preference(for: type, in: bytes).quality
+    }
+
+    /// Whether the field accepts this type by its full name, and not only by a wildcard or by being absent.
+    public func names(_ type: StaticString, in bytes: Span<UInt8>) -> Bool {
+        let (quality, specificity) = preference(for: type, in: bytes)
+        return specificity == 3 && quality > .none
+    }
+
+    /// The preference for a type, and how specifically the range matches it that has decided.
+    private func preference(
+        for type: StaticString, in bytes: Span<UInt8>
+    ) -> (quality: Quality, specificity: Int) {
         var best = Quality.none
-        var rank = 0
+        var bestSpecificity = 0
+        guard var value = fields[.accept] else { return (best, bestSpecificity) }
         while true {
             var start = value.lowerBound
             while start < value.upperBound {
                 let end = memberEnd(start..<value.upperBound, in: bytes)
                 if let range = WeightedName(start..<end, in: bytes) {
-                    let fit = range.rank(for: type, in: bytes)
-                    if fit > rank {
-                        (best, rank) = (range.quality, fit)
-                    } else if fit == rank, fit > 0 {
+                    let specificity = range.specificity(for: type, in: bytes)
+                    if specificity > bestSpecificity {
+                        (best, bestSpecificity) = (range.quality, specificity)
+                    } else if specificity == bestSpecificity, specificity > 0 {
                         best = max(best, range.quality)
                     }
                 }
@@ -38,13 +53,13 @@ public struct Accept: Sendable {
             }
             guard fields.isRepeated(.accept),
                 let line = fields.next(.accept, after: value.upperBound, in: bytes)
-            else { return best }
+            else { return (best, bestSpecificity) }
             value = line
         }
     }
 }
 
-/// Where the member of a list that begins here ends: at the next comma outside quotes.
+/// The end of the list member that begins here: the next comma outside quotes.
 func memberEnd(_ range: Range<Int>, in bytes: Span<UInt8>) -> Int {
     var isQuoted = false
     var offset = range.lowerBound
@@ -62,11 +77,11 @@ func memberEnd(_ range: Range<Int>, in bytes: Span<UInt8>) -> Int {
 
 /// One member of an Accept or Accept-Encoding field.
 struct WeightedName {
-    /// What stands before any parameter.
+    /// The name, before any parameter.
     let name: Range<Int>
     var quality = Quality.full
 
-    /// Nil: it is none.
+    /// Returns nil if the member is malformed.
     init?(_ member: Range<Int>, in bytes: Span<UInt8>) {
         var end = member.lowerBound
         while end < member.upperBound, bytes[end] != UInt8(ascii: ";") { end += 1 }
@@ -86,7 +101,7 @@ struct WeightedName {
         }
     }
 
-    /// `0` to `1` with up to three decimals.
+    /// Parses `0` to `1` with up to three decimals.
     private static func weight(_ text: Range<Int>, in bytes: Span<UInt8>) -> Quality? {
         guard let first = text.first, bytes[first] == UInt8(ascii: "0") || bytes[first] == UInt8(ascii: "1"),
             text.count <= 5, text.count == 1 || bytes[first + 1] == UInt8(ascii: ".")
@@ -103,20 +118,20 @@ struct WeightedName {
 }
 
 extension WeightedName {
-    /// How closely the range names the type: 3 itself, 2 `type/*`, 1 `*/*`, 0 not at all.
-    fileprivate func rank(for type: StaticString, in bytes: Span<UInt8>) -> Int {
+    /// How specifically the range matches the type: 3 exactly, 2 as `type/*`, 1 as `*/*`, 0 not at all.
+    fileprivate func specificity(for type: StaticString, in bytes: Span<UInt8>) -> Int {
         if matches("*/*", name, in: bytes) { return 1 }
         let count = type.utf8CodeUnitCount
         var slash = 0
         for index in 0..<count where unsafe type.utf8Start[index] == UInt8(ascii: "/") { slash = index }
-        let isWhole = name.count == count
-        let isPart = name.count == slash + 2 && bytes[name.upperBound - 1] == UInt8(ascii: "*")
-        guard isWhole || isPart else { return 0 }
-        for index in 0..<(isPart ? slash + 1 : count) {
+        let isExact = name.count == count
+        let isWildcard = name.count == slash + 2 && bytes[name.upperBound - 1] == UInt8(ascii: "*")
+        guard isExact || isWildcard else { return 0 }
+        for index in 0..<(isWildcard ? slash + 1 : count) {
             let byte = bytes[name.lowerBound + index]
             let lower = byte &- 0x41 < 26 ? byte | 0x20 : byte
             guard unsafe lower == type.utf8Start[index] else { return 0 }
         }
-        return isPart ? 2 : 3
+        return isWildcard ? 2 : 3
     }
 }

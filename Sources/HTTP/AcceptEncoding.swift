@@ -1,18 +1,19 @@
-// The Accept-Encoding field: whether content may, or must, go out compressed (RFC 9110 §12.5.3).
+// The Accept-Encoding field: whether a response may or must be compressed (RFC 9110 §12.5.3).
 
-/// How a client wants content coded, of the codings that this server has: none, and gzip.
+/// The coding that a client wants, among those that this server has: none, and gzip.
 public enum ContentCoding: UInt8, Sendable, Equatable {
-    /// As it is.
+    /// No compression.
     case identity
-    /// With gzip, where that pays.
+    /// gzip, if the body is large enough.
     case gzip
-    /// With gzip, however small it is: as it is, the client would not take it.
+    /// gzip for bodies of any size, because the client does not accept uncompressed ones.
     case onlyGzip
 
-    /// What the request's Accept-Encoding says; without the field, or with an empty one, as it is.
+    /// Reads the Accept-Encoding field of a request. If it is absent or empty, there is no compression.
     ///
-    /// Gzip goes where it is liked as well as no coding, or where only one of the two is spoken of and taken.
-    /// What takes neither gets the content as it is. Members of the list that are malformed say nothing.
+    /// gzip is used if the client prefers it at least as much as no compression, or if the field accepts gzip
+    /// and does not mention `identity`. If the client accepts neither, the body is not compressed. Malformed
+    /// members of the list are ignored.
     public init(acceptedBy head: borrowing RequestHead, in bytes: Span<UInt8>) {
         var gzip: Quality?
         var identity: Quality?
@@ -37,29 +38,13 @@ public enum ContentCoding: UInt8, Sendable, Equatable {
             line = head.fields.next(named: "accept-encoding", after: value.upperBound, in: bytes)
         }
         let compressed = gzip ?? others ?? Quality.none
-        // No coding is acceptable unless it is said not to be, and liked least unless it is said how much.
+        // Uncompressed bodies are acceptable unless the field excludes them. Without a weight, they come
+        // last.
         switch identity ?? others {
         case _ where compressed == Quality.none: self = .identity
         case nil: self = .gzip
         case .some(let plain):
             self = plain == Quality.none ? .onlyGzip : compressed >= plain ? .gzip : .identity
         }
-    }
-}
-
-extension Fields {
-    /// The value of the first line of a field of this name that begins after `offset`, or nil. The name is in
-    /// lower case. It reads the head again, so it is for fields that few requests are asked for.
-    func next(named name: StaticString, after offset: Int, in bytes: Span<UInt8>) -> Range<Int>? {
-        var lines = Lines()
-        lines.start = start
-        lines.scanned = start
-        while let line = try? lines.next(in: bytes), !line.isEmpty {
-            guard line.lowerBound > offset else { continue }
-            let colon = colonOffset(line, in: bytes)
-            guard colon < line.upperBound, matches(name, line.lowerBound..<colon, in: bytes) else { continue }
-            return trimmed(colon + 1..<line.upperBound, in: bytes)
-        }
-        return nil
     }
 }

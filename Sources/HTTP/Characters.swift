@@ -1,6 +1,6 @@
-// The characters that HTTP tells apart (RFC 9110 §5.6), and the end of a line, eight bytes at a time.
+// Character classes (RFC 9110 §5.6), and a scanner for lines that reads eight bytes at a time.
 
-/// The eight bytes at `offset`, the first in the lowest bits.
+/// The eight bytes at `offset` as a little-endian number.
 @inlinable @inline(__always)
 func word(_ bytes: Span<UInt8>, at offset: Int) -> UInt64 {
     // The callers have checked offset + 8 <= count.
@@ -16,7 +16,7 @@ func controlOffset(_ bytes: Span<UInt8>, from start: Int) -> Int {
     while offset &+ 8 <= bytes.count {
         let next = word(bytes, at: offset)
         let delete = next ^ 0x7F7F_7F7F_7F7F_7F7F
-        // Above the lowest bit set, others may be set wrongly, because the subtractions borrow.
+        // Only the lowest set bit is reliable, because the subtractions borrow from higher bytes.
         let mask =
             (((next &- 0x2020_2020_2020_2020) & ~next) | ((delete &- 0x0101_0101_0101_0101) & ~delete))
             & 0x8080_8080_8080_8080
@@ -31,9 +31,11 @@ func controlOffset(_ bytes: Span<UInt8>, from start: Int) -> Int {
     return offset
 }
 
-/// What a byte may stand in, by its place: bit 0: a token (RFC 9110 §5.6.2); bit 1: the Host field's name, IP
-/// literal and port (RFC 3986 §3.2.2); bit 2: a target, which is visible ASCII without a fragment, for that
-/// part of a URL is never sent (RFC 9110 §7.1). As text, for that stands in the program as it is.
+/// The classes of a character. Bit 0: tokens (RFC 9110 §5.6.2). Bit 1: the Host field, with its name, IP
+/// literal and port (RFC 3986 §3.2.2). Bit 2: request targets, which are visible ASCII without `#`, because a
+/// fragment is never sent (RFC 9110 §7.1).
+///
+/// The table is a string literal, because that needs no initialization.
 @inlinable @inline(__always)
 func characterClass(_ byte: UInt8) -> UInt8 {
     let classes: StaticString = """
@@ -42,23 +44,23 @@ func characterClass(_ byte: UInt8) -> UInt8 {
         @@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@\
         @@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@
         """
-    // There are 256.
+    // The literal has 256 characters.
     return unsafe classes.utf8Start[Int(byte)]
 }
 
-/// Whether the byte may stand in a token (RFC 9110 §5.6.2).
+/// Whether the byte may be in a token (RFC 9110 §5.6.2).
 @inlinable @inline(__always)
 func isTokenCharacter(_ byte: UInt8) -> Bool { characterClass(byte) & 1 != 0 }
 
-/// Whether the byte may stand in the Host field.
+/// Whether the byte may be in the Host field.
 @inlinable @inline(__always)
 func isHostCharacter(_ byte: UInt8) -> Bool { characterClass(byte) & 2 != 0 }
 
-/// Whether the byte may stand in a target.
+/// Whether the byte may be in a request target.
 @inlinable @inline(__always)
 func isTargetCharacter(_ byte: UInt8) -> Bool { characterClass(byte) & 4 != 0 }
 
-/// Where the token (RFC 9110 §5.6.2) that begins at `start` ends.
+/// The end of the token that begins at `start` (RFC 9110 §5.6.2).
 @inlinable
 public func tokenEnd(_ text: Span<UInt8>, from start: Int) -> Int {
     var end = start
@@ -74,10 +76,10 @@ func hexadecimalValue(_ byte: UInt8) -> UInt8? {
     return letter < 6 ? letter &+ 10 : nil
 }
 
-/// Whether the bytes of `range` are `literal`, whatever the case of their letters. `literal` is in lower
-/// case, and of letters, digits and `-` only.
+/// Whether the bytes of `range` are equal to `literal`, ignoring the case of ASCII letters. `literal` must be
+/// lowercase.
 @inlinable
-func matches(_ literal: StaticString, _ range: Range<Int>, in bytes: Span<UInt8>) -> Bool {
+public func matches(_ literal: StaticString, _ range: Range<Int>, in bytes: Span<UInt8>) -> Bool {
     let count = literal.utf8CodeUnitCount
     guard range.count == count else { return false }
     var index = 0
@@ -114,17 +116,17 @@ func trimmed(_ range: Range<Int>, in bytes: Span<UInt8>) -> Range<Int> {
     return start..<end
 }
 
-/// The lines of a head, found without reading a byte twice, however the bytes arrive.
+/// Finds the lines of a head. It scans each byte only once, even if the bytes arrive in parts.
 @usableFromInline
-struct Lines: Sendable {
-    /// Where the line that is being read begins.
+struct LineScanner: Sendable {
+    /// The start of the current line.
     @usableFromInline var start = 0
-    /// Up to where that line is known not to end.
+    /// The current line does not end before this offset.
     @usableFromInline var scanned = 0
 
     @inlinable init() {}
 
-    /// The next line without its CR LF, or nil where its end has not come yet.
+    /// The next line without its CR LF, or nil if its end has not arrived.
     @inlinable
     mutating func next(in bytes: Span<UInt8>) throws(MessageError) -> Range<Int>? {
         while true {

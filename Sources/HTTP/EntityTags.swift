@@ -2,7 +2,7 @@
 
 /// One member of a list of entity tags.
 public enum EntityTag: Sendable, Equatable {
-    /// `*`, which is the whole list.
+    /// `*`, which must be the only member.
     case any
     /// `"…"`: the range between the quotes.
     case strong(Range<Int>)
@@ -10,9 +10,9 @@ public enum EntityTag: Sendable, Equatable {
     case weak(Range<Int>)
 }
 
-/// Walks over the entity tags of one field, whose value may stand in several lines.
+/// Iterates over the entity tags of one field, which may have several lines.
 ///
-/// A field without any tag is malformed, and so is `*` beside others.
+/// A field without tags is malformed, and so is `*` with other tags.
 public struct EntityTags: Sendable {
     private let field: Field
     private var value: Range<Int>
@@ -22,7 +22,7 @@ public struct EntityTags: Sendable {
     private let isRepeated: Bool
     private let fields: Fields
 
-    /// The tags of `.ifMatch` or `.ifNoneMatch`, or nil where the field is not there.
+    /// The tags of `.ifMatch` or `.ifNoneMatch`, or nil if the field is absent.
     public init?(_ field: Field, of head: borrowing RequestHead) {
         guard let value = head.fields[field] else { return nil }
         self.field = field
@@ -54,7 +54,7 @@ public struct EntityTags: Sendable {
         }
     }
 
-    /// Empty members are legal, and say nothing (RFC 9110 §5.6.1).
+    /// Empty members are legal, and ignored (RFC 9110 §5.6.1).
     private mutating func skipEmptyMembers(in bytes: Span<UInt8>) {
         while offset < value.upperBound, isSeparator(bytes[offset]) { offset += 1 }
     }
@@ -80,7 +80,7 @@ public struct EntityTags: Sendable {
             let inside = offset + 1
             offset = inside
             while offset < value.upperBound, bytes[offset] != UInt8(ascii: "\"") {
-                // Spaces are not of a tag; tabs and other controls neither.
+                // Tags have no spaces, tabs or other control characters.
                 guard bytes[offset] > 0x20, bytes[offset] != 0x7F else {
                     throw MessageError(.badEntityTag, at: offset)
                 }
@@ -90,7 +90,7 @@ public struct EntityTags: Sendable {
             tag = isWeak ? .weak(inside..<offset) : .strong(inside..<offset)
             offset += 1
         }
-        // The tag must be followed by a comma or the end, with whitespace at most between.
+        // Only whitespace may be between the tag and the next comma or the end.
         var after = offset
         while after < value.upperBound, bytes[after] == 0x20 || bytes[after] == 0x09 { after += 1 }
         guard after == value.upperBound || bytes[after] == UInt8(ascii: ",") else {

@@ -1,11 +1,11 @@
-// Header fields: the ones that are known by name here, and one field line taken apart (RFC 9112 §5).
+// Header fields: the known names, their values, and the parser of a field line (RFC 9112 §5).
 
 /// The header fields that this server reads.
 public enum Field: UInt8, Sendable, CaseIterable {
     case host, accept, expect, origin, ifMatch, connection, contentType, authorization, contentRange
     case ifNoneMatch, lastEventID, contentLength, idempotencyKey, contentEncoding, transferEncoding, location
 
-    /// Whether several lines of it make one list (RFC 9110 §5.3). All others may stand once only.
+    /// Whether several lines of it form one list (RFC 9110 §5.3). Other fields must not be repeated.
     @inlinable var isList: Bool {
         switch self {
         case .accept, .expect, .ifMatch, .ifNoneMatch, .connection, .contentEncoding: true
@@ -24,16 +24,17 @@ public enum Field: UInt8, Sendable, CaseIterable {
             if matches("accept", name, in: bytes) { return .accept }
             if matches("expect", name, in: bytes) { return .expect }
             return matches("origin", name, in: bytes) ? .origin : nil
-        case 8...17: return longNamed(name, in: bytes)
+        case 8...17: return namedByWords(name, in: bytes)
         default: return nil
         }
     }
 
-    /// As ``named(_:in:)`` for names of 8 to 17 bytes, by their first and last eight bytes. Lines hold no
-    /// controls, so setting the bit that tells small letters from capitals maps nothing else on letters and
-    /// hyphens.
+    /// As ``named(_:in:)`` for names of 8 to 17 bytes, by their first and last eight bytes.
+    ///
+    /// It sets the bit that distinguishes small letters from capitals. Lines have no control characters, so
+    /// this maps no other characters to letters or hyphens.
     @inlinable
-    static func longNamed(_ name: Range<Int>, in bytes: Span<UInt8>) -> Field? {
+    static func namedByWords(_ name: Range<Int>, in bytes: Span<UInt8>) -> Field? {
         let first = word(bytes, at: name.lowerBound) | 0x2020_2020_2020_2020
         let last = word(bytes, at: name.upperBound &- 8) | 0x2020_2020_2020_2020
         switch name.count {
@@ -64,17 +65,17 @@ public enum Field: UInt8, Sendable, CaseIterable {
     }
 }
 
-/// Where the known fields' values stand.
+/// The positions of the values of known fields.
 public struct Fields: Sendable {
-    /// Of each field's first line the place of the value, where bit n of `present` is set.
-    @usableFromInline var places = InlineArray<16, Place>(repeating: .none)
-    /// Bit n: there is the field n.
+    /// The value of each field's first line, if bit n of `present` is set.
+    @usableFromInline var values = InlineArray<16, PackedRange>(repeating: .none)
+    /// Bit n: the field n is present.
     @usableFromInline var present: UInt16 = 0
     /// Bit n: the field n has several lines.
     @usableFromInline var repeated: UInt16 = 0
-    /// How many field lines there are.
+    /// The number of field lines.
     @usableFromInline var count: UInt32 = 0
-    /// Where the first field line begins.
+    /// The start of the first field line.
     @usableFromInline var start = 0
 
     @inlinable init() {}
@@ -83,46 +84,45 @@ public struct Fields: Sendable {
     @inlinable @inline(__always)
     public subscript(field: Field) -> Range<Int>? {
         guard present &>> UInt16(field.rawValue) & 1 == 1 else { return nil }
-        return places[Int(field.rawValue)].range
+        return values[Int(field.rawValue)].range
     }
 
     /// Whether the field has several lines.
     @inlinable public func isRepeated(_ field: Field) -> Bool { repeated &>> UInt16(field.rawValue) & 1 == 1 }
 
-    /// The value of the first line of this field that begins after `offset`, or nil: what walks over all
-    /// lines of one field, starting with `fields[field]`. It reads the head again, so it is for repeated
-    /// fields.
+    /// The value of the first line of this field after `offset`, or nil. To iterate over all lines of a
+    /// field, begin with `fields[field]`. This scans the head again, so it is only for repeated fields.
     public func next(_ field: Field, after offset: Int, in bytes: Span<UInt8>) -> Range<Int>? {
-        var lines = Lines()
+        var lines = LineScanner()
         lines.start = start
         lines.scanned = start
         while let line = try? lines.next(in: bytes), !line.isEmpty {
-            guard line.lowerBound > offset, let split = try? FieldLine(line, in: bytes) else { continue }
-            if split.field == field { return split.value }
+            guard line.lowerBound > offset, let parsed = try? FieldLine(line, in: bytes) else { continue }
+            if parsed.field == field { return parsed.value }
         }
         return nil
     }
 
-    /// Takes the line apart and remembers its value if its name is known.
+    /// Parses the line, and stores its value if the name is known.
     @inlinable
     mutating func add(_ line: Range<Int>, in bytes: Span<UInt8>) throws(MessageError) {
-        let split = try FieldLine(line, in: bytes)
+        let parsed = try FieldLine(line, in: bytes)
         count &+= 1
-        guard let field = split.field else { return }
+        guard let field = parsed.field else { return }
         let bit: UInt16 = 1 &<< UInt16(field.rawValue)
         if present & bit == 0 {
             present |= bit
-            places[Int(field.rawValue)] = Place(split.value)
+            values[Int(field.rawValue)] = PackedRange(parsed.value)
         } else {
-            guard field.isList else { throw MessageError(field.flawOfRepetition, at: line.lowerBound) }
+            guard field.isList else { throw MessageError(field.repetitionFlaw, at: line.lowerBound) }
             repeated |= bit
         }
     }
 }
 
 extension Field {
-    /// What is wrong where the field stands twice.
-    @usableFromInline var flawOfRepetition: Flaw {
+    /// The error if the field is repeated.
+    @usableFromInline var repetitionFlaw: Flaw {
         switch self {
         case .host: .secondHost
         case .contentLength: .secondLength
@@ -134,19 +134,19 @@ extension Field {
 
 /// A range in a head, in eight bytes.
 @usableFromInline
-struct Place: Sendable {
+struct PackedRange: Sendable {
     @usableFromInline let start: UInt32
     @usableFromInline let end: UInt32
 
-    /// No range, where there may be none: nothing optional begins at 0.
-    @usableFromInline static var none: Place { Place(start: 0, end: 0) }
+    /// No range. Optional ranges never begin at 0.
+    @usableFromInline static var none: PackedRange { PackedRange(start: 0, end: 0) }
 
     @inlinable init(start: UInt32, end: UInt32) {
         self.start = start
         self.end = end
     }
 
-    /// Heads are bounded far below 2^32.
+    /// Heads are much shorter than 2^32 bytes.
     @inlinable init(_ range: Range<Int>) {
         self.init(
             start: UInt32(truncatingIfNeeded: range.lowerBound),
@@ -171,7 +171,7 @@ struct FieldLine {
         let name = line.lowerBound..<colon
         field = Field.named(name, in: bytes)
         if field == nil {
-            // Known names are tokens; any other must be looked at.
+            // Known names are tokens. Other names must be checked.
             var offset = line.lowerBound
             while offset < colon, isTokenCharacter(bytes[offset]) { offset &+= 1 }
             guard offset == colon, colon < line.upperBound, !name.isEmpty else {
@@ -183,7 +183,7 @@ struct FieldLine {
         value = trimmed(colon &+ 1..<line.upperBound, in: bytes)
     }
 
-    /// Why the line, whose name ends at `offset`, is no field line.
+    /// The reason why a line is malformed. Its name ends at `offset`.
     @usableFromInline
     static func error(_ line: Range<Int>, at offset: Int, in bytes: Span<UInt8>) -> MessageError {
         guard offset < line.upperBound else { return MessageError(.missingColon, at: line.lowerBound) }

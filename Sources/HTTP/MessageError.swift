@@ -1,9 +1,9 @@
-// What may be wrong with a message: the flaw, its place, and how it is answered (RFC 9112, Interface §5).
+// Errors of malformed messages, and how they are answered (RFC 9112, Interface §5).
 
-/// A message that cannot be read. The connection it came on cannot be used any further.
+/// A message that cannot be parsed. Its connection cannot be used any longer.
 public struct MessageError: Error, Equatable, Sendable {
     public let flaw: Flaw
-    /// Where in the bytes given to the parser the flaw begins.
+    /// The offset of the error in the bytes that were parsed.
     public let offset: Int
 
     @inlinable public init(_ flaw: Flaw, at offset: Int) {
@@ -11,18 +11,17 @@ public struct MessageError: Error, Equatable, Sendable {
         self.offset = offset
     }
 
-    /// The status that a request with this flaw is answered with.
+    /// The status of the response to a request with this error.
     public var status: Int { flaw.status }
-    /// What programs match on (Interface §5).
-    public var code: StaticString { flaw.code }
     /// A sentence for people.
     public var message: StaticString { flaw.message }
 }
 
-/// What may be wrong with a message.
+/// The reasons why a message is malformed.
 public enum Flaw: UInt8, Equatable, Sendable {
     case bareLineFeed, bareCarriageReturn, controlCharacter
-    case badRequestLine, badMethod, badTarget, badStatusLine, malformedVersion, unknownVersion
+    case badRequestLine, badMethod, badTarget, unencodedTarget, badStatusLine, malformedVersion,
+        unknownVersion
     case requestLineTooLong, headTooLarge, tooManyFields
     case badFieldName, spaceBeforeColon, foldedLine, missingColon, repeatedField
     case missingHost, secondHost, badHost
@@ -30,7 +29,7 @@ public enum Flaw: UInt8, Equatable, Sendable {
     case badChunkSize, badChunkExtension, badChunkEnd, chunkOverhead, badTrailer, contentTooLarge
     case badEntityTag, badEscape
 
-    /// The status that a request with this flaw is answered with.
+    /// The status of the response to a request with this error.
     public var status: Int {
         switch self {
         case .requestLineTooLong: 414
@@ -41,33 +40,25 @@ public enum Flaw: UInt8, Equatable, Sendable {
         }
     }
 
-    /// What programs match on (Interface §5).
-    public var code: StaticString {
-        switch self {
-        case .requestLineTooLong, .headTooLarge, .tooManyFields: "head_too_large"
-        case .unknownVersion: "bad_version"
-        case .contentTooLarge: "too_large"
-        default: "bad_request"
-        }
-    }
-
     /// A sentence for people.
     public var message: StaticString {
         switch self {
         case .bareLineFeed: "a line ends with a line feed alone; CR LF is needed"
-        case .bareCarriageReturn: "a carriage return stands without its line feed"
-        case .controlCharacter: "a control character stands in the head"
+        case .bareCarriageReturn: "a carriage return is not followed by a line feed"
+        case .controlCharacter: "the head has a control character"
         case .badRequestLine: "the request line is not: method, space, target, space, version"
         case .badMethod: "the method is not a token"
-        case .badTarget: "the request target has no form that is known here"
+        case .badTarget: "the request target has an unsupported form"
+        case .unencodedTarget:
+            "characters beyond ASCII must be percent-encoded, as curl -G --data-urlencode 'prefix=é' does"
         case .badStatusLine: "the status line is not: version, space, three digits"
         case .malformedVersion: "the version is not HTTP/1.1 or HTTP/1.0"
         case .unknownVersion: "this server speaks HTTP/1.1 and HTTP/1.0"
-        case .requestLineTooLong: "the request line is longer than this server takes"
-        case .headTooLarge: "the header fields are larger than this server takes"
-        case .tooManyFields: "there are more header fields than this server takes"
+        case .requestLineTooLong: "the request line is longer than this server accepts"
+        case .headTooLarge: "the header fields are larger than this server accepts"
+        case .tooManyFields: "there are more header fields than this server accepts"
         case .badFieldName: "a field name is not a token"
-        case .spaceBeforeColon: "whitespace stands between a field name and its colon"
+        case .spaceBeforeColon: "there is whitespace between a field name and its colon"
         case .foldedLine: "a field line begins with whitespace (line folding is obsolete)"
         case .missingColon: "a field line has no colon"
         case .repeatedField: "this field may be given once only"
@@ -76,15 +67,16 @@ public enum Flaw: UInt8, Equatable, Sendable {
         case .badHost: "the Host field is not a host with an optional port"
         case .badLength: "Content-Length is not a number in digits"
         case .secondLength: "there are two Content-Length fields"
-        case .lengthAndChunked: "Content-Length and Transfer-Encoding are both there"
+        case .lengthAndChunked: "Content-Length and Transfer-Encoding are both present"
         case .badTransferEncoding: "the only Transfer-Encoding is chunked, given once, in HTTP/1.1"
-        case .unknownLength: "the message does not say how long its content is"
+        case .unknownLength: "the message does not declare the length of its body"
         case .badChunkSize: "a chunk size is not a hexadecimal number followed by CR LF"
         case .badChunkExtension: "a chunk extension is malformed"
-        case .badChunkEnd: "a chunk's content is not followed by CR LF"
-        case .chunkOverhead: "chunk extensions and trailers are larger than this server takes"
+        case .badChunkEnd: "a chunk is not followed by CR LF"
+        case .chunkOverhead:
+            "chunk extensions, leading zeros and trailers are larger than this server accepts"
         case .badTrailer: "a trailer field is malformed"
-        case .contentTooLarge: "the content is larger than this server takes"
+        case .contentTooLarge: "the body is larger than this server accepts"
         case .badEntityTag: "a list of entity tags is malformed; a tag is quoted, as in \"5\""
         case .badEscape: "a percent sign is not followed by two hexadecimal digits"
         }

@@ -1,4 +1,4 @@
-// A request's head as ranges of the connection's bytes (RFC 9112 §3, RFC 9110 §7.6).
+// The head of a request, as ranges of the connection's bytes (RFC 9112 §3, RFC 9110 §7.6).
 
 /// A request's method (RFC 9110 §9).
 public enum Method: UInt8, Sendable, Equatable {
@@ -10,76 +10,83 @@ public enum TargetForm: UInt8, Sendable, Equatable {
     case origin, absolute, authority, asterisk
 }
 
-/// How the end of a message's content is known (RFC 9112 §6).
+/// How the end of a message's body is determined (RFC 9112 §6).
 public enum Framing: Sendable, Equatable {
-    /// There is no content, and nothing that announced any.
+    /// There is no body, and no field announces one.
     case none
-    /// Exactly so many bytes; 0 says that the content is empty.
+    /// The body has exactly this number of bytes, which may be 0.
     case length(Int)
     case chunked
 }
 
-/// What the Expect field asks for (RFC 9110 §10.1.1).
+extension Framing {
+    /// The body that begins at `start`, if it is not chunked and has arrived completely.
+    @inlinable func completeBody(from start: Int, in bytes: Span<UInt8>) -> Range<Int>? {
+        switch self {
+        case .none: start..<start
+        case .length(let length): length <= bytes.count &- start ? start..<(start &+ length) : nil
+        case .chunked: nil
+        }
+    }
+}
+
+/// The expectation in the Expect field (RFC 9110 §10.1.1).
 public enum Expect: UInt8, Sendable, Equatable {
     case none, `continue`, other
 }
 
-/// A request's head: what is needed of it, and where the rest stands.
+/// The head of a request: interpreted values, and ranges for the rest.
 ///
-/// All ranges are offsets in the bytes that the parser was given; they die when that buffer is compacted.
+/// The ranges are offsets in the bytes that were parsed. They are valid until that buffer is compacted.
 public struct RequestHead: Sendable {
     public internal(set) var method = Method.other
     public internal(set) var form = TargetForm.origin
     /// Whether the version is HTTP/1.0; otherwise it is HTTP/1.1.
     public internal(set) var isVersion10 = false
-    /// Whether the connection goes on after this request (RFC 9112 §9.3).
+    /// Whether the connection stays open after this request (RFC 9112 §9.3).
     public internal(set) var keepAlive = true
     public internal(set) var expectation = Expect.none
     public internal(set) var framing = Framing.none
-    /// Where the fields' values stand.
+    /// The values of the known fields.
     public internal(set) var fields = Fields()
-    /// The bytes of the head with the empty line that ends it: where the content begins.
+    /// The length of the head, including the empty line at its end. The body begins here.
     public internal(set) var count = 0
 
-    @usableFromInline var methodPlace = Place.none
-    @usableFromInline var targetPlace = Place.none
-    @usableFromInline var pathPlace = Place.none
-    @usableFromInline var queryPlace = Place.none
-    @usableFromInline var hostPlace = Place.none
+    @usableFromInline var packedMethod = PackedRange.none
+    @usableFromInline var packedTarget = PackedRange.none
+    @usableFromInline var packedPath = PackedRange.none
+    @usableFromInline var packedQuery = PackedRange.none
+    @usableFromInline var packedHost = PackedRange.none
 
-    /// The method as it was written.
-    @inlinable public var methodName: Range<Int> { methodPlace.range }
-    /// The target as it was written, query and all.
-    @inlinable public var target: Range<Int> { targetPlace.range }
-    /// The path, percent-escapes as they are; empty (an absolute target without one) means `/`.
-    @inlinable public var path: Range<Int> { pathPlace.range }
-    /// What follows the first question mark; nil where there is none.
-    @inlinable public var query: Range<Int>? { queryPlace.optionalRange }
-    /// The host that was asked: an absolute target's, else the Host field's; nil only in HTTP/1.0.
-    @inlinable public var host: Range<Int>? { hostPlace.optionalRange }
+    /// The method, as it was received.
+    @inlinable public var methodName: Range<Int> { packedMethod.range }
+    /// The target, as it was received, with the query.
+    @inlinable public var target: Range<Int> { packedTarget.range }
+    /// The path, not decoded. It is empty in an absolute target without a path, which means `/`.
+    @inlinable public var path: Range<Int> { packedPath.range }
+    /// The part after the first question mark; nil if there is none.
+    @inlinable public var query: Range<Int>? { packedQuery.optionalRange }
+    /// The requested host, from an absolute target or the Host field. It can be nil only in HTTP/1.0.
+    @inlinable public var host: Range<Int>? { packedHost.optionalRange }
 
     @usableFromInline init() {}
 
     /// The value of the field's first line, or nil.
     @inlinable @inline(__always) public subscript(field: Field) -> Range<Int>? { fields[field] }
 
-    /// The content, where it is not chunked and all of it has arrived.
-    @inlinable public func wholeContent(in bytes: Span<UInt8>) -> Range<Int>? {
-        switch framing {
-        case .none: count..<count
-        case .length(let length): length <= bytes.count &- count ? count..<(count &+ length) : nil
-        case .chunked: nil
-        }
+    /// The body, if it is not chunked and has arrived completely.
+    @inlinable public func completeBody(in bytes: Span<UInt8>) -> Range<Int>? {
+        framing.completeBody(from: count, in: bytes)
     }
 }
 
-/// How much of a head is taken.
-public struct Limits: Sendable, Equatable {
-    /// The longest request line in bytes.
+/// The limits for heads.
+public struct HeadLimits: Sendable, Equatable {
+    /// The maximum length of the request line in bytes.
     public var requestLineBytesMax: Int
-    /// The most bytes of all field lines together.
+    /// The maximum size of all field lines together, in bytes.
     public var fieldBytesMax: Int
-    /// The most field lines.
+    /// The maximum number of field lines.
     public var fieldCountMax: Int
 
     /// The defaults are those of Interface §10.

@@ -1,70 +1,68 @@
-// The incremental parser of request heads: strict where RFC 9112 leaves room for two readings.
+// Parses request heads incrementally. It refuses messages that could be interpreted in two ways (RFC 9112).
 
-/// Reads one request head after the other, from bytes that arrive in any pieces.
+/// The result of one call of a parser.
+public enum ParseResult<Head: Sendable>: Sendable {
+    /// The head has not arrived completely.
+    case needMore
+    /// The head is complete. The parser is ready for the next one.
+    case head(Head)
+}
+
+/// Parses one request head after the other, from bytes that arrive in parts of any size.
 ///
-/// It never reads a byte twice to find a line's end, holds no bytes and allocates nothing. After an error it
-/// is of no use, and neither is the connection.
+/// It scans each byte only once for the end of a line, keeps no copy of the bytes, and allocates nothing.
+/// After an error, the parser and its connection cannot be used any longer.
 public struct RequestParser: Sendable {
-    /// What a call has come to.
-    public enum Progress: Sendable {
-        /// The head does not end in these bytes.
-        case needMore
-        /// The head is whole. The parser is ready for the next one.
-        case head(RequestHead)
-    }
+    private enum Section: Sendable { case requestLine, fields }
 
-    private enum Stage: Sendable { case requestLine, fields }
-
-    private var lines = Lines()
-    private var stage = Stage.requestLine
-    /// Whole once ``advance(_:limits:)`` has answered true, until it is called again. It is large: what is
-    /// needed of it is best read from here.
+    private var lines = LineScanner()
+    private var section = Section.requestLine
+    /// The head. It is complete after ``advance(_:limits:)`` has returned true, until the next call. It is
+    /// large, so read its values here instead of copying it.
     public private(set) var head = RequestHead()
-    /// The head is whole, and the next one has not begun.
+    /// The head is complete, and the next one has not begun.
     private var isDone = false
 
     public init() {}
 
-    /// Whether some of a head has been read, but not all.
-    public var isMidway: Bool { lines.scanned > 0 }
-
-    /// Goes on reading. `bytes` are the connection's unread bytes from the first one of the request on: what
-    /// the last call had, and what has come since.
+    /// Continues to parse. `bytes` are the connection's unread bytes from the start of the request: those of
+    /// the last call, and new ones.
     public mutating func parse(
-        _ bytes: Span<UInt8>, limits: borrowing Limits
-    ) throws(MessageError) -> Progress {
+        _ bytes: Span<UInt8>, limits: borrowing HeadLimits
+    ) throws(MessageError) -> ParseResult<RequestHead> {
         try advance(bytes, limits: limits) ? .head(head) : .needMore
     }
 
-    /// As ``parse(_:limits:)``. True: the head is whole, and stands in ``head`` until the next call.
+    /// As ``parse(_:limits:)``. If it returns true, the head is complete, and is in ``head`` until the next
+    /// call.
     public mutating func advance(
-        _ bytes: Span<UInt8>, limits: borrowing Limits
+        _ bytes: Span<UInt8>, limits: borrowing HeadLimits
     ) throws(MessageError) -> Bool {
         if isDone {
             isDone = false
             head = RequestHead()
         }
         while let line = try lines.next(in: bytes) {
-            switch stage {
+            switch section {
             case .requestLine:
-                // An empty line before a request is what some clients send after content (RFC 9112 §2.2).
+                // Some clients send an empty line after the previous body (RFC 9112 §2.2).
                 if line.isEmpty, line.lowerBound == 0 { continue }
                 guard line.count <= limits.requestLineBytesMax else {
                     throw MessageError(.requestLineTooLong, at: limits.requestLineBytesMax)
                 }
                 try head.readRequestLine(line, in: bytes)
                 head.fields.start = lines.start
-                stage = .fields
+                section = .fields
             case .fields:
                 guard lines.start - head.fields.start <= limits.fieldBytesMax else {
                     throw MessageError(.headTooLarge, at: line.lowerBound)
                 }
                 if line.isEmpty {
                     head.count = lines.start
-                    try head.settle(in: bytes)
+                    try head.interpretFields(in: bytes)
                     isDone = true
-                    stage = .requestLine
-                    lines = Lines()
+                    section = .requestLine
+                    lines = LineScanner()
                     return true
                 }
                 guard head.fields.count < limits.fieldCountMax else {
@@ -77,9 +75,9 @@ public struct RequestParser: Sendable {
         return false
     }
 
-    /// Refuses a line that is too long already, though its end has not come.
-    private func checkUnfinished(_ count: Int, _ limits: borrowing Limits) throws(MessageError) {
-        switch stage {
+    /// Refuses a line that is already too long, although its end has not arrived.
+    private func checkUnfinished(_ count: Int, _ limits: borrowing HeadLimits) throws(MessageError) {
+        switch section {
         case .requestLine:
             guard count - lines.start <= limits.requestLineBytesMax + 1 else {
                 throw MessageError(.requestLineTooLong, at: limits.requestLineBytesMax)

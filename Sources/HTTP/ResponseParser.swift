@@ -1,18 +1,18 @@
-// The client's side: the incremental parser of response heads, for peer links (RFC 9112 §4).
+// Parses response heads incrementally, for clients and peer connections (RFC 9112 §4).
 
-/// A response's head; ranges are offsets in the bytes that the parser was given.
+/// The head of a response. Ranges are offsets in the bytes that were parsed.
 public struct ResponseHead: Sendable {
     /// The status, 100 to 599.
     public internal(set) var status = 0
     public internal(set) var isVersion10 = false
-    /// Whether the connection goes on after this response.
+    /// Whether the connection stays open after this response.
     public internal(set) var keepAlive = true
-    /// How the content's end is known; a 1xx, 204 or 304 has none. A response whose content ends with the
-    /// connection is refused.
+    /// How the end of the body is determined. A 1xx, 204 or 304 has no body. A response whose body ends with
+    /// the connection is refused.
     public internal(set) var framing = Framing.none
-    /// Where the fields' values stand.
+    /// The values of the known fields.
     public internal(set) var fields = Fields()
-    /// The bytes of the head with the empty line that ends it: where the content begins.
+    /// The length of the head, including the empty line at its end. The body begins here.
     public internal(set) var count = 0
 
     @usableFromInline init() {}
@@ -23,34 +23,23 @@ public struct ResponseHead: Sendable {
     /// The value of the field's first line, or nil.
     @inlinable public subscript(field: Field) -> Range<Int>? { fields[field] }
 
-    /// The content, where it is not chunked and all of it has arrived.
-    @inlinable public func wholeContent(in bytes: Span<UInt8>) -> Range<Int>? {
-        switch framing {
-        case .none: count..<count
-        case .length(let length): length <= bytes.count &- count ? count..<(count &+ length) : nil
-        case .chunked: nil
-        }
+    /// The body, if it is not chunked and has arrived completely.
+    @inlinable public func completeBody(in bytes: Span<UInt8>) -> Range<Int>? {
+        framing.completeBody(from: count, in: bytes)
     }
 }
 
-/// Reads one response head after the other, from bytes that arrive in any pieces.
+/// Parses one response head after the other, from bytes that arrive in parts of any size.
 public struct ResponseParser: Sendable {
-    /// What a call has come to.
-    public enum Progress: Sendable {
-        case needMore
-        /// The head is whole. The parser is ready for the next one.
-        case head(ResponseHead)
-    }
-
-    private var lines = Lines()
+    private var lines = LineScanner()
     private var head = ResponseHead()
 
     public init() {}
 
-    /// Goes on reading; `bytes` are the connection's unread bytes from the first one of the response on.
+    /// Continues to parse. `bytes` are the connection's unread bytes from the start of the response.
     public mutating func parse(
-        _ bytes: Span<UInt8>, limits: borrowing Limits
-    ) throws(MessageError) -> Progress {
+        _ bytes: Span<UInt8>, limits: borrowing HeadLimits
+    ) throws(MessageError) -> ParseResult<ResponseHead> {
         while let line = try lines.next(in: bytes) {
             guard lines.start <= limits.fieldBytesMax else {
                 throw MessageError(.headTooLarge, at: line.lowerBound)
@@ -59,10 +48,10 @@ public struct ResponseParser: Sendable {
                 try readStatusLine(line, in: bytes)
                 head.fields.start = lines.start
             } else if line.isEmpty {
-                try settle(in: bytes)
-                let whole = head
+                try interpretFields(in: bytes)
+                let complete = head
                 self = ResponseParser()
-                return .head(whole)
+                return .head(complete)
             } else {
                 guard head.fields.count < limits.fieldCountMax else {
                     throw MessageError(.tooManyFields, at: line.lowerBound)
@@ -90,7 +79,7 @@ public struct ResponseParser: Sendable {
         head.status = status
     }
 
-    private mutating func settle(in bytes: Span<UInt8>) throws(MessageError) {
+    private mutating func interpretFields(in bytes: Span<UInt8>) throws(MessageError) {
         head.count = lines.start
         head.keepAlive = head.fields.keepAlive(isVersion10: head.isVersion10, in: bytes)
         let framing = try head.fields.framing(isVersion10: head.isVersion10, in: bytes)

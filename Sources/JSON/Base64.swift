@@ -1,24 +1,25 @@
-// Base64 read back (RFC 4648 §4): strict, four characters at a time.
+// A strict Base64 decoder (RFC 4648 §4).
 
 extension [UInt8] {
-    /// Appends the bytes that a text stands for, and says whether it is strict base64: the standard alphabet,
-    /// padded, no unused bits set, nothing between. If not, the array is as before.
+    /// Decodes strict Base64: the standard alphabet with padding, no unused bits set, no other characters.
+    ///
+    /// - Returns: whether the text is valid; if not, the array is unchanged.
     mutating func append(base64Decoding text: Span<UInt8>) -> Bool {
         guard text.count % 4 == 0 else { return false }
         guard text.count > 0 else { return true }
         var end = text.count
         if text[end - 1] == UInt8(ascii: "=") { end -= 1 }
         if text[end - 1] == UInt8(ascii: "=") { end -= 1 }
-        let whole = end / 4 * 4
+        let groupsEnd = end / 4 * 4
         let before = count
-        var isGood = append(base64Groups: text.extracting(0..<whole))
-        if isGood, end > whole { isGood = append(base64Last: text.extracting(whole..<end)) }
-        if !isGood { removeLast(count - before) }
-        return isGood
+        var isValid = append(base64Groups: text.extracting(0..<groupsEnd))
+        if isValid, end > groupsEnd { isValid = append(base64Last: text.extracting(groupsEnd..<end)) }
+        if !isValid { removeLast(count - before) }
+        return isValid
     }
 
-    /// Appends three bytes for each four characters. What is not of the alphabet is noticed at the end, so
-    /// that nothing is decided in between.
+    /// Decodes complete groups of four characters. Checks the alphabet once at the end, so that the loop has
+    /// no branch.
     private mutating func append(base64Groups text: Span<UInt8>) -> Bool {
         var all: UInt32 = 0
         let groups = text.count / 4
@@ -45,7 +46,7 @@ extension [UInt8] {
         return all < 64
     }
 
-    /// Appends what the last characters before the padding stand for, which are one, two or three.
+    /// Decodes the last one, two or three characters before the padding.
     private mutating func append(base64Last text: Span<UInt8>) -> Bool {
         var bits: UInt32 = 0
         for offset in text.indices {
@@ -66,12 +67,11 @@ extension [UInt8] {
     }
 }
 
-/// The value of each byte as a character of the alphabet, or 255.
+/// The Base64 value of each byte; 255 if the byte is not in the alphabet.
 private let base64Values: [UInt8] = {
     var values = [UInt8](repeating: 255, count: 256)
-    let alphabet: StaticString = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
-    for value in 0..<alphabet.utf8CodeUnitCount {
-        unsafe values[Int(alphabet.utf8Start[value])] = UInt8(value)
+    for value in 0..<base64Alphabet.utf8CodeUnitCount {
+        unsafe values[Int(base64Alphabet.utf8Start[value])] = UInt8(value)
     }
     return values
 }()

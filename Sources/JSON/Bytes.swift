@@ -1,16 +1,40 @@
-// Eight bytes at a time: where the plain part of a string ends, and whether bytes are UTF-8 (RFC 3629).
+// Finds the end of plain text, compares literals, and parses integers, eight bytes at a time where possible.
 
 /// The eight bytes at `offset`, the first in the lowest bits.
+///
+/// - Precondition: `offset + 8 <= bytes.count`, which is not checked here.
 @inlinable @inline(__always)
 func word(_ bytes: Span<UInt8>, at offset: Int) -> UInt64 {
-    // The callers have checked offset + 8 <= count.
     UInt64(
         littleEndian: unsafe bytes.bytes.unsafeLoadUnaligned(
             fromUncheckedByteOffset: offset, as: UInt64.self))
 }
 
-/// The high bit of each byte that is a quote, a backslash or a control; above the lowest one set, others may
-/// be set wrongly, because the subtractions borrow.
+/// Whether `literal` comes next at `offset`.
+@inlinable @inline(__always)
+public func matches(_ literal: StaticString, in bytes: Span<UInt8>, at offset: Int) -> Bool {
+    let count = literal.utf8CodeUnitCount
+    guard bytes.count &- offset >= count else { return false }
+    return unsafe bytes.withUnsafeBytes { bytes in
+        guard let start = bytes.baseAddress else { return false }
+        let expected = unsafe UnsafeRawPointer(literal.utf8Start)
+        var index = 0
+        while index &+ 8 <= count {
+            let word = unsafe start.loadUnaligned(fromByteOffset: offset &+ index, as: UInt64.self)
+            if unsafe word != expected.loadUnaligned(fromByteOffset: index, as: UInt64.self) { return false }
+            index &+= 8
+        }
+        while index < count {
+            let byte = unsafe start.load(fromByteOffset: offset &+ index, as: UInt8.self)
+            if unsafe byte != expected.load(fromByteOffset: index, as: UInt8.self) { return false }
+            index &+= 1
+        }
+        return true
+    }
+}
+
+/// Sets the high bit of each byte that is a quote, a backslash or a control character. Only the lowest set
+/// bit is reliable, because the subtractions borrow from higher bytes.
 @inlinable @inline(__always)
 func escapeMask(_ word: UInt64) -> UInt64 {
     let ones: UInt64 = 0x0101_0101_0101_0101
@@ -22,7 +46,8 @@ func escapeMask(_ word: UInt64) -> UInt64 {
     return found & 0x8080_8080_8080_8080
 }
 
-/// The first offset from `start` on of a quote, a backslash or a control, or the count.
+/// The offset of the first quote, backslash or control character at or after `start`; the count if there is
+/// none.
 @inlinable
 func unescapedEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
     var offset = start
@@ -39,7 +64,8 @@ func unescapedEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
     return offset
 }
 
-/// The first offset from `start` on of a quote, a backslash, a control or a byte outside ASCII, or the count.
+/// The offset of the first quote, backslash, control character or non-ASCII byte at or after `start`; the
+/// count if there is none.
 @inlinable
 func plainEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
     var offset = start
@@ -57,59 +83,12 @@ func plainEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
     return offset
 }
 
-/// How many bytes the character outside ASCII at `offset` has (RFC 3629 §4), or 0 if it is not UTF-8.
+/// The largest integer that every JSON reader represents exactly: 2^53−1 (RFC 8259 §6).
 @inlinable
-func sequenceLength(_ bytes: Span<UInt8>, at offset: Int) -> Int {
-    let left = bytes.count &- offset
-    let first = bytes[offset]
-    guard left >= 2, first >= 0xC2 else { return 0 }
-    let second = bytes[offset &+ 1]
-    if first < 0xE0 { return second & 0xC0 == 0x80 ? 2 : 0 }
-    guard left >= 3, bytes[offset &+ 2] & 0xC0 == 0x80 else { return 0 }
-    if first < 0xF0 {
-        let low: UInt8 = first == 0xE0 ? 0xA0 : 0x80
-        let high: UInt8 = first == 0xED ? 0x9F : 0xBF
-        return second >= low && second <= high ? 3 : 0
-    }
-    guard left >= 4, first < 0xF5, bytes[offset &+ 3] & 0xC0 == 0x80 else { return 0 }
-    let low: UInt8 = first == 0xF0 ? 0x90 : 0x80
-    let high: UInt8 = first == 0xF4 ? 0x8F : 0xBF
-    return second >= low && second <= high ? 4 : 0
-}
+var maxSafeInteger: UInt64 { (1 << 53) - 1 }
 
-/// Whether the bytes are UTF-8; fast where they are ASCII.
-@inlinable
-public func isUTF8(_ bytes: Span<UInt8>) -> Bool {
-    var offset = 0
-    while offset < bytes.count {
-        if offset &+ 8 <= bytes.count, word(bytes, at: offset) & 0x8080_8080_8080_8080 == 0 {
-            offset &+= 8
-        } else if bytes[offset] < 0x80 {
-            offset &+= 1
-        } else {
-            let length = sequenceLength(bytes, at: offset)
-            if length == 0 { return false }
-            offset &+= length
-        }
-    }
-    return true
-}
-
-/// Whether all bytes may stand in a JSON string as they are: UTF-8 without quote, backslash and controls.
-@inlinable
-public func isPlain(_ bytes: Span<UInt8>) -> Bool {
-    var offset = plainEnd(bytes, from: 0)
-    while offset < bytes.count {
-        if bytes[offset] < 0x80 { return false }
-        let length = sequenceLength(bytes, at: offset)
-        if length == 0 { return false }
-        offset = plainEnd(bytes, from: offset &+ length)
-    }
-    return true
-}
-
-/// The value of a number token that is a plain integer from 0 to 2^53−1: no sign, fraction or exponent; else
-/// nil.
+/// The value of a number token that is a plain integer from 0 to 2^53−1. Nil for other values, and for tokens
+/// with a sign, fraction or exponent.
 @inlinable
 public func unsignedInteger(_ range: Range<Int>, in bytes: Span<UInt8>) -> UInt64? {
     guard !range.isEmpty, range.count <= 16 else { return nil }
@@ -119,6 +98,73 @@ public func unsignedInteger(_ range: Range<Int>, in bytes: Span<UInt8>) -> UInt6
         guard digit < 10 else { return nil }
         value = value &* 10 &+ UInt64(digit)
     }
-    guard value <= (1 << 53) - 1 else { return nil }
+    guard value <= maxSafeInteger else { return nil }
     return value
+}
+
+/// The value of a number token as an integer. `10`, `10.0` and `1e1` are equal (RFC 8259 §6).
+///
+/// - Parameters:
+///   - range: the range of the token.
+///   - bytes: the scanned bytes.
+///   - power: the value is multiplied by ten to this power; 3 returns thousandths.
+///   - cutsFraction: whether to cut off a remaining fraction. Otherwise the result is nil.
+/// - Returns: the product, if it is an integer from 0 to 2^53−1; otherwise nil.
+public func integer(
+    _ range: Range<Int>, in bytes: Span<UInt8>, timesTenTo power: Int = 0, cutsFraction: Bool = false
+) -> UInt64? {
+    // The value is significand × 10^places. The significand has no trailing zeros.
+    var significand: UInt64 = 0
+    var places = power
+    var zeros = 0
+    var isFraction = false
+    var offset = range.lowerBound
+    if offset < range.upperBound, bytes[offset] == UInt8(ascii: "-") { offset += 1 }
+    while offset < range.upperBound, bytes[offset] | 0x20 != UInt8(ascii: "e") {
+        let digit = bytes[offset] &- 0x30
+        offset += 1
+        guard digit < 10 else {
+            isFraction = true
+            continue
+        }
+        if isFraction { places -= 1 }
+        zeros += 1
+        guard digit > 0 else { continue }
+        guard let shifted = times(significand, tenTo: zeros), shifted <= maxSafeInteger - UInt64(digit) else {
+            if cutsFraction { continue }
+            return nil
+        }
+        significand = shifted + UInt64(digit)
+        zeros = 0
+    }
+    if significand == 0 { return 0 }
+    guard bytes[range.lowerBound] != UInt8(ascii: "-") else { return nil }
+    places += zeros
+    if offset < range.upperBound { places += exponent(bytes.extracting(offset + 1..<range.upperBound)) }
+    if places >= 0 { return times(significand, tenTo: places) }
+    guard cutsFraction else { return nil }
+    while places < 0, significand > 0 {
+        significand /= 10
+        places += 1
+    }
+    return significand
+}
+
+private func times(_ number: UInt64, tenTo power: Int) -> UInt64? {
+    var (product, left) = (number, power)
+    while left > 0, product > 0 {
+        guard product <= maxSafeInteger / 10 else { return nil }
+        product *= 10
+        left -= 1
+    }
+    return product
+}
+
+/// The exponent after the `e` of a number, limited to ±10^15, which exceeds the number of digits in any text.
+private func exponent(_ text: Span<UInt8>) -> Int {
+    var exponent = 0
+    for offset in text.indices where text[offset] &- 0x30 < 10 {
+        exponent = min(exponent * 10 + Int(text[offset] &- 0x30), 1_000_000_000_000_000)
+    }
+    return text[0] == UInt8(ascii: "-") ? -exponent : exponent
 }

@@ -1,23 +1,24 @@
-// Where entries stand on disk, and their bytes checked as they come back.
+// A range of a log file with the entries to be read back, and the error if that fails.
 public import Consensus
 public import Wire
 
-/// A part of a log file that begins with the line of entry `stored` and holds all up to `last`.
+/// A range of a log file that contains the entries from `stored` to at least `last`.
 public struct Extent: Hashable, Sendable {
     public let file: File
     public let offset: UInt64
     public let bytes: Int
-    /// The index of the first line there.
+    /// The index of the first entry in the range.
     public let stored: LogIndex
-    /// Of the entries there, those from `first` to `last` are wanted.
+    /// The first requested entry.
     public let first: LogIndex
+    /// The last requested entry.
     public let last: LogIndex
 }
 
-/// Why entries could not be read back.
+/// The reason why entries could not be read back.
 public enum LoadError: Error, Hashable, Sendable {
     /// The disk could not be read.
     case disk(DiskFailure)
-    /// What it gave is not what was written.
-    case damaged(Damage)
+    /// The bytes on the disk are corrupted.
+    case corrupted(Corruption)
 }

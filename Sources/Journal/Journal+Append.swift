@@ -1,162 +1,180 @@
-// Entries on their way to disk: gathered while a batch is under way, then written as the next (rule 5).
+// Writes entries to the log in batches: one disk write for all writes that came during the last one (rule 5).
 public import Consensus
 public import Wire
 
 extension Journal {
-    /// Takes entries to be written: `pieces` are the lines of those from `first` to `last`. They replace all
-    /// from `first` on. Reported as `.persisted(write)` or that of a later write.
-    public mutating func append(_ pieces: [Piece], first: LogIndex, last: EntryID, write: WriteID) {
-        guard failure == nil, stopping == .no else { return }
-        let count = last.index >= first ? Int(last.index - first) + 1 : 0
-        var bytes = 0
-        for piece in pieces { bytes += piece.count }
-        gathered.append(
-            Gathered(pieces: pieces, first: first, last: last, count: count, bytes: bytes, write: write))
-    }
-
-    /// Writes what was gathered, unless enough is under way; and what is due when the disk is idle.
+    /// Takes entries to be written. They replace all entries from `first` on.
+    ///
+    /// Reported as `.persisted(write)`, or by the report of a later write.
     ///
     /// - Parameters:
-    ///   - now: the moment.
-    ///   - commit: the highest index known to be committed; every entry up to it was given to `append`.
-    ///   - operations: what the disk is to do.
-    public mutating func turnEnded(now: Instant, commit: LogIndex, into operations: inout [Operation]) {
-        self.commit = max(self.commit, commit)
-        guard isStarted, failure == nil, segment != nil else { return }
-        if !gathered.isEmpty {
-            if batchesInFlight < settings.batchesInFlightMax { writeGathered(into: &operations) }
-        } else if batchesInFlight == 0, isMarkDue {
-            let since = idleSince ?? now
-            idleSince = since
-            if now >= since + settings.idleBeforeMark { writeMark(into: &operations) }
-        }
-        if stopping == .no { prepareNext(now: now, into: &operations) }
+    ///   - lines: the encoded entries from `first` to `last`.
+    ///   - first: the index of the first entry.
+    ///   - last: the last entry.
+    ///   - write: the id of this write.
+    public mutating func append(_ lines: [ByteSlice], first: LogIndex, last: EntryID, write: WriteID) {
+        guard failure == nil, shutdown == .none else { return }
+        let count = last.index >= first ? Int(last.index - first) + 1 : 0
+        var bytes = 0
+        for slice in lines { bytes += slice.count }
+        pendingWrites.append(
+            PendingWrite(lines: lines, first: first, last: last, count: count, bytes: bytes, write: write))
     }
 
-    /// When `turnEnded` should be called at the latest, though nothing else happens.
+    /// Gives the disk the next batch, if not too many are in flight, and continues to prepare the next
+    /// segment.
+    ///
+    /// - Parameters:
+    ///   - now: the current time.
+    ///   - commit: the highest index known to be committed. `append` has received all entries up to it.
+    ///   - operations: receives the disk operations.
+    public mutating func iterationEnded(
+        now: Instant, commit: LogIndex, into operations: inout [DiskOperation]
+    ) {
+        batches.commit = max(batches.commit, commit)
+        guard isStarted, failure == nil else { return }
+        replaceKeptLog(into: &operations)
+        guard files.active != nil else {
+            if shutdown == .none { prepareNext(now: now, into: &operations) }
+            return
+        }
+        if !pendingWrites.isEmpty {
+            if batches.inFlight < settings.batchesInFlightMax { writePending(into: &operations) }
+        } else if batches.inFlight == 0, isEmptyBatchDue {
+            let since = batches.idleSince ?? now
+            batches.idleSince = since
+            if now >= since + settings.idleBeforeEmptyBatch { writeEmptyBatch(into: &operations) }
+        }
+        if shutdown == .none { prepareNext(now: now, into: &operations) }
+    }
+
+    /// The latest time for the next call of `iterationEnded`.
     public var wakeAt: Instant? {
-        guard isStarted, failure == nil, stopping == .no else { return nil }
-        if let idleSince { return idleSince + settings.idleBeforeMark }
-        if case .at(let moment) = prepareFrom { return moment }
+        guard isStarted, failure == nil, shutdown == .none else { return nil }
+        if let idleSince = batches.idleSince { return idleSince + settings.idleBeforeEmptyBatch }
+        if case .at(let time) = space.preparation { return time }
         return nil
     }
 
-    /// Whether entries are durable that no head states to be.
-    var isMarkDue: Bool { lastFilled > stated }
+    /// Whether a batch with entries is not yet recorded as durable.
+    var isEmptyBatchDue: Bool { batches.lastWithEntries > batches.recordedDurable }
 
-    /// One batch of what waits; writes that would make it too large wait on.
-    mutating func writeGathered(into operations: inout [Operation]) {
-        var pieces: [Piece] = []
+    /// Writes a batch with as many pending writes as fit.
+    mutating func writePending(into operations: inout [DiskOperation]) {
+        var lines: [ByteSlice] = []
         var bytes = 0
-        var taken: [Gathered] = []
-        for next in gathered {
+        var taken: [PendingWrite] = []
+        for next in pendingWrites {
             guard taken.isEmpty || bytes + next.bytes <= settings.batchBytesMax else { break }
-            pieces += next.pieces
+            lines += next.lines
             bytes += next.bytes
             taken.append(next)
         }
-        gathered.removeFirst(taken.count)
+        pendingWrites.removeFirst(taken.count)
         guard let write = taken.last?.write else { return }
-        term = max(term, write.term)
-        var offset = writeBatch(pieces, bytes: bytes, write: write, into: &operations)
+        batches.term = max(batches.term, write.term)
+        var offset = writeBatch(lines, bytes: bytes, write: write, into: &operations)
         for next in taken where next.count > 0 {
-            map.append(
-                LogMap.Place(
-                    first: next.first, count: next.count, segment: segment?.number ?? 0, offset: offset,
-                    bytes: next.bytes, sequence: sequence))
+            files.map.append(
+                LogMap.StoredRange(
+                    first: next.first, count: next.count, segment: files.active?.number ?? 0, offset: offset,
+                    bytes: next.bytes, sequence: batches.sequence))
             offset += UInt64(next.bytes)
             end = next.last
-            rows[rows.count - 1].highest = max(rows[rows.count - 1].highest, end.index)
+            let active = files.segments.count - 1
+            files.segments[active].highest = max(files.segments[active].highest, end.index)
         }
-        lastFilled = sequence
+        batches.lastWithEntries = batches.sequence
     }
 
-    /// The commit index that a head may state: entries that still wait may replace what is on disk, and what
-    /// they replace must not be taken for committed.
-    var commitToState: LogIndex {
-        #if PlantedFaults
-            if Planted.is(.commitStatedAhead) { return commit }
-        #endif
-        var index = commit
-        for next in gathered where next.count > 0 { index = min(index, next.first.previous) }
+    /// The commit index for the next batch header. It must not cover entries on disk that a pending write
+    /// replaces: recovery would take the old ones for committed.
+    var commitToRecord: LogIndex {
+        var index = batches.commit
+        for next in pendingWrites where next.count > 0 { index = min(index, next.first.previous) }
         return index
     }
 
-    /// A batch without entries, which states what is durable and committed.
-    mutating func writeMark(into operations: inout [Operation]) {
+    /// Writes a batch without entries. Its header records the last durable batch and the commit index.
+    mutating func writeEmptyBatch(into operations: inout [DiskOperation]) {
         _ = writeBatch([], bytes: 0, write: nil, into: &operations)
     }
 
-    /// Gives the disk the next batch, in a new segment if this one has no room for it.
+    /// Gives the disk the next batch. Opens a new segment if the active one has too little space.
     ///
-    /// - Returns: where in the segment the entries' lines begin.
+    /// - Returns: the offset of the entries in the segment.
     private mutating func writeBatch(
-        _ entries: [Piece], bytes: Int, write: WriteID?, into operations: inout [Operation]
+        _ entries: [ByteSlice], bytes: Int, write: WriteID?, into operations: inout [DiskOperation]
     ) -> UInt64 {
         let most = BatchHead.bytesMax + bytes
-        let room = UInt64(most + paddingBytes(after: most))
-        if let segment, segment.end + room > segment.bytes {
-            if spare == nil { spare = Spare(number: segment.number + 1) }
-            nameSegment(
-                after: sequence, durable: sequence, base: end, bytes: 0, mustFit: room, into: &operations)
+        let needed = UInt64(most + paddingBytes(after: most))
+        if let active = files.active, active.end + needed > active.bytes {
+            if files.spare == nil { files.spare = Spare(number: active.number + 1) }
+            activateSpare(
+                after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, mustFit: needed,
+                into: &operations)
         }
-        guard let segment else { preconditionFailure("a batch needs a segment") }
-        sequence += 1
-        let pieces = batch(entries, bytes: bytes, segment: segment.number, sequence: sequence)
-        give(
-            .write(.segment(segment.number), offset: segment.end, pieces, isSynced: true),
-            .batch(sequence, write), to: &operations)
-        batchesInFlight += 1
-        idleSince = nil
-        stated = max(stated, durable)
-        statedCommit = commitToState
+        guard let active = files.active else { preconditionFailure("a batch needs a segment") }
+        batches.sequence += 1
+        let batch = batch(entries, bytes: bytes, segment: active.number, sequence: batches.sequence)
+        enqueue(
+            .write(.segment(active.number), offset: active.end, batch, isSynced: true),
+            reaching: .batch(batches.sequence, write), to: &operations)
+        batches.inFlight += 1
+        batches.idleSince = nil
+        batches.recordedDurable = max(batches.recordedDurable, batches.durable)
+        batches.recordedCommit = commitToRecord
         var total = 0
-        for piece in pieces { total += piece.count }
-        self.segment?.end = segment.end + UInt64(total)
-        rows[rows.count - 1].bytes = segment.end + UInt64(total)
-        return segment.end + UInt64(pieces[0].count)
+        for slice in batch { total += slice.count }
+        files.active?.end = active.end + UInt64(total)
+        files.segments[files.segments.count - 1].bytes = active.end + UInt64(total)
+        return active.end + UInt64(batch[0].count)
     }
 
-    /// A batch's pieces: head, entries, padding.
-    func batch(_ entries: [Piece], bytes: Int, segment: UInt64, sequence: UInt64) -> [Piece] {
+    /// The slices of a batch: header, entries, padding.
+    func batch(_ entries: [ByteSlice], bytes: Int, segment: UInt64, sequence: UInt64) -> [ByteSlice] {
         let head = BatchHead(
-            segment: segment, sequence: sequence, bytes: UInt64(bytes), term: term,
-            commit: commitToState, durable: durable)
+            segment: segment, sequence: sequence, bytes: UInt64(bytes), term: batches.term,
+            commit: commitToRecord, durable: batches.durable)
         var line: [UInt8] = []
         line.reserveCapacity(BatchHead.bytesMax)
         head.encode(entries, into: &line)
         let padding = paddingBytes(after: line.count + bytes)
-        return [Piece(line)] + entries
-            + (padding > 0 ? [Piece(Self.padding, pageBytes - padding..<pageBytes)] : [])
+        return [ByteSlice(line)] + entries
+            + (padding > 0 ? [ByteSlice(Self.padding, pageBytes - padding..<pageBytes)] : [])
     }
 
-    /// Spaces and a newline: the end of it pads a batch.
+    /// A page of spaces that ends with a newline. Its last bytes pad a batch.
     private static let padding: [UInt8] = {
         var page: [UInt8] = [0x20]
         page.pad()
         return page
     }()
 
-    /// Prepares a further part of the spare when the disk is idle, or when the spare would be late.
-    private mutating func prepareNext(now: Instant, into operations: inout [Operation]) {
-        switch prepareFrom {
+    /// Prepares the next part of the spare, if the disk is idle, or if the spare would not be ready in time.
+    private mutating func prepareNext(now: Instant, into operations: inout [DiskOperation]) {
+        switch space.preparation {
         case .now: break
-        case .aWhileAfterThisTurn:
-            prepareFrom = .at(now + settings.fullRetry)
+        case .afterRetryInterval:
+            space.preparation = .at(now + settings.fullRetry)
             return
-        case .at(let moment):
-            guard now >= moment else { return }
-            prepareFrom = .now
+        case .at(let time):
+            guard now >= time else { return }
+            space.preparation = .now
         }
-        guard let segment else { return }
-        let spare = spare ?? Spare(number: segment.number + 1)
-        self.spare = spare
-        guard !isHeldBack, !spare.isUnderWay, spare.prepared < settings.segmentBytes else { return }
-        // The shares of the one that is filled and the other that is prepared, compared crosswise.
+        guard let active = files.active else {
+            // The first segment of this start, if the disk was full before.
+            guard !space.isReserved, files.spare?.isInFlight == false else { return }
+            return prepareSpare(upTo: settings.firstSegmentBytes, into: &operations)
+        }
+        let spare = files.spare ?? Spare(number: active.number + 1)
+        files.spare = spare
+        guard !space.isReserved, !spare.isInFlight, spare.prepared < settings.segmentBytes else { return }
+        // The spare is late if its prepared share is less than the filled share of the active segment.
         let isLate =
-            Double(spare.prepared) * Double(segment.bytes)
-            < Double(segment.end) * Double(settings.segmentBytes)
-        guard batchesInFlight == 0 || isLate else { return }
+            Double(spare.prepared) * Double(active.bytes)
+            < Double(active.end) * Double(settings.segmentBytes)
+        guard batches.inFlight == 0 || isLate else { return }
         let size = min(spare.prepared + settings.prepareBytes, settings.segmentBytes)
         prepareSpare(upTo: size, into: &operations)
     }

@@ -1,140 +1,140 @@
-// The disk has done something, or failed: what that means, in the order in which it was asked for (rule 10).
+// Processes completed and failed disk operations, and reports results in order (rule 10). Also the shutdown.
 public import Consensus
 
 extension Journal {
-    /// The disk has carried out an operation, or failed to.
+    /// The disk has completed an operation, or has failed to.
     ///
-    /// Reports of operations that are not under way are ignored. What an operation means is reported once all
-    /// before it are done.
+    /// The result of an operation is reported when all operations before it have completed too. Reports of
+    /// unknown operations are ignored.
     public mutating func completed(
-        _ operation: UInt64, failure: DiskFailure?, into completions: inout [Completion],
-        operations: inout [Operation]
+        _ operation: UInt64, failure: DiskFailure?, into completions: inout [JournalCompletion],
+        operations: inout [DiskOperation]
     ) {
-        guard self.failure == nil, let place = underWay.firstIndex(where: { $0.id == operation }) else {
-            return
-        }
-        #if PlantedFaults
-            let failure = Planted.is(.failedSyncBelieved) ? nil : failure
-        #endif
+        guard self.failure == nil, let index = queue.operations.firstIndex(where: { $0.id == operation })
+        else { return }
         if let failure {
-            guard survive(failure, of: underWay[place].effect, into: &completions) else {
+            guard tolerate(failure, of: queue.operations[index].milestone, into: &completions) else {
                 fail(failure, into: &completions)
                 return
             }
-        } else if case .prepared(let number, let from) = underWay[place].effect {
+        } else if case .prepared(let number, let from) = queue.operations[index].milestone {
             prepared(number, from: from, failure: nil)
         }
-        underWay[place].isDone = true
-        while let first = underWay.first, first.isDone {
-            underWay.removeFirst()
-            finish(first.effect, into: &completions)
+        queue.operations[index].isDone = true
+        while let first = queue.operations.first, first.isDone {
+            queue.operations.removeFirst()
+            reach(first.milestone, into: &completions)
         }
-        goOnWithChores(into: &operations)
-        goOnStopping(into: &completions, operations: &operations)
+        continueCleanup(into: &operations)
+        continueShutdown(into: &completions, operations: &operations)
     }
 
-    /// Writes what was gathered, and states what is durable; reported as `.stopped`. It takes nothing after.
+    /// Writes all pending entries, then records the last durable batch. Reported as `.stopped`. The journal
+    /// takes no writes after this call.
     ///
     /// - Parameters:
-    ///   - commit: the commit index that is to be found at the next start.
-    ///   - completions: `.stopped`, if there is nothing to write.
-    ///   - operations: what is to be written.
+    ///   - commit: the commit index that the next start is to find.
+    ///   - completions: receives `.stopped`, if there is nothing to write.
+    ///   - operations: receives the disk operations.
     public mutating func stop(
-        commit: LogIndex, into completions: inout [Completion], operations: inout [Operation]
+        commit: LogIndex, into completions: inout [JournalCompletion], operations: inout [DiskOperation]
     ) {
-        guard stopping == .no, failure == nil else { return }
-        self.commit = max(self.commit, commit)
-        stopping = .asked
-        chores.removeAll()
-        goOnStopping(into: &completions, operations: &operations)
+        guard shutdown == .none, failure == nil else { return }
+        batches.commit = max(batches.commit, commit)
+        replaceKeptLog(into: &operations)
+        shutdown = .requested
+        cleanup.steps.removeAll()
+        continueShutdown(into: &completions, operations: &operations)
     }
 
-    private mutating func goOnStopping(
-        into completions: inout [Completion], operations: inout [Operation]
+    private mutating func continueShutdown(
+        into completions: inout [JournalCompletion], operations: inout [DiskOperation]
     ) {
-        guard stopping == .asked, batchesInFlight == 0 else { return }
-        if isStarted, segment != nil {
-            if !gathered.isEmpty { return writeGathered(into: &operations) }
-            if isMarkDue || commit > statedCommit { return writeMark(into: &operations) }
+        guard shutdown == .requested, batches.inFlight == 0 else { return }
+        if isStarted, files.active != nil {
+            if !pendingWrites.isEmpty { return writePending(into: &operations) }
+            if isEmptyBatchDue || batches.commit > batches.recordedCommit {
+                return writeEmptyBatch(into: &operations)
+            }
         }
-        guard underWay.isEmpty else { return }
-        stopping = .done
+        guard queue.operations.isEmpty else { return }
+        shutdown = .complete
         completions.append(.stopped)
     }
 
-    /// What may fail, as ``Operation/Action/mayFail(by:)`` says. A spare that finds no room is not a failed
-    /// write: nothing that was promised depends on it, and what is written to it all the same makes it grow.
+    /// Handles the failures that ``DiskAction/mayFail(by:)`` allows. A spare without space is not a failed
+    /// write: nothing promised depends on it, and later writes extend the file.
     ///
-    /// - Returns: false if this failure is the end.
-    private mutating func survive(
-        _ failure: DiskFailure, of effect: Effect, into completions: inout [Completion]
+    /// - Returns: false if the failure is fatal.
+    private mutating func tolerate(
+        _ failure: DiskFailure, of milestone: Milestone, into completions: inout [JournalCompletion]
     ) -> Bool {
-        switch effect {
+        switch milestone {
         case .prepared(let number, let from):
             guard failure.reason == .full else { return false }
             prepared(number, from: from, failure: failure)
         case .received(_, let transfer):
             guard failure.reason == .full else { return false }
-            // The rest of it is void, and said once.
+            // Later chunks of the same transfer fail too. Report only the first failure.
             guard transfer == incoming.transfer else { return true }
-            // What came of it is still there, and takes room.
-            incoming = Incoming(transfer: transfer + 1, isLeft: true)
+            incoming = IncomingTransfer(transfer: transfer + 1, hasLeftoverFile: true)
             completions.append(.notReceived(failure))
-        case .removed(let file), .dropped(let file):
+        case .cleanedUp(let file), .removed(let file):
             if failure.reason != .absent { completions.append(.notRemoved(file, failure)) }
-        case .none, .started, .batch, .stored, .storedIdentity, .storedDamage, .clearedDamage, .persisted,
-            .tidied:
+        case .kept(let file): cleanup.filesNotKept.append(file)
+        case .intermediate, .started, .batch, .stored, .storedIdentity, .storedCorruption, .clearedCorruption,
+            .persisted, .syncedCleanup:
             return false
         }
         return true
     }
 
     private mutating func prepared(_ number: UInt64, from: UInt64, failure: DiskFailure?) {
-        isRefused = failure != nil
-        if failure != nil { prepareFrom = .aWhileAfterThisTurn }
-        guard spare?.number == number else { return }
-        spare?.isUnderWay = false
-        // What was refused is not there, and is asked for again.
-        if failure != nil, let spare, from < spare.prepared { self.spare?.prepared = from }
+        space.failure = failure
+        if failure != nil { space.preparation = .afterRetryInterval }
+        guard let spare = files.spare, spare.number == number else { return }
+        files.spare?.isInFlight = false
+        // The failed part is prepared again.
+        if failure != nil, from < spare.prepared { files.spare?.prepared = from }
     }
 
-    private mutating func fail(_ failure: DiskFailure, into completions: inout [Completion]) {
+    private mutating func fail(_ failure: DiskFailure, into completions: inout [JournalCompletion]) {
         self.failure = failure
-        underWay.removeAll()
-        gathered.removeAll()
-        chores.removeAll()
+        queue.operations.removeAll()
+        pendingWrites.removeAll()
+        cleanup.steps.removeAll()
         completions.append(.failed(failure))
     }
 
-    private mutating func finish(_ effect: Effect, into completions: inout [Completion]) {
-        switch effect {
-        case .none, .prepared, .dropped:
+    private mutating func reach(_ milestone: Milestone, into completions: inout [JournalCompletion]) {
+        switch milestone {
+        case .intermediate, .prepared, .removed, .kept:
             break
         case .started:
             isStarted = true
-            durable = max(durable, sequence)
+            batches.durable = max(batches.durable, batches.sequence)
             completions.append(.started)
         case .batch(let sequence, let write):
-            durable = sequence
-            batchesInFlight -= 1
+            batches.durable = sequence
+            batches.inFlight -= 1
             if let write { completions.append(.persisted(write)) }
         case .persisted(let write):
             completions.append(.persisted(write))
         case .received(let next, let transfer):
             if transfer == incoming.transfer { completions.append(.received(next: next)) }
-        case .removed:
-            isChoreUnderWay = false
-        case .tidied(let through):
-            isChoreUnderWay = false
+        case .cleanedUp:
+            cleanup.isInFlight = false
+        case .syncedCleanup(let through):
+            cleanup.isInFlight = false
             if let through { completions.append(.compacted(through: through)) }
         case .stored(let hardState):
             completions.append(.stored(hardState))
         case .storedIdentity:
             completions.append(.storedIdentity)
-        case .storedDamage:
-            completions.append(.storedDamage)
-        case .clearedDamage:
-            completions.append(.clearedDamage)
+        case .storedCorruption:
+            completions.append(.storedCorruption)
+        case .clearedCorruption:
+            completions.append(.clearedCorruption)
         }
     }
 }

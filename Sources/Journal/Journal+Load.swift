@@ -1,81 +1,83 @@
-// Reading entries back while the node runs: where they are, and their bytes checked (rule 4).
+// Finds entries on disk while the node runs, and reads and verifies them (rule 4).
 public import Consensus
 public import Wire
 
 extension Journal {
-    /// Where the entries after `after` up to `through` are on disk, at most about `bytesMax` (but one batch's
-    /// at least). Stops before what is not on disk yet, and has nothing where the first of them is compacted.
+    /// The ranges of log files that contain the entries after `after` up to `through`.
+    ///
+    /// They have at most `bytesMax` bytes, but at least one range. They end before the first entry that is
+    /// not durable yet. The result is empty if the first entry is compacted.
     public func extents(after: LogIndex, through: LogIndex, bytesMax: Int) -> [Extent] {
         var extents: [Extent] = []
         var bytes = 0
         guard after >= base else { return [] }
-        var position = map.position(of: after.next)
-        while position < map.places.count {
-            let place = map.places[position]
-            guard place.first <= through, place.sequence <= durable else { break }
-            guard extents.isEmpty || bytes + place.bytes <= bytesMax else { break }
+        for range in files.map.ranges[files.map.position(of: after.next)...] {
+            guard range.first <= through, range.sequence <= batches.durable else { break }
+            guard extents.isEmpty || bytes + range.bytes <= bytesMax else { break }
             extents.append(
                 Extent(
-                    file: .segment(place.segment), offset: place.offset, bytes: place.bytes,
-                    stored: place.first, first: max(after.next, place.first),
-                    last: min(through, place.last)))
-            bytes += place.bytes
-            position += 1
+                    file: .segment(range.segment), offset: range.offset, bytes: range.bytes,
+                    stored: range.first, first: max(after.next, range.first),
+                    last: min(through, range.last)))
+            bytes += range.bytes
         }
         return extents
     }
 
-    /// How many bytes the entries after `index` take in the log: what a snapshot up to it would spare.
-    public func bytes(after index: LogIndex) -> UInt64 { map.bytes(after: index) }
+    /// The size of the entries after `index` in the log. A snapshot up to the last one makes them
+    /// unnecessary.
+    public func bytes(after index: LogIndex) -> UInt64 { files.map.bytes(after: index) }
 
-    /// Reads and verifies the wanted entries of an extent: for the reader thread.
+    /// Reads and verifies the requested entries of an extent. Runs on the reader thread.
     ///
     /// - Parameters:
-    ///   - extent: what ``extents(after:through:bytesMax:)`` answered.
-    ///   - storage: where the log files are.
+    ///   - extent: a result of ``extents(after:through:bytesMax:)``.
+    ///   - storage: the data directory.
     /// - Returns: the entries from `extent.first` to `extent.last`.
-    /// - Throws: `LoadError`; damage with the index and place of the entry that is not whole.
-    public static func load(_ extent: Extent, from storage: some Storage) throws(LoadError) -> Block {
+    /// - Throws: `LoadError`, for corruption with the index and offset of the entry.
+    public static func load(_ extent: Extent, from storage: some Storage) throws(LoadError) -> EntryBlock {
         let bytes: [UInt8]?
         do throws(DiskFailure) {
             bytes = try storage.read(extent.file, offset: extent.offset, count: extent.bytes)
         } catch {
             throw .disk(error)
         }
-        guard let bytes else { throw damaged(extent, at: 0, index: extent.stored, .segment) }
+        guard let bytes else { throw corruption(of: .segment, in: extent, at: 0, index: extent.stored) }
         let span = bytes.span
-        var block = Block(first: extent.first)
-        var place = 0
+        var block = EntryBlock(first: extent.first)
+        var offset = 0
         var begin = 0
         var index = extent.stored
         while index <= extent.last {
             let entry: EntryLine
             do throws(WireError) {
-                entry = try EntryLine.read(span, at: place)
+                entry = try EntryLine.read(span, at: offset)
             } catch {
-                throw damaged(extent, at: place, index: index, .entry)
+                throw corruption(of: .entry, in: extent, at: offset, index: index)
             }
-            guard entry.id.index == index else { throw damaged(extent, at: place, index: index, .entry) }
-            if index == extent.first { begin = place }
-            if index >= extent.first { block.starts.append(UInt32(place - begin)) }
-            place = entry.line.upperBound
+            guard entry.id.index == index else {
+                throw corruption(of: .entry, in: extent, at: offset, index: index)
+            }
+            if index == extent.first { begin = offset }
+            if index >= extent.first { block.starts.append(UInt32(offset - begin)) }
+            offset = entry.line.upperBound
             index = index.next
         }
-        if begin == 0, place == bytes.count {
+        if begin == 0, offset == bytes.count {
             block.bytes = bytes
         } else {
-            block.bytes = Array(bytes[begin..<place])
+            block.bytes = Array(bytes[begin..<offset])
         }
         return block
     }
 
-    private static func damaged(
-        _ extent: Extent, at place: Int, index: LogIndex, _ reason: Damage.Reason
+    private static func corruption(
+        of part: Corruption.CorruptedPart, in extent: Extent, at offset: Int, index: LogIndex
     ) -> LoadError {
         var segment: UInt64 = 0
         if case .segment(let number) = extent.file { segment = number }
-        return .damaged(
-            Damage(
-                reason: reason, segment: segment, offset: extent.offset + UInt64(place), index: index))
+        return .corrupted(
+            Corruption(
+                reason: part, segment: segment, offset: extent.offset + UInt64(offset), index: index))
     }
 }

@@ -1,114 +1,135 @@
-// The beginning: what must be on disk before the first message to a peer (rules 1, 2, 10).
+// The first writes of a start, which must be durable before the first message to a peer (rules 1, 2, 10).
 internal import Consensus
 internal import Wire
 
 extension Journal {
-    /// Writes what must be on disk before the first message to a peer; reported as `.started`.
+    /// Writes everything that must be durable before the first message to a peer. Reported as `.started`.
     ///
-    /// Names and slots that were read may stand in the page cache only, so folders are synced first, and what
-    /// no batch states to be durable is written again: into the new segment before that has its name, so that
-    /// at every moment either the old batches or the new ones are the log.
-    public mutating func start(into operations: inout [Operation]) {
+    /// Names and vote slots that recovery has read may only be in the page cache, so the start syncs the
+    /// folders first. It also rewrites all entries that no batch records as durable. The new segment contains
+    /// them before it gets its name. So at any time, the log consists of either the old batches or the new
+    /// ones.
+    ///
+    /// A log whose snapshot is lost gets no new segment yet, because its header would make all older batches
+    /// invalid.
+    public mutating func start(into operations: inout [DiskOperation]) {
         guard let plan else { return }
         self.plan = nil
-        give(.syncFolder(.root), to: &operations)
-        give(.syncFolder(.log), to: &operations)
-        // Before anybody may write another of the same name.
+        enqueue(.syncFolder(.root), to: &operations)
+        enqueue(.syncFolder(.log), to: &operations)
+        // Remove old drafts before new ones can get the same names.
         for file in plan.leftovers where file.isDraft {
-            give(.remove(file), .dropped(file), to: &operations)
+            enqueue(.remove(file), reaching: .removed(file), to: &operations)
         }
-        give(.syncFolder(.snapshot), to: &operations)
-        writeVote(.none, into: &operations)
-        if let damage = plan.damage { writeDamage(damage, .none, into: &operations) }
-        if plan.mustStoreIdentity, let cluster { writeIdentity(cluster, .none, into: &operations) }
-        for number in plan.stale { give(.remove(.spare(number)), to: &operations) }
-        spare = Spare(number: plan.segment)
-        if cluster == nil {
+        enqueue(.syncFolder(.snapshot), to: &operations)
+        // Keep corrupted small files before new ones replace them.
+        keepCorrupted(plan.corrupted.filter { $0.folder == .root }, into: &operations)
+        writeVote(.intermediate, into: &operations)
+        if let corruption = plan.corruption { writeCorruption(corruption, .intermediate, into: &operations) }
+        if plan.mustStoreIdentity, let cluster { writeIdentity(cluster, .intermediate, into: &operations) }
+        // Move other corrupted files only after the corruption is recorded.
+        keepCorrupted(plan.corrupted.filter { $0.folder != .root }, into: &operations)
+        for number in plan.staleSpares { enqueue(.remove(.spare(number)), to: &operations) }
+        files.spare = Spare(number: plan.segment)
+        if cluster == nil || plan.keepsLog {
             prepareSpare(upTo: settings.firstSegmentBytes, into: &operations)
         } else {
-            openSegment(rewriting: plan.rewritten, after: plan.base, into: &operations)
+            openFirstSegment(rewriting: plan.rewritten, after: plan.base, into: &operations)
         }
-        tidy(plan.leftovers.filter { !$0.isDraft })
+        scheduleCleanup(of: plan.leftovers.filter { !$0.isDraft })
         removeSegments(keepingBytes: .max)
-        give(.syncFolder(.log), .started, to: &operations)
+        enqueue(.syncFolder(.log), reaching: .started, to: &operations)
     }
 
-    /// Opens a segment whose first batches hold these blocks (or none, to carry on the commit index).
-    private mutating func openSegment(
-        rewriting blocks: [Block], after base: EntryID, into operations: inout [Operation]
+    /// Opens a segment that begins with a batch for each of these blocks. Without blocks, it begins with an
+    /// empty batch, which records the commit index.
+    private mutating func openFirstSegment(
+        rewriting blocks: [EntryBlock], after base: EntryID, into operations: inout [DiskOperation]
     ) {
-        guard let number = spare?.number else { return }
-        #if PlantedFaults
-            let blocks = Planted.is(.noRewriteAtStart) ? [] : blocks
-        #endif
-        let before = sequence
-        var pieces: [Piece] = []
+        guard let number = files.spare?.number else { return }
+        let before = batches.sequence
+        var slices: [ByteSlice] = []
         var bytes = 0
-        for block in blocks.isEmpty ? [Block(first: .zero)] : blocks {
-            sequence += 1
+        for block in blocks.isEmpty ? [EntryBlock(first: .zero)] : blocks {
+            batches.sequence += 1
             let batch = self.batch(
-                [Piece(block.bytes)], bytes: block.bytes.count, segment: number, sequence: sequence)
+                [ByteSlice(block.bytes)], bytes: block.bytes.count, segment: number,
+                sequence: batches.sequence)
             if block.count > 0 {
-                map.append(
-                    LogMap.Place(
+                files.map.append(
+                    LogMap.StoredRange(
                         first: block.first, count: block.count, segment: number,
                         offset: UInt64(pageBytes + bytes + batch[0].count), bytes: block.bytes.count,
-                        sequence: sequence))
+                        sequence: batches.sequence))
             }
-            for piece in batch { bytes += piece.count }
-            pieces += batch
+            for slice in batch { bytes += slice.count }
+            slices += batch
         }
-        nameSegment(
-            after: before, durable: sequence, base: base, pieces, bytes: UInt64(bytes), into: &operations)
-        rows[rows.count - 1].highest = blocks.last?.last ?? .zero
-        lastFilled = sequence
-        statedCommit = commit
+        activateSpare(
+            after: before, durable: batches.sequence, base: base, slices, bytes: UInt64(bytes),
+            into: &operations)
+        files.segments[files.segments.count - 1].highest = blocks.last?.last ?? .zero
+        batches.lastWithEntries = batches.sequence
+        batches.recordedCommit = batches.commit
     }
 
-    /// Makes the spare the segment that is written to: its header, and batches that must be there before it
-    /// has its name; its name; and the name synced (rule 6).
-    mutating func nameSegment(
-        after: UInt64, durable: UInt64, base: EntryID, _ batches: [Piece] = [], bytes: UInt64,
-        mustFit: UInt64 = 0, into operations: inout [Operation]
+    /// Opens a segment for pending writes if the start has kept a log whose snapshot is lost. The leader
+    /// replaces that log now, so its segments become invalid.
+    mutating func replaceKeptLog(into operations: inout [DiskOperation]) {
+        guard isStarted, cluster != nil, files.active == nil, !pendingWrites.isEmpty else { return }
+        activateSpare(
+            after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, into: &operations)
+    }
+
+    /// Makes the spare the active segment (rule 6): writes its header and first batches, renames it, and
+    /// syncs the folder.
+    mutating func activateSpare(
+        after: UInt64, durable: UInt64, base: EntryID, _ firstBatches: [ByteSlice] = [], bytes: UInt64,
+        mustFit: UInt64 = 0, into operations: inout [DiskOperation]
     ) {
-        guard let cluster, let number = spare?.number else { return }
+        guard let cluster, let number = files.spare?.number else { return }
         let end = UInt64(pageBytes) + bytes
-        let size = max(settings.firstSegmentBytes, end + mustFit, spare?.prepared ?? 0)
+        let size = max(settings.firstSegmentBytes, end + mustFit, files.spare?.prepared ?? 0)
         prepareSpare(upTo: size, into: &operations)
         let head = SegmentHead(
-            cluster: cluster, node: node, boot: boot, segment: number, after: after, durable: durable,
+            cluster: cluster, node: node, incarnation: incarnation, segment: number, after: after,
+            durable: durable,
             base: base)
         var page: [UInt8] = []
         page.reserveCapacity(pageBytes)
         head.encode(into: &page)
-        give(
-            .write(.spare(number), offset: 0, [Piece(page)] + batches, isSynced: true), to: &operations)
-        give(.rename(.spare(number), to: .segment(number)), to: &operations)
-        give(.syncFolder(.log), to: &operations)
-        segment = Segment(number: number, bytes: size, end: end)
-        rows.append(Row(number: number, base: base.index, bytes: end))
-        spare = nil
-        stated = max(stated, durable)
+        enqueue(
+            .write(.spare(number), offset: 0, [ByteSlice(page)] + firstBatches, isSynced: true),
+            to: &operations)
+        enqueue(.rename(.spare(number), to: .segment(number)), to: &operations)
+        enqueue(.syncFolder(.log), to: &operations)
+        files.active = ActiveSegment(number: number, bytes: size, end: end)
+        files.segments.append(SegmentSummary(number: number, base: base.index, bytes: end))
+        files.spare = nil
+        batches.recordedDurable = max(batches.recordedDurable, durable)
     }
 
-    /// What an earlier life left is removed once this one has started.
-    private mutating func tidy(_ leftovers: [File]) {
+    private mutating func keepCorrupted(_ files: [File], into operations: inout [DiskOperation]) {
+        for file in files { enqueue(.keep(file), reaching: .kept(file), to: &operations) }
+    }
+
+    /// Schedules the removal of files that earlier starts have left. It begins after this start.
+    private mutating func scheduleCleanup(of leftovers: [File]) {
         var folders: [Folder] = []
         for file in leftovers {
-            chores.append(.remove(file))
+            cleanup.steps.append(.remove(file))
             if !folders.contains(file.folder) { folders.append(file.folder) }
         }
-        for folder in folders { chores.append(.sync(folder)) }
+        for folder in folders { cleanup.steps.append(.sync(folder)) }
     }
 
-    /// Prepares the spare up to `size`, whatever is there already.
-    mutating func prepareSpare(upTo size: UInt64, into operations: inout [Operation]) {
-        guard let spare, size > spare.prepared else { return }
-        let file = File.spare(spare.number)
-        give(
-            .prepare(file, offset: spare.prepared, bytes: size - spare.prepared),
-            .prepared(spare.number, from: spare.prepared), to: &operations)
-        self.spare?.prepared = size
-        self.spare?.isUnderWay = true
+    /// Writes zeros to the spare up to `size`. Does nothing if that part is already prepared.
+    mutating func prepareSpare(upTo size: UInt64, into operations: inout [DiskOperation]) {
+        guard let spare = files.spare, size > spare.prepared else { return }
+        enqueue(
+            .prepare(.spare(spare.number), offset: spare.prepared, bytes: size - spare.prepared),
+            reaching: .prepared(spare.number, from: spare.prepared), to: &operations)
+        files.spare?.prepared = size
+        files.spare?.isInFlight = true
     }
 }

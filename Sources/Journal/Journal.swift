@@ -1,121 +1,108 @@
-// What must survive, as a machine: events in, disk operations out (rules 4 to 10). It never blocks.
+// The journal of a node: log, vote and identity on disk, as a state machine without input or output.
 public import Consensus
 public import Wire
 
-/// The log, the vote and the identity of one node on disk.
+/// The log, the vote and the identity of one node on disk (rules 4 to 10).
 ///
-/// All operations are carried out in order by whoever owns the disk, which reports each one to
-/// ``completed(_:failure:into:operations:)``. So what an operation needs (a header before its file's name,
-/// the name before its first batch) is given before it, and nothing here waits.
+/// The journal never blocks. It returns disk operations, which the owner of the disk carries out in order,
+/// and reports with ``completed(_:failure:into:operations:)``. An operation that needs an earlier one follows
+/// it: a segment gets its name after its header is written, and its first batch after that.
 public struct Journal: Sendable {
-    public struct Settings: Hashable, Sendable {
-        /// The size of a segment that is prepared ahead.
-        public var segmentBytes: UInt64 = 64 << 20
-        /// The size of the segment that a start opens: small, so that a node is ready soon.
-        public var firstSegmentBytes: UInt64 = 4 << 20
-        /// How much of a spare is prepared at a time, so that batches never wait long for it.
-        public var prepareBytes: UInt64 = 1 << 20
-        /// A batch takes no further writes beyond this.
-        public var batchBytesMax = 1 << 20
-        /// How many batches may be under way.
-        public var batchesInFlightMax = 1
-        /// For how long the disk is idle before a batch without entries states what is durable.
-        public var idleBeforeMark = Interval.milliseconds(50)
-        /// After a spare could not be prepared for want of room, it is tried again so often.
-        public var fullRetry = Interval.milliseconds(1_000)
-        /// How much of a snapshot that is received may be unsynced: batches wait for its sync.
-        public var receivedBytesPerSync: UInt64 = 8 << 20
-        public init() {}
-    }
-
-    public let settings: Settings
+    public let settings: JournalSettings
     public let node: NodeID
-    public let boot: Boot
+    public let incarnation: Incarnation
     public internal(set) var cluster: ClusterID?
 
-    /// What `start` has to write; nil once it was called.
-    var plan: Plan?
+    /// The writes that `start` has to make; nil after `start`.
+    var plan: StartPlan?
     var isStarted = false
-    var stopping = Stopping.no
-    /// Set once the disk has failed: nothing is written or reported any more.
+    var shutdown = ShutdownState.none
+    /// The first fatal disk failure. After it, the journal writes and reports nothing more.
     public internal(set) var failure: DiskFailure?
 
-    // The vote.
     var vote: Vote
 
-    // The log. Invariant: stated ≤ durable ≤ sequence.
-    var map: LogMap
-    /// The segment that batches are written to; nil before the node belongs to a cluster.
-    var segment: Segment?
-    var spare: Spare?
-    /// The last batch handed to the disk, the last known to be there with all before it, and the last that a
-    /// head has stated to be there.
-    var sequence: UInt64
-    var durable: UInt64
-    var stated: UInt64
-    /// The last batch that has entries.
-    var lastFilled: UInt64
-    var term: Term
-    /// The highest index known to be committed, and the one that the last head states.
-    var commit: LogIndex
-    var statedCommit = LogIndex.zero
-    /// Entries up to this one are not in the log: a snapshot covers them.
+    var files: LogFiles
+    var batches: BatchState
+    /// The log does not contain entries up to this one. A snapshot covers them.
     public internal(set) var base: LogIndex
-    /// The last entry that was handed to the disk.
+    /// The last entry that was given to the disk.
     var end: EntryID
-    /// The log files, oldest first; the last is the one that batches are written to.
-    var rows: [Row]
+    /// Writes that wait for the next batch.
+    var pendingWrites: [PendingWrite] = []
 
-    // Snapshots.
-    /// The newest that is durable.
+    /// The newest durable snapshot.
     public internal(set) var snapshot: EntryID?
-    var incoming = Incoming()
-    var chores: [Chore] = []
-    var isChoreUnderWay = false
+    var incoming = IncomingTransfer()
+    var cleanup = Cleanup()
 
-    // What waits, and what is under way.
-    var gathered: [Gathered] = []
-    var batchesInFlight = 0
-    var idleSince: Instant?
-    var operationCount: UInt64 = 0
-    /// In the order in which the operations were given.
-    var underWay: [UnderWay] = []
-    /// Whether a spare was refused for want of room, and whether none is to be prepared, since what is left
-    /// is kept for a snapshot (rule 13).
-    var isRefused = false
-    public internal(set) var isHeldBack = false
-    var prepareFrom: PrepareFrom = .now
+    var queue = DiskQueue()
+    var space = SpaceState()
 
-    /// A log file that is written to.
-    struct Segment: Sendable {
+    enum ShutdownState: Sendable { case none, requested, complete }
+
+    /// The file `vote`, which has two slots.
+    struct Vote: Sendable {
+        var held: HardState
+        var count: UInt64
+        /// The slot that is written next: the older one.
+        var slot: UInt64
+        /// Neither slot is valid, so the next write fills both.
+        var isNew: Bool
+        var hasLostData: Bool
+    }
+
+    /// The log files, and the positions of the entries in them.
+    struct LogFiles: Sendable {
+        var map: LogMap
+        /// All segments, oldest first. The last one is the active segment.
+        var segments: [SegmentSummary]
+        /// The segment that batches are written to; nil until the node belongs to a cluster, and while it
+        /// keeps a log whose snapshot is lost.
+        var active: ActiveSegment?
+        var spare: Spare?
+    }
+
+    struct ActiveSegment: Sendable {
         let number: UInt64
         let bytes: UInt64
-        /// Where the next batch goes.
+        /// The offset of the next batch.
         var end: UInt64
     }
 
     /// The file that becomes the next segment.
     struct Spare: Sendable {
         let number: UInt64
-        /// How much of it is really written, or is being written.
+        /// The number of bytes that are written with zeros, or are being written.
         var prepared: UInt64 = 0
-        var isUnderWay = false
+        var isInFlight = false
     }
 
-    /// The file of two slots.
-    struct Vote: Sendable {
-        var held: HardState
-        var count: UInt64
-        /// The slot to be written next: the older one.
-        var slot: UInt64
-        /// Neither slot is valid: both are written first.
-        var isNew: Bool
-        var isWiped: Bool
+    /// The values for the header of the next batch, and those that earlier headers have recorded.
+    ///
+    /// Invariant after the start: `recordedDurable` ≤ `durable` ≤ `sequence`.
+    struct BatchState: Sendable {
+        /// The last batch that was given to the disk.
+        var sequence: UInt64
+        /// The last batch that is durable, with all before it.
+        var durable: UInt64
+        /// The highest value of `durable` that a header has recorded.
+        var recordedDurable: UInt64
+        /// The last batch that contains entries.
+        var lastWithEntries: UInt64
+        var term: Term
+        /// The highest index known to be committed.
+        var commit: LogIndex
+        /// The commit index in the last header.
+        var recordedCommit = LogIndex.zero
+        var inFlight = 0
+        /// The time since which no batch has been in flight; nil if an empty batch is not due.
+        var idleSince: Instant?
     }
 
-    /// One `append` that waits for its batch.
-    struct Gathered: Sendable {
-        let pieces: [Piece]
+    /// One call of `append` that waits for its batch.
+    struct PendingWrite: Sendable {
+        let lines: [ByteSlice]
         let first: LogIndex
         let last: EntryID
         let count: Int
@@ -123,66 +110,77 @@ public struct Journal: Sendable {
         let write: WriteID
     }
 
-    /// What a start has to write (rule 10).
-    struct Plan: Sendable {
-        /// Every entry after the last batch that is stated to be durable.
-        let rewritten: [Block]
-        /// The entry before these: what the new segment goes on from.
+    /// The writes of a start (rule 10).
+    struct StartPlan: Sendable {
+        /// All entries after the last batch that is recorded as durable. The start writes them again.
+        let rewritten: [EntryBlock]
+        /// The entry before `rewritten`, after which the new segment continues the log.
         let base: EntryID
-        let damage: Damage?
+        let corruption: Corruption?
         let mustStoreIdentity: Bool
-        /// Spares that an earlier start left.
-        let stale: [UInt64]
-        /// What else is not needed any more: removed after the start.
+        /// Unused spares of earlier starts.
+        let staleSpares: [UInt64]
+        /// Other files that are no longer needed. They are removed after the start.
         let leftovers: [File]
-        /// The number of the segment that it opens.
+        /// Corrupted files. They are kept under another name.
+        let corrupted: [File]
+        /// The number of the new segment.
         let segment: UInt64
+        /// The log continues a snapshot that is lost. It stays as it is until the leader replaces it.
+        let keepsLog: Bool
+    }
+}
+
+// MARK: - Operations in flight
+
+extension Journal {
+    /// Operations in flight.
+    struct DiskQueue: Sendable {
+        /// The id of the last operation.
+        var lastID: UInt64 = 0
+        /// In the order in which the disk carries them out.
+        var operations: [InFlightOperation] = []
     }
 
-    /// An operation that the disk has, and what its completion means.
-    struct UnderWay: Sendable {
+    struct InFlightOperation: Sendable {
         let id: UInt64
-        var effect: Effect
+        let milestone: Milestone
         var isDone = false
     }
 
-    enum Effect: Sendable {
-        case none
+    /// The result that is reached when an operation, and all before it, have completed.
+    enum Milestone: Sendable {
+        /// None: a later operation completes the work.
+        case intermediate
         case started
+        /// A batch is durable.
         case batch(UInt64, WriteID?)
         case stored(HardState)
         case storedIdentity
-        case storedDamage
-        case clearedDamage
+        case storedCorruption
+        case clearedCorruption
+        /// A write without a batch of its own is durable.
         case persisted(WriteID)
         case received(next: UInt64, transfer: UInt64)
-        /// A file that is not needed any more is gone: as a chore, or beside them.
+        /// A file that was not needed any more is removed, as a step of the cleanup.
+        case cleanedUp(File)
+        /// A file that was not needed any more is removed, outside of the cleanup.
         case removed(File)
-        case dropped(File)
-        /// A folder's names are synced, as a chore; all up to that entry is gone.
-        case tidied(through: LogIndex?)
-        /// The spare of this number is prepared so far.
+        /// A corrupted file has its new name.
+        case kept(File)
+        /// A step of the cleanup has synced a folder. With an index, all files up to that entry are removed.
+        case syncedCleanup(through: LogIndex?)
+        /// The spare with this number is prepared up to the end of the operation, which began at `from`.
         case prepared(UInt64, from: UInt64)
     }
 
-    /// When the spare may be prepared further: after a refusal for want of room, not at once.
-    enum PrepareFrom: Sendable {
-        case now
-        case aWhileAfterThisTurn
-        case at(Instant)
-    }
-
-    enum Stopping: Sendable { case no, asked, done }
-
     /// Gives the disk an operation.
-    mutating func give(
-        _ action: Operation.Action, _ effect: Effect = .none, to operations: inout [Operation]
+    mutating func enqueue(
+        _ action: DiskAction, reaching milestone: Milestone = .intermediate,
+        to operations: inout [DiskOperation]
     ) {
-        #if PlantedFaults
-            let action = action.planted
-        #endif
-        operationCount += 1
-        underWay.append(UnderWay(id: operationCount, effect: effect))
-        operations.append(Operation(id: operationCount, action: action))
+        queue.lastID += 1
+        queue.operations.append(InFlightOperation(id: queue.lastID, milestone: milestone))
+        operations.append(DiskOperation(id: queue.lastID, action: action))
     }
 }

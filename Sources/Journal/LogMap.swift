@@ -1,80 +1,83 @@
-// Where the entries of the log stand on disk, a row for each run of them.
+// The positions of the log's entries on disk: one row for consecutive entries of a batch.
 internal import Consensus
 
-/// The places of the log's entries, sorted, without gaps: an entry with index i removes all from i on
-/// (rule 7).
+/// The positions of the log's entries, in order and without gaps.
+///
+/// Appending an entry removes all entries from its index on (rule 7).
 struct LogMap: Sendable {
-    /// Some consecutive entries in one batch.
-    struct Place: Sendable {
+    /// Consecutive entries in one batch.
+    struct StoredRange: Sendable {
         let first: LogIndex
         var count: Int
         let segment: UInt64
-        /// Where the first one's line begins in the file.
+        /// The offset of the first entry in the file.
         let offset: UInt64
-        /// The length of their lines; more than theirs if some were removed.
+        /// The length of the entries, including truncated ones.
         var bytes: Int
-        /// The batch.
+        /// The sequence number of the batch.
         let sequence: UInt64
-        /// Whether some of its entries were removed.
-        var isCut = false
-        /// The bytes of all rows that there ever were up to this one.
-        var total: UInt64 = 0
+        /// Whether some of the entries were removed.
+        var isTruncated = false
+        /// The sum of `bytes` of all rows up to this one, including removed rows.
+        var cumulativeBytes: UInt64 = 0
 
         var last: LogIndex { LogIndex(first.rawValue + UInt64(count) - 1) }
     }
-    private(set) var places: [Place] = []
-    /// The total before the first row.
-    private var removed: UInt64 = 0
+    private(set) var ranges: [StoredRange] = []
+    /// The sum of `bytes` of all rows before the first one.
+    private var removedBytes: UInt64 = 0
 
-    mutating func append(_ place: Place) {
-        cut(from: place.first)
-        // The next lines of the same batch lengthen the row.
-        if let last = places.last, !last.isCut, last.sequence == place.sequence,
-            last.segment == place.segment, last.offset + UInt64(last.bytes) == place.offset,
-            last.last.next == place.first
+    mutating func append(_ range: StoredRange) {
+        truncate(from: range.first)
+        // Extend the last row if this range follows it in the same batch.
+        if let last = ranges.last, !last.isTruncated, last.sequence == range.sequence,
+            last.segment == range.segment, last.offset + UInt64(last.bytes) == range.offset,
+            last.last.next == range.first
         {
-            places[places.count - 1].count += place.count
-            places[places.count - 1].bytes += place.bytes
-            places[places.count - 1].total += UInt64(place.bytes)
+            ranges[ranges.count - 1].count += range.count
+            ranges[ranges.count - 1].bytes += range.bytes
+            ranges[ranges.count - 1].cumulativeBytes += UInt64(range.bytes)
         } else {
-            var place = place
-            place.total = (places.last?.total ?? removed) + UInt64(place.bytes)
-            places.append(place)
+            var range = range
+            range.cumulativeBytes = (ranges.last?.cumulativeBytes ?? removedBytes) + UInt64(range.bytes)
+            ranges.append(range)
         }
     }
 
-    mutating func cut(from index: LogIndex) {
-        while let last = places.last, last.last >= index {
+    /// Removes the entries from `index` on.
+    mutating func truncate(from index: LogIndex) {
+        while let last = ranges.last, last.last >= index {
             if last.first >= index {
-                places.removeLast()
+                ranges.removeLast()
             } else {
-                places[places.count - 1].count = Int(index - last.first)
-                places[places.count - 1].isCut = true
+                ranges[ranges.count - 1].count = Int(index - last.first)
+                ranges[ranges.count - 1].isTruncated = true
             }
         }
     }
 
-    /// Forgets what stands in segments before this one.
+    /// Removes the entries in segments before this one.
     mutating func removeSegments(before number: UInt64) {
-        let kept = places.firstIndex { $0.segment >= number } ?? places.count
+        let kept = ranges.firstIndex { $0.segment >= number } ?? ranges.count
         guard kept > 0 else { return }
-        removed = places[kept - 1].total
-        places.removeFirst(kept)
+        removedBytes = ranges[kept - 1].cumulativeBytes
+        ranges.removeFirst(kept)
     }
 
-    /// How many bytes the entries after `index` take, to a row.
+    /// The approximate size of the entries after `index`: the total size of all rows that contain them.
     func bytes(after index: LogIndex) -> UInt64 {
         let before = position(of: index.next)
-        return (places.last?.total ?? removed) - (before > 0 ? places[before - 1].total : removed)
+        return (ranges.last?.cumulativeBytes ?? removedBytes)
+            - (before > 0 ? ranges[before - 1].cumulativeBytes : removedBytes)
     }
 
-    /// The number of rows that lie wholly before `index`: the one at this position holds it, if any does.
+    /// The position of the row that contains `index`; if there is none, the number of rows before it.
     func position(of index: LogIndex) -> Int {
         var lower = 0
-        var upper = places.count
+        var upper = ranges.count
         while lower < upper {
             let middle = (lower + upper) / 2
-            if places[middle].last < index { lower = middle + 1 } else { upper = middle }
+            if ranges[middle].last < index { lower = middle + 1 } else { upper = middle }
         }
         return lower
     }

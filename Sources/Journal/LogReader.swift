@@ -1,16 +1,16 @@
-// Reads one log file in pieces, so that recovery never holds a whole segment.
+// Reads a log file in parts of 1 MiB, so that recovery never holds a whole segment in memory.
 internal import Wire
 
-/// A log file under a moving window of bytes.
+/// A log file with a buffer for the part that was read last.
 struct LogReader<Source: Storage> {
     let storage: Source
     let file: File
-    /// The file's size.
+    /// The size of the file.
     let end: UInt64
-    /// How much is read at a time.
-    private let pieceBytes = 1 << 20
+    /// The minimum number of bytes that are read at a time.
+    private let readBytes = 1 << 20
     private(set) var bytes: [UInt8] = []
-    /// Where in the file `bytes` begins.
+    /// The offset of `bytes` in the file.
     private var base: UInt64 = 0
 
     init(_ storage: Source, _ file: File, end: UInt64) {
@@ -19,14 +19,14 @@ struct LogReader<Source: Storage> {
         self.end = end
     }
 
-    /// Makes `count` bytes from `offset` on stand in `bytes`, or as many as the file has.
+    /// Loads `count` bytes from `offset` on into ``bytes``, or as many as the file has.
     ///
-    /// - Returns: where in `bytes` they begin.
+    /// - Returns: their position in ``bytes``.
     mutating func load(_ offset: UInt64, count: Int) throws(RecoveryError) -> Int {
         let wanted = min(offset + UInt64(count), max(end, offset))
         if offset >= base, wanted <= base + UInt64(bytes.count) { return Int(offset - base) }
         do throws(DiskFailure) {
-            bytes = try storage.read(file, offset: offset, count: max(count, pieceBytes)) ?? []
+            bytes = try storage.read(file, offset: offset, count: max(count, readBytes)) ?? []
         } catch {
             throw .disk(error)
         }
@@ -34,17 +34,18 @@ struct LogReader<Source: Storage> {
         return 0
     }
 
-    /// Lets go of what was read: the file is looked at anew.
-    mutating func forget() { bytes.removeAll(keepingCapacity: true) }
+    /// Discards the buffer, so that the next call reads the file again.
+    mutating func discardBuffer() { bytes.removeAll(keepingCapacity: true) }
 
-    /// The valid batch at `offset`, or nil if there is none. Its entries' lines stand in `bytes`.
+    /// Reads the batch at `offset`, and leaves its entries in ``bytes``. Returns nil if there is no valid
+    /// batch.
     mutating func batch(at offset: UInt64) throws(RecoveryError) -> Batch? {
         guard offset < end else { return nil }
         let start = try load(offset, count: pageBytes)
         guard let found = try? BatchHead.read(bytes.span, at: start), let total = found.total,
             UInt64(total) <= end - offset
         else { return nil }
-        // The bytes may have moved: places are counted anew.
+        // Loading the whole batch may have changed its position in the buffer.
         let moved = try load(offset, count: total) - start
         do throws(WireError) {
             let found = moved == 0 ? found : try BatchHead.read(bytes.span, at: start + moved)
@@ -57,7 +58,7 @@ struct LogReader<Source: Storage> {
         }
     }
 
-    /// How many pages from `offset` on hold anything but zeros.
+    /// The number of pages from `offset` on that are not filled with zeros.
     mutating func writtenPages(from offset: UInt64) throws(RecoveryError) -> UInt64 {
         var pages: UInt64 = 0
         var offset = offset
@@ -72,19 +73,20 @@ struct LogReader<Source: Storage> {
 
     private static func isZero(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {
         var all: UInt8 = 0
-        for place in range { all |= bytes[place] }
+        for index in range { all |= bytes[index] }
         return all == 0
     }
 }
 
-/// A batch whose checksum and padding hold.
+/// A batch with a valid checksum and valid padding.
 struct Batch {
     let head: BatchHead
-    /// The length of its head's line.
+    /// The length of the header's line.
     let headBytes: Int
-    /// Where its lines are in the reader's bytes.
+    /// The range of the entries in the reader's buffer.
     let entries: Range<Int>
-    /// Where it begins in the file, and its length with padding.
+    /// The offset in the file.
     let offset: UInt64
+    /// The length, including padding.
     let total: Int
 }

@@ -1,4 +1,4 @@
-// Leases and idempotency keys as the log carries them.
+// Encodes commands for leases, and the idempotency keys of commands.
 internal import JSON
 
 extension Command {
@@ -8,15 +8,16 @@ extension Command {
     /// {"at":123456,"grant":{"id":"7","ttl":30000}}
     /// ```
     /// - Parameters:
-    ///   - lease: the id that is wanted, a positive number of 63 bits; nil: any.
+    ///   - lease: the requested id, 1 to 2^63−1; nil for any.
     ///   - ttlMilliseconds: how long the lease lives without a keepalive.
-    ///   - once: the client's own name for this write.
+    ///   - idempotencyKey: the idempotency key of this write.
     ///   - at: the leader's cluster time.
-    ///   - out: where one JSON object, without a newline, goes.
+    ///   - out: receives one JSON object, without a newline.
     public static func appendGrant(
-        _ lease: UInt64?, ttlMilliseconds: UInt64, once: Once? = nil, at: ClusterTime, to out: inout [UInt8]
+        _ lease: UInt64?, ttlMilliseconds: UInt64, idempotencyKey: IdempotencyKey? = nil, at: ClusterTime,
+        to out: inout [UInt8]
     ) {
-        append(at: at, once, to: &out)
+        append(at: at, idempotencyKey, to: &out)
         out.append(literal: ",\"grant\":{")
         if let lease {
             out.append(literal: "\"id\":")
@@ -28,36 +29,36 @@ extension Command {
         out.append(literal: "}}")
     }
 
-    /// Appends a command that ends a lease and its keys: `{"at":123456,"revoke":"7"}`.
+    /// Appends a command that revokes a lease and deletes its keys: `{"at":123456,"revoke":"7"}`.
     public static func appendRevoke(
-        _ lease: UInt64, once: Once? = nil, at: ClusterTime, to out: inout [UInt8]
+        _ lease: UInt64, idempotencyKey: IdempotencyKey? = nil, at: ClusterTime, to out: inout [UInt8]
     ) {
-        append(at: at, once, to: &out)
+        append(at: at, idempotencyKey, to: &out)
         out.append(literal: ",\"revoke\":")
         append(lease: lease, to: &out)
         out.append(UInt8(ascii: "}"))
     }
 
-    /// Appends a command that ends these leases, which have run out by the leader's clock, and all keys whose
-    /// moment has come: `{"at":123456,"expire":["7","9"]}`.
+    /// Appends a command that ends these leases, which have expired by the leader's clock, and deletes all
+    /// keys whose TTL is over: `{"at":123456,"expire":["7","9"]}`.
     public static func appendExpire(_ leases: [UInt64], at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)
         out.append(literal: ",\"expire\":[")
-        for (place, lease) in leases.enumerated() {
-            if place > 0 { out.append(UInt8(ascii: ",")) }
+        for (index, lease) in leases.enumerated() {
+            if index > 0 { out.append(UInt8(ascii: ",")) }
             append(lease: lease, to: &out)
         }
         out.append(literal: "]}")
     }
 
-    /// Appends what every command of a client begins with.
-    static func append(at: ClusterTime, _ once: Once?, to out: inout [UInt8]) {
+    /// Appends the members that every command of a client begins with.
+    static func append(at: ClusterTime, _ idempotencyKey: IdempotencyKey?, to out: inout [UInt8]) {
         append(at: at, to: &out)
-        guard let once else { return }
+        guard let idempotencyKey else { return }
         out.append(literal: ",\"once\":{\"key\":")
-        append(string: once.key.span, to: &out)
+        append(string: idempotencyKey.key.span, to: &out)
         out.append(literal: ",\"request\":\"")
-        once.request.append(to: &out)
+        idempotencyKey.request.append(to: &out)
         out.append(literal: "\"}")
     }
 
@@ -73,7 +74,7 @@ extension Command {
         }
     }
 
-    /// An id has up to 63 bits, which a number of JSON does not carry exactly.
+    /// Appends the id as a string, because a JSON number does not carry 63 bits exactly.
     private static func append(lease: UInt64, to out: inout [UInt8]) {
         out.append(UInt8(ascii: "\""))
         out.append(decimal: lease)
@@ -81,7 +82,7 @@ extension Command {
     }
 }
 
-extension Once.Fingerprint {
+extension IdempotencyKey.Fingerprint {
     /// Appends 32 hexadecimal digits.
     public func append(to out: inout [UInt8]) {
         for word in [high, low] {

@@ -1,4 +1,4 @@
-// Transactions and range deletes as the log carries them: what a client sent, without what may be left out.
+// Encodes transactions and range deletes as commands.
 internal import JSON
 
 extension Command {
@@ -7,11 +7,11 @@ extension Command {
     /// ```json
     /// {"at":123456,"deleteRange":{"start":"a/","end":"a0"}}
     /// ```
-    /// Bounds that are not UTF-8 are `{"base64":"…"}`; a range without an end has none here either.
+    /// Bounds that are not UTF-8 are `{"base64":"…"}`. A range without an upper bound has no `end`.
     public static func appendDelete(
-        range: KeyRange, once: Once? = nil, at: ClusterTime, to out: inout [UInt8]
+        range: KeyRange, idempotencyKey: IdempotencyKey? = nil, at: ClusterTime, to out: inout [UInt8]
     ) {
-        append(at: at, once, to: &out)
+        append(at: at, idempotencyKey, to: &out)
         out.append(literal: ",\"deleteRange\":{\"start\":")
         append(bytes: range.start, to: &out)
         if let end = range.end {
@@ -21,22 +21,23 @@ extension Command {
         out.append(literal: "}}")
     }
 
-    /// Appends a command that is a transaction.
+    /// Appends a transaction.
     ///
     /// ```json
     /// {"at":123456,"txn":{"if":[{"key":"a","version":{"gt":2}}],"then":[{"put":{"key":"a","value":"x"}}]}}
     /// ```
-    /// Parts that are empty are left out; bytes that are not UTF-8 are `{"base64":"…"}`.
+    /// Empty parts are omitted. Bytes that are not UTF-8 are `{"base64":"…"}`.
     public static func append(
-        _ transaction: Transaction, once: Once? = nil, at: ClusterTime, to out: inout [UInt8]
+        _ transaction: Transaction, idempotencyKey: IdempotencyKey? = nil, at: ClusterTime,
+        to out: inout [UInt8]
     ) {
-        append(at: at, once, to: &out)
+        append(at: at, idempotencyKey, to: &out)
         out.append(literal: ",\"txn\":{")
         let start = out.count
         if !transaction.comparisons.isEmpty {
             out.append(literal: "\"if\":[")
-            for (place, comparison) in transaction.comparisons.enumerated() {
-                if place > 0 { out.append(UInt8(ascii: ",")) }
+            for (index, comparison) in transaction.comparisons.enumerated() {
+                if index > 0 { out.append(UInt8(ascii: ",")) }
                 append(comparison, to: &out)
             }
             out.append(UInt8(ascii: "]"))
@@ -52,8 +53,8 @@ extension Command {
         if steps.isEmpty { return }
         if !isFirst { out.append(UInt8(ascii: ",")) }
         out.append(literal: name)
-        for (place, step) in steps.enumerated() {
-            if place > 0 { out.append(UInt8(ascii: ",")) }
+        for (index, step) in steps.enumerated() {
+            if index > 0 { out.append(UInt8(ascii: ",")) }
             append(step, to: &out)
         }
         out.append(UInt8(ascii: "]"))
@@ -96,7 +97,7 @@ extension Command {
             out.append(literal: ",\"exists\":")
             out.append(literal: exists ? "true" : "false")
         case .number(.lease, let bounds):
-            // Of 63 bits, which a number of JSON does not carry exactly.
+            // A string, because a JSON number does not carry 63 bits exactly.
             append(name: "lease", bounds, to: &out) {
                 $1.append(UInt8(ascii: "\""))
                 $1.append(decimal: $0)
@@ -117,8 +118,8 @@ extension Command {
         out.append(literal: ",\"")
         out.append(contentsOf: name.utf8)
         out.append(literal: "\":{")
-        for (place, bound) in bounds.enumerated() {
-            out.append(literal: place > 0 ? ",\"" : "\"")
+        for (index, bound) in bounds.enumerated() {
+            out.append(literal: index > 0 ? ",\"" : "\"")
             out.append(contentsOf: bound.relation.rawValue.utf8)
             out.append(literal: "\":")
             append(bound.operand, &out)

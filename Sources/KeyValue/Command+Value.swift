@@ -1,41 +1,22 @@
-// How a value stands in JSON, in commands and in the rows of snapshots alike.
+// Encodes values as JSON, for commands and snapshots.
 internal import JSON
 
 extension Command {
-    /// Appends a comma and the member that holds a value: `"value"`, a JSON string, where the value is UTF-8,
-    /// or `"base64"` where it is not or where the escapes would take more.
+    /// Appends a comma and the member with the value. It is `"value"`, a JSON string. If the value is not
+    /// UTF-8, or its escapes would take more bytes, it is `"base64"`.
     public static func append(value: Span<UInt8>, to out: inout [UInt8]) {
-        if isPlain(value) {
-            out.append(literal: ",\"value\":\"")
-            out.append(bytes: value)
-            out.append(UInt8(ascii: "\""))
-        } else if isUTF8(value) && growth(escaping: value) <= value.count / 3 {
-            out.append(literal: ",\"value\":")
-            out.append(jsonString: value)
-        } else {
-            out.append(literal: ",\"base64\":\"")
-            out.append(base64: value)
-            out.append(UInt8(ascii: "\""))
-        }
+        let start = out.count
+        out.append(literal: ",\"value\":")
+        if out.append(jsonString: value, countMax: value.count + 2 + value.count / 3) { return }
+        out.removeLast(out.count - start)
+        out.append(literal: ",\"base64\":\"")
+        out.append(base64: value)
+        out.append(UInt8(ascii: "\""))
     }
 
-    /// The bytes of a value in an answer: a JSON string, escapes and quotes counted, or base64 where it is no
-    /// UTF-8.
+    /// The length of a value in a response: as a JSON string with escapes and quotes, or as base64 if it is
+    /// not UTF-8.
     static func jsonCount(_ value: Span<UInt8>) -> Int {
-        if isPlain(value) { return value.count + 2 }
-        return isUTF8(value) ? value.count + growth(escaping: value) + 2 : (value.count + 2) / 3 * 4 + 2
-    }
-
-    /// How many bytes more than the text itself its escaped form has.
-    private static func growth(escaping text: Span<UInt8>) -> Int {
-        var growth = 0
-        for i in text.indices {
-            switch text[i] {
-            case UInt8(ascii: "\""), UInt8(ascii: "\\"), 0x08, 0x09, 0x0A, 0x0C, 0x0D: growth += 1
-            case 0..<0x20: growth += 5
-            default: break
-            }
-        }
-        return growth
+        jsonStringCount(value) ?? (value.count + 2) / 3 * 4 + 2
     }
 }

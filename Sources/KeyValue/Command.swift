@@ -1,4 +1,4 @@
-// Commands as the log carries them: one JSON object each, the "command" member of an entry's line.
+// Encodes commands. Each is one JSON object, the "command" member of a log entry.
 internal import JSON
 
 /// The encoder of commands.
@@ -17,44 +17,56 @@ internal import JSON
 /// {"at":123456,"none":true}
 /// {"at":123456,"members":{…}}
 /// ```
-/// `members` says who belongs to the cluster: consensus reads it, and the store steps over it.
-/// `at` is the leader's cluster time. A tag list is `"*"` or an array of revisions. A command whose meaning
-/// is not that of the first version will carry `"version"` (rule 20); today that is malformed.
+/// `at` is the leader's cluster time. A tag list is `"*"` or an array of revisions. `members` is the
+/// cluster's membership: consensus reads it, and the store ignores it.
+///
+/// A command whose meaning changes will have a `"version"` (rule 20). This version treats such a command as
+/// malformed.
 public enum Command {
-    /// The most bytes a key has.
+    /// The kinds of commands. Tests build stores from commands of every kind, and compare copies of them. Add
+    /// each new kind there too.
+    public enum Kind: CaseIterable, Sendable {
+        case none, members, put, delete, deleteRange, transaction, grant, revoke, expire, settings
+    }
+
+    /// The maximum length of a key in bytes.
     public static let keyBytesMax = 1_024
-    /// The most bytes a content type has.
+    /// The maximum length of a content type in bytes.
     public static let contentTypeBytesMax = 255
-    /// The content type that is not written down.
+    /// The default content type, which commands and records omit.
     public static let contentTypeDefault: StaticString = "application/octet-stream"
+
+    /// Whether a key has an allowed length.
+    static func isValidKey(_ key: Span<UInt8>) -> Bool { !key.isEmpty && key.count <= keyBytesMax }
 
     /// Appends a command that stores a value.
     ///
-    /// The value is a JSON string where it is UTF-8, and base64 where it is not or where the escapes would
-    /// take more; so the command is at most 4/3 of the value, and what the other fields take.
+    /// The value is a JSON string, or base64 if it is not UTF-8 or its escapes would take more bytes. So the
+    /// value takes at most 4/3 of its length.
     ///
     /// - Parameters:
     ///   - key: 1 to 1,024 bytes of valid UTF-8.
     ///   - value: any bytes.
     ///   - contentType: visible ASCII and spaces, at most 255; empty means `application/octet-stream`.
-    ///   - precondition: what the key's revision must be when this is applied.
-    ///   - lifetime: how long the key is to live.
-    ///   - once: the client's own name for this write.
+    ///   - precondition: the conditions on the key's revision, checked when the command is applied.
+    ///   - lifetime: when the key expires.
+    ///   - idempotencyKey: the idempotency key of this write.
     ///   - at: the leader's cluster time.
-    ///   - out: where one JSON object, without a newline, goes.
+    ///   - out: receives one JSON object, without a newline.
     public static func appendPut(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
-        precondition: borrowing Precondition, lifetime: Lifetime = .unbounded, once: Once? = nil,
+        precondition: borrowing Precondition, lifetime: Lifetime = .unbounded,
+        idempotencyKey: IdempotencyKey? = nil,
         at: ClusterTime, to out: inout [UInt8]
     ) {
         let isTyped = !contentType.isEmpty && !equals(contentType, contentTypeDefault)
         let type = contentType.extracting(first: isTyped ? contentType.count : 0)
-        let isUsual = precondition.isEmpty && lifetime == .unbounded && once == nil
-        if isUsual && isPlain(key) && isPlain(value) && isPlain(type) {
-            appendUsualPut(key: key, value: value, contentType: type, at: at, to: &out)
+        let isSimple = precondition.isEmpty && lifetime == .unbounded && idempotencyKey == nil
+        if isSimple && isPlain(key) && isPlain(value) && isPlain(type) {
+            appendSimplePut(key: key, value: value, contentType: type, at: at, to: &out)
             return
         }
-        append(at: at, once, to: &out)
+        append(at: at, idempotencyKey, to: &out)
         out.append(literal: ",\"put\":{\"key\":")
         append(string: key, to: &out)
         append(value: value, to: &out)
@@ -67,19 +79,20 @@ public enum Command {
         out.append(literal: "}}")
     }
 
-    /// Appends a command that removes one key.
+    /// Appends a command that deletes one key.
     ///
     /// - Parameters:
     ///   - key: 1 to 1,024 bytes of valid UTF-8.
-    ///   - precondition: what the key's revision must be when this is applied.
-    ///   - once: the client's own name for this write.
+    ///   - precondition: the conditions on the key's revision, checked when the command is applied.
+    ///   - idempotencyKey: the idempotency key of this write.
     ///   - at: the leader's cluster time.
-    ///   - out: where one JSON object, without a newline, goes.
+    ///   - out: receives one JSON object, without a newline.
     public static func appendDelete(
-        key: Span<UInt8>, precondition: borrowing Precondition, once: Once? = nil, at: ClusterTime,
+        key: Span<UInt8>, precondition: borrowing Precondition, idempotencyKey: IdempotencyKey? = nil,
+        at: ClusterTime,
         to out: inout [UInt8]
     ) {
-        append(at: at, once, to: &out)
+        append(at: at, idempotencyKey, to: &out)
         out.append(literal: ",\"delete\":{\"key\":")
         append(string: key, to: &out)
         append(precondition, to: &out)
@@ -99,15 +112,7 @@ extension Command {
         out.append(decimal: at.milliseconds)
     }
 
-    static func append(string text: Span<UInt8>, to out: inout [UInt8]) {
-        if isPlain(text) {
-            out.append(UInt8(ascii: "\""))
-            out.append(bytes: text)
-            out.append(UInt8(ascii: "\""))
-        } else {
-            out.append(jsonString: text)
-        }
-    }
+    static func append(string text: Span<UInt8>, to out: inout [UInt8]) { out.append(jsonString: text) }
 
     private static func append(_ precondition: borrowing Precondition, to out: inout [UInt8]) {
         append(",\"ifMatch\":", precondition.ifMatch, to: &out)

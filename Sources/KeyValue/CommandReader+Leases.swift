@@ -1,8 +1,8 @@
-// Leases and idempotency keys, read from the log: anything that no client could have asked is malformed.
+// Decodes commands for leases, and idempotency keys. Values that no client can request are malformed.
 internal import JSON
 
 extension CommandReader {
-    mutating func readGrant(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Operation {
+    mutating func readGrant(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedOperation {
         var id: UInt64?
         var time: UInt64?
         try expectObject(bytes)
@@ -32,26 +32,26 @@ extension CommandReader {
         }
     }
 
-    mutating func readOnce(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Once {
+    mutating func readOnce(_ bytes: Span<UInt8>) throws(MalformedCommand) -> IdempotencyKey {
         var key: [UInt8]?
-        var request: Once.Fingerprint?
+        var request: IdempotencyKey.Fingerprint?
         try expectObject(bytes)
         while let name = try nextName(bytes) {
             guard case .string(let text) = try next(bytes) else { throw MalformedCommand() }
             if name.equals("key", in: bytes), key == nil {
                 var plain: [UInt8] = []
                 text.append(from: bytes, to: &plain)
-                guard (1...Once.keyBytesMax).contains(plain.count) else { throw MalformedCommand() }
+                guard (1...IdempotencyKey.keyBytesMax).contains(plain.count) else { throw MalformedCommand() }
                 key = plain
             } else if name.equals("request", in: bytes), request == nil, !text.isEscaped {
-                request = Once.Fingerprint(hexadecimal: bytes.extracting(text.range))
+                request = IdempotencyKey.Fingerprint(hexadecimal: bytes.extracting(text.range))
                 guard request != nil else { throw MalformedCommand() }
             } else {
                 throw MalformedCommand()
             }
         }
         guard let key, let request else { throw MalformedCommand() }
-        return Once(key: key, request: request)
+        return IdempotencyKey(key: key, request: request)
     }
 
     /// A lease's id: 1 to 2^63−1.
@@ -60,7 +60,7 @@ extension CommandReader {
         return try leaseID(text, bytes)
     }
 
-    func leaseID(_ text: Text, _ bytes: Span<UInt8>) throws(MalformedCommand) -> UInt64 {
+    func leaseID(_ text: JSONString, _ bytes: Span<UInt8>) throws(MalformedCommand) -> UInt64 {
         guard !text.isEscaped, let id = Lease.id(decimal: bytes.extracting(text.range)) else {
             throw MalformedCommand()
         }
@@ -77,12 +77,12 @@ extension CommandReader {
 }
 
 extension Lease {
-    /// The id that these decimal digits are, without zeros before them: 1 to 2^63−1; nil if they are none.
+    /// Parses an id: 1 to 2^63−1 in decimal digits, without leading zeros.
     public static func id(decimal text: Span<UInt8>) -> UInt64? {
         guard (1...19).contains(text.count), text[0] != UInt8(ascii: "0") else { return nil }
         var id: UInt64 = 0
-        for place in text.indices {
-            let digit = UInt64(text[place] &- UInt8(ascii: "0"))
+        for index in text.indices {
+            let digit = UInt64(text[index] &- UInt8(ascii: "0"))
             guard digit <= 9, id <= (idMax - digit) / 10 else { return nil }
             id = id * 10 + digit
         }
@@ -90,20 +90,20 @@ extension Lease {
     }
 }
 
-extension Once.Fingerprint {
-    /// 32 digits; nil if these are none.
+extension IdempotencyKey.Fingerprint {
+    /// Parses 32 lowercase hexadecimal digits.
     public init?(hexadecimal text: Span<UInt8>) {
         guard text.count == 32 else { return nil }
         var words: (UInt64, UInt64) = (0, 0)
-        for place in text.indices {
-            let byte = text[place]
+        for index in text.indices {
+            let byte = text[index]
             let digit: UInt8
             switch byte {
             case UInt8(ascii: "0")...UInt8(ascii: "9"): digit = byte - UInt8(ascii: "0")
             case UInt8(ascii: "a")...UInt8(ascii: "f"): digit = byte - UInt8(ascii: "a") + 10
             default: return nil
             }
-            if place < 16 {
+            if index < 16 {
                 words.0 = words.0 << 4 | UInt64(digit)
             } else {
                 words.1 = words.1 << 4 | UInt64(digit)

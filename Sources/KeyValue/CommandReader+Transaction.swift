@@ -1,4 +1,4 @@
-// Transactions and range deletes, read from the log: anything that no client could have asked is malformed.
+// Decodes transactions and range deletes. Values that no client can request are malformed.
 internal import JSON
 
 extension CommandReader {
@@ -19,8 +19,8 @@ extension CommandReader {
         return KeyRange(start: start, end: end)
     }
 
-    mutating func readTransaction(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Operation.Branches {
-        var transaction = Operation.Branches()
+    mutating func readTransaction(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedTransaction {
+        var transaction = ParsedTransaction()
         transaction.then.reserveCapacity(min(bytes.count / Self.stepBytes, Transaction.operationsMax))
         var seen = 0
         try expectObject(bytes)
@@ -45,10 +45,10 @@ extension CommandReader {
         return transaction
     }
 
-    /// A small put takes about so many.
+    /// The approximate size of a small put.
     private static var stepBytes: Int { 64 }
 
-    /// Inside an object that has been begun: whether another one begins, or the array ends.
+    /// Reads the start of the next object in an array. Returns false at the end of the array.
     mutating func nextElement(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Bool {
         switch try next(bytes) {
         case .objectStart: return true
@@ -60,9 +60,9 @@ extension CommandReader {
 
     // MARK: Operations
 
-    private mutating func readStep(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Operation.Branches.Step {
+    private mutating func readStep(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedTransaction.Step {
         guard let name = try nextName(bytes) else { throw MalformedCommand() }
-        let step: Operation.Branches.Step
+        let step: ParsedTransaction.Step
         if name.equals("put", in: bytes) {
             step = try putStep(try readPut(bytes), bytes)
         } else {
@@ -72,38 +72,38 @@ extension CommandReader {
         return step
     }
 
-    /// A step that is no put.
+    /// Reads an operation other than put.
     private mutating func readOther(
-        _ name: Text, _ bytes: Span<UInt8>
+        _ name: JSONString, _ bytes: Span<UInt8>
     ) throws(MalformedCommand) -> Transaction.Step {
         if name.equals("get", in: bytes) {
-            let target = try readTarget(bytes)
-            guard let key = target.key, target.prefix == nil, target.limit == nil else {
+            let selector = try readSelector(bytes)
+            guard let key = selector.key, selector.prefix == nil, selector.limit == nil else {
                 throw MalformedCommand()
             }
             return .get(key: key)
         } else if name.equals("list", in: bytes) {
-            let target = try readTarget(bytes)
-            guard target.key == nil, let prefix = target.prefix, let limit = target.limit,
+            let selector = try readSelector(bytes)
+            guard selector.key == nil, let prefix = selector.prefix, let limit = selector.limit,
                 (1...UInt64(Transaction.listMax)).contains(limit)
             else { throw MalformedCommand() }
             return .list(prefix: prefix, limit: Int(limit))
         } else if name.equals("delete", in: bytes) {
-            let target = try readTarget(bytes)
-            guard target.limit == nil, (target.key == nil) != (target.prefix == nil) else {
+            let selector = try readSelector(bytes)
+            guard selector.limit == nil, (selector.key == nil) != (selector.prefix == nil) else {
                 throw MalformedCommand()
             }
-            return target.key.map { .delete(key: $0) } ?? .deleteAll(prefix: target.prefix ?? [])
+            return selector.key.map { .delete(key: $0) } ?? .deleteAll(prefix: selector.prefix ?? [])
         }
         throw MalformedCommand()
     }
 
     private func putStep(
-        _ put: Operation.Put, _ bytes: Span<UInt8>
-    ) throws(MalformedCommand) -> Operation.Branches.Step {
+        _ put: ParsedPut, _ bytes: Span<UInt8>
+    ) throws(MalformedCommand) -> ParsedTransaction.Step {
         guard put.precondition.isEmpty else { throw MalformedCommand() }
         if put.isPlain {
-            let plain = Operation.Branches.PlainPut(
+            let plain = ParsedTransaction.PlainPut(
                 key: put.key.range, value: put.value.range, contentType: put.contentType?.range ?? 0..<0,
                 lifetime: put.lifetime)
             guard (1...Command.keyBytesMax).contains(plain.key.count), plain.value.count <= Int(UInt32.max),
@@ -127,29 +127,29 @@ extension CommandReader {
         )
     }
 
-    /// What a get, a list or a delete is about.
-    private struct Target {
+    /// The members of a get, list or delete.
+    private struct KeySelector {
         var key: [UInt8]?
         var prefix: [UInt8]?
         var limit: UInt64?
     }
 
-    private mutating func readTarget(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Target {
-        var target = Target()
+    private mutating func readSelector(_ bytes: Span<UInt8>) throws(MalformedCommand) -> KeySelector {
+        var selector = KeySelector()
         try expectObject(bytes)
         while let name = try nextName(bytes) {
-            if name.equals("key", in: bytes), target.key == nil {
+            if name.equals("key", in: bytes), selector.key == nil {
                 guard case .string(let text) = try next(bytes) else { throw MalformedCommand() }
-                target.key = try key(text, bytes)
-            } else if name.equals("prefix", in: bytes), target.prefix == nil {
-                target.prefix = try blob(bytes)
-            } else if name.equals("limit", in: bytes), target.limit == nil {
-                target.limit = try number(bytes)
+                selector.key = try key(text, bytes)
+            } else if name.equals("prefix", in: bytes), selector.prefix == nil {
+                selector.prefix = try blob(bytes)
+            } else if name.equals("limit", in: bytes), selector.limit == nil {
+                selector.limit = try number(bytes)
             } else {
                 throw MalformedCommand()
             }
         }
-        return target
+        return selector
     }
 
     // MARK: Comparisons
@@ -185,8 +185,9 @@ extension CommandReader {
         return Comparison(key: key, subject)
     }
 
-    private func readNumber(_ name: Text, _ bytes: Span<UInt8>) throws(MalformedCommand) -> Comparison.Number
-    {
+    private func readNumber(
+        _ name: JSONString, _ bytes: Span<UInt8>
+    ) throws(MalformedCommand) -> Comparison.Property {
         if name.equals("revision", in: bytes) { return .revision }
         if name.equals("createdRevision", in: bytes) { return .createdRevision }
         if name.equals("version", in: bytes) { return .version }
@@ -214,26 +215,26 @@ extension CommandReader {
 
     // MARK: Bytes
 
-    /// A lease's id, or 0, which is none.
+    /// Reads a lease's id; 0 means no lease.
     mutating func lease(_ bytes: Span<UInt8>) throws(MalformedCommand) -> UInt64 {
         guard case .string(let text) = try next(bytes), !text.isEscaped else { throw MalformedCommand() }
         var lease: UInt64 = 0
-        for place in text.range {
-            let digit = UInt64(bytes[place] &- UInt8(ascii: "0"))
+        for index in text.range {
+            let digit = UInt64(bytes[index] &- UInt8(ascii: "0"))
             guard digit <= 9, lease <= (UInt64(Int64.max) - digit) / 10 else { throw MalformedCommand() }
             lease = lease * 10 + digit
         }
         return lease
     }
 
-    private func key(_ text: Text, _ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8] {
+    private func key(_ text: JSONString, _ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8] {
         var key: [UInt8] = []
         text.append(from: bytes, to: &key)
         guard !key.isEmpty, key.count <= Command.keyBytesMax else { throw MalformedCommand() }
         return key
     }
 
-    /// A string, or an object with base64.
+    /// Reads a string, or an object with base64.
     private mutating func blob(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8] {
         var blob: [UInt8] = []
         switch try next(bytes) {

@@ -1,93 +1,93 @@
-// The decoder of commands: from the bytes of one JSON object to what it asks for, without copying any.
+// Decodes commands, without copying their strings.
 internal import JSON
 
-/// These bytes are no command that this version knows.
+/// The bytes are not a command that this version knows.
 struct MalformedCommand: Error {}
 
-/// What a command asks for. Texts are places in the command's bytes.
-enum Operation {
+/// The operation of a command. Strings are ranges of the command's bytes.
+enum ParsedOperation {
     case none
-    case put(Put)
-    case delete(Delete)
+    case put(ParsedPut)
+    case delete(ParsedDelete)
     case deleteRange(KeyRange)
-    case transaction(Branches)
-    /// A lease is to be; without an id, the entry's index gives one.
+    case transaction(ParsedTransaction)
+    /// Grants a lease. Without an id, the store chooses one, beginning with the entry's index.
     case grant(id: UInt64?, ttlMilliseconds: UInt64)
     case revoke(UInt64)
-    /// These leases have run out, and the keys whose moment has come.
+    /// Ends these leases, which have expired, and deletes all keys whose TTL is over.
     case expire([UInt64])
     case settings(Store.Settings)
+}
 
-    struct Put {
-        let key: Text
-        let value: Text
-        let isBase64: Bool
-        let contentType: Text?
-        let precondition: Precondition
-        let lifetime: Lifetime
+struct ParsedPut {
+    let key: JSONString
+    let value: JSONString
+    let isBase64: Bool
+    let contentType: JSONString?
+    let precondition: Precondition
+    let lifetime: Lifetime
 
-        /// Whether its texts stand in the command as what they mean.
-        var isPlain: Bool {
-            !isBase64 && !key.isEscaped && !value.isEscaped && !(contentType?.isEscaped ?? false)
-        }
-    }
-
-    struct Delete {
-        let key: Text
-        let precondition: Precondition
-    }
-
-    /// A transaction's parts.
-    struct Branches {
-        var comparisons: [Comparison] = []
-        var then: [Step] = []
-        var otherwise: [Step] = []
-
-        enum Step {
-            /// A put whose texts mean what they are: the most usual step, for which nothing is copied.
-            case put(PlainPut)
-            case other(Transaction.Step)
-
-            var kind: Transaction.Place.Kind {
-                switch self {
-                case .put: .put
-                case .other(let step): step.kind
-                }
-            }
-        }
-
-        /// Where its bytes stand in the command.
-        struct PlainPut {
-            let key: Range<Int>
-            let value: Range<Int>
-            let contentType: Range<Int>
-            let lifetime: Lifetime
-        }
+    /// Whether no string needs decoding.
+    var isPlain: Bool {
+        !isBase64 && !key.isEscaped && !value.isEscaped && !(contentType?.isEscaped ?? false)
     }
 }
 
-/// Reads one command. Every name may stand once, at any place; an unknown one makes the command malformed, so
-/// that a node never leaves out what a newer one does.
-struct CommandReader {
-    private var scanner = Scanner()
+struct ParsedDelete {
+    let key: JSONString
+    let precondition: Precondition
+}
 
-    /// One command.
-    struct Entry {
-        let at: ClusterTime
-        let once: Once?
-        let operation: Operation
+/// The comparisons and operations of a transaction.
+struct ParsedTransaction {
+    var comparisons: [Comparison] = []
+    var then: [Step] = []
+    var otherwise: [Step] = []
+
+    enum Step {
+        /// A put whose strings need no decoding. It is the most common operation, and is not copied.
+        case put(PlainPut)
+        case other(Transaction.Step)
+
+        var kind: Transaction.OperationPosition.Kind {
+            switch self {
+            case .put: .put
+            case .other(let step): step.kind
+            }
+        }
     }
 
-    /// The command that these bytes are, whole.
-    static func read(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Entry {
+    /// Ranges of the command's bytes.
+    struct PlainPut {
+        let key: Range<Int>
+        let value: Range<Int>
+        let contentType: Range<Int>
+        let lifetime: Lifetime
+    }
+}
+
+/// Reads one command. Members may come in any order, each once. An unknown member makes the command
+/// malformed, so that a node never ignores a part that newer versions understand.
+struct CommandReader {
+    private var scanner = JSONScanner()
+
+    /// A decoded command.
+    struct ParsedCommand {
+        let at: ClusterTime
+        let idempotencyKey: IdempotencyKey?
+        let operation: ParsedOperation
+    }
+
+    /// Decodes the bytes of one command.
+    static func read(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedCommand {
         var reader = CommandReader()
         return try reader.readCommand(bytes)
     }
 
-    private mutating func readCommand(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Entry {
+    private mutating func readCommand(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedCommand {
         var at: ClusterTime?
-        var once: Once?
-        var operation: Operation?
+        var idempotencyKey: IdempotencyKey?
+        var operation: ParsedOperation?
         try expectObject(bytes)
         while let name = try nextName(bytes) {
             if name.equals("at", in: bytes) {
@@ -96,46 +96,57 @@ struct CommandReader {
                 continue
             }
             if name.equals("once", in: bytes) {
-                guard once == nil else { throw MalformedCommand() }
-                once = try readOnce(bytes)
+                guard idempotencyKey == nil else { throw MalformedCommand() }
+                idempotencyKey = try readOnce(bytes)
                 continue
             }
             guard operation == nil else { throw MalformedCommand() }
-            if name.equals("put", in: bytes) {
-                operation = .put(try readPut(bytes))
-            } else if name.equals("delete", in: bytes) {
-                operation = .delete(try readDelete(bytes))
-            } else if name.equals("txn", in: bytes) {
-                operation = .transaction(try readTransaction(bytes))
-            } else if name.equals("deleteRange", in: bytes) {
-                operation = .deleteRange(try readRange(bytes))
-            } else if name.equals("grant", in: bytes) {
-                operation = try readGrant(bytes)
-            } else if name.equals("revoke", in: bytes) {
-                operation = .revoke(try leaseID(bytes))
-            } else if name.equals("expire", in: bytes) {
-                operation = .expire(try readLeases(bytes))
-            } else if name.equals("settings", in: bytes) {
-                operation = .settings(try readSettings(bytes))
-            } else if name.equals("none", in: bytes) {
-                guard try next(bytes) == .boolean(true) else { throw MalformedCommand() }
-                operation = Operation.none
-            } else if name.equals("members", in: bytes) {
-                try skipObject(bytes)
-                operation = Operation.none
-            } else {
-                throw MalformedCommand()
-            }
+            operation = try read(try kind(name, bytes), bytes)
         }
         guard try next(bytes) == .end, let at, let operation else { throw MalformedCommand() }
-        return Entry(at: at, once: once, operation: operation)
+        return ParsedCommand(at: at, idempotencyKey: idempotencyKey, operation: operation)
     }
 
-    mutating func readPut(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Operation.Put {
-        var key: Text?
-        var value: Text?
+    private func kind(_ name: JSONString, _ bytes: Span<UInt8>) throws(MalformedCommand) -> Command.Kind {
+        if name.equals("put", in: bytes) { return .put }
+        if name.equals("delete", in: bytes) { return .delete }
+        if name.equals("txn", in: bytes) { return .transaction }
+        if name.equals("deleteRange", in: bytes) { return .deleteRange }
+        if name.equals("grant", in: bytes) { return .grant }
+        if name.equals("revoke", in: bytes) { return .revoke }
+        if name.equals("expire", in: bytes) { return .expire }
+        if name.equals("settings", in: bytes) { return .settings }
+        if name.equals("none", in: bytes) { return .none }
+        if name.equals("members", in: bytes) { return .members }
+        throw MalformedCommand()
+    }
+
+    private mutating func read(
+        _ kind: Command.Kind, _ bytes: Span<UInt8>
+    ) throws(MalformedCommand) -> ParsedOperation {
+        switch kind {
+        case .put: return .put(try readPut(bytes))
+        case .delete: return .delete(try readDelete(bytes))
+        case .transaction: return .transaction(try readTransaction(bytes))
+        case .deleteRange: return .deleteRange(try readRange(bytes))
+        case .grant: return try readGrant(bytes)
+        case .revoke: return .revoke(try leaseID(bytes))
+        case .expire: return .expire(try readLeases(bytes))
+        case .settings: return .settings(try readSettings(bytes))
+        case .none:
+            guard try next(bytes) == .boolean(true) else { throw MalformedCommand() }
+            return .none
+        case .members:
+            try skipObject(bytes)
+            return .none
+        }
+    }
+
+    mutating func readPut(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedPut {
+        var key: JSONString?
+        var value: JSONString?
         var isBase64 = false
-        var contentType: Text?
+        var contentType: JSONString?
         var precondition = Precondition.none
         var lifetime = Lifetime.unbounded
         try expectObject(bytes)
@@ -158,13 +169,13 @@ struct CommandReader {
             }
         }
         guard let key, let value else { throw MalformedCommand() }
-        return Operation.Put(
+        return ParsedPut(
             key: key, value: value, isBase64: isBase64, contentType: contentType, precondition: precondition,
             lifetime: lifetime)
     }
 
-    private mutating func readDelete(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Operation.Delete {
-        var key: Text?
+    private mutating func readDelete(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedDelete {
+        var key: JSONString?
         var precondition = Precondition.none
         try expectObject(bytes)
         while let name = try nextName(bytes) {
@@ -175,11 +186,11 @@ struct CommandReader {
             }
         }
         guard let key else { throw MalformedCommand() }
-        return Operation.Delete(key: key, precondition: precondition)
+        return ParsedDelete(key: key, precondition: precondition)
     }
 
     private mutating func readCondition(
-        _ name: Text, into precondition: inout Precondition, _ bytes: Span<UInt8>
+        _ name: JSONString, into precondition: inout Precondition, _ bytes: Span<UInt8>
     ) throws(MalformedCommand) {
         if name.equals("ifMatch", in: bytes), precondition.ifMatch.isAbsent {
             precondition.ifMatch = try tags(bytes)
@@ -214,16 +225,16 @@ struct CommandReader {
 
 extension CommandReader {
     @inline(__always)
-    mutating func next(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Token {
-        do throws(SyntaxError) { return try scanner.next(in: bytes) } catch { throw MalformedCommand() }
+    mutating func next(_ bytes: Span<UInt8>) throws(MalformedCommand) -> JSONToken {
+        do throws(JSONSyntaxError) { return try scanner.next(in: bytes) } catch { throw MalformedCommand() }
     }
 
     mutating func expectObject(_ bytes: Span<UInt8>) throws(MalformedCommand) {
         guard case .objectStart = try next(bytes) else { throw MalformedCommand() }
     }
 
-    /// The name of the object's next member, or none at its end.
-    mutating func nextName(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Text? {
+    /// The name of the object's next member, or nil at its end.
+    mutating func nextName(_ bytes: Span<UInt8>) throws(MalformedCommand) -> JSONString? {
         switch try next(bytes) {
         case .name(let name): return name
         case .objectEnd: return nil
@@ -232,7 +243,7 @@ extension CommandReader {
         }
     }
 
-    /// Steps over one object, whatever it holds: the scanner bounds its depth.
+    /// Skips one object. The scanner limits its depth.
     private mutating func skipObject(_ bytes: Span<UInt8>) throws(MalformedCommand) {
         try expectObject(bytes)
         var depth = 1
@@ -254,7 +265,7 @@ extension CommandReader {
     }
 
     /// Reads a string into a field that must not have one yet.
-    private mutating func set(_ field: inout Text?, _ bytes: Span<UInt8>) throws(MalformedCommand) {
+    private mutating func set(_ field: inout JSONString?, _ bytes: Span<UInt8>) throws(MalformedCommand) {
         guard field == nil, case .string(let text) = try next(bytes) else { throw MalformedCommand() }
         field = text
     }

@@ -1,8 +1,8 @@
-// One change of one key, as watches tell of it (Interface §3, rule 24).
+// Events: single changes of keys, for watches (Interface §3, rule 24).
 
-/// The name of an event, the same on every node: its revision and its place in it, counted from 0.
+/// An event's id, the same on every node: its revision, and its position in the revision, from 0.
 ///
-/// Also a place between events: after the one that it names, or after all of a revision.
+/// An id also marks a position in the history: after its event, or after all events of a revision.
 public struct EventID: Hashable, Comparable, Sendable {
     public let revision: Revision
     public let place: UInt32
@@ -12,19 +12,19 @@ public struct EventID: Hashable, Comparable, Sendable {
         self.place = place
     }
 
-    /// The place after all events of a revision, and before all of the next.
+    /// The position after all events of a revision, and before all of the next.
     @inlinable public static func end(of revision: Revision) -> EventID {
-        EventID(revision, place: endPlace)
+        EventID(revision, place: endPosition)
     }
 
-    /// No event has this place.
-    @usableFromInline static let endPlace = UInt32.max
+    /// A position that no event has.
+    @usableFromInline static let endPosition = UInt32.max
 
-    /// Whether it stands after all events of its revision.
-    @inlinable public var isEnd: Bool { place == Self.endPlace }
+    /// Whether this is the position after all events of its revision.
+    @inlinable public var isEnd: Bool { place == Self.endPosition }
 
-    /// All events up to this revision lie at or before it.
-    public var whole: Revision {
+    /// The last revision whose events are all at or before this position.
+    public var completeRevision: Revision {
         isEnd || revision.rawValue == 0 ? revision : Revision(revision.rawValue - 1)
     }
 
@@ -35,27 +35,27 @@ public struct EventID: Hashable, Comparable, Sendable {
 
 /// A key was put, deleted, or has expired.
 public struct Event: Sendable {
-    /// What happened to the key.
+    /// The kind of change.
     public enum Kind: UInt8, CaseIterable, Sendable {
         case put, delete, expire
     }
 
-    /// The key as it was put, shared with the store; of a key that went, nothing but its name.
+    /// The record that was put, shared with the store. For a deleted or expired key, it has only the key.
     public let record: Record
     public let revision: Revision
-    /// The place in the revision, and the kind in the two lowest bits: an event takes 24 bytes.
-    private let placeAndKind: UInt32
-    /// What it counts for in the history: the bytes of the record.
+    /// The position in the revision, and the kind in the two lowest bits. So an event takes 24 bytes.
+    private let positionAndKind: UInt32
+    /// The record's bytes, which count towards the history's limit.
     let bytes: UInt32
 
     init(_ kind: Kind, _ record: Record, at revision: Revision, place: UInt32) {
         self.record = record
         self.revision = revision
-        placeAndKind = place &<< 2 | UInt32(kind.rawValue)
+        positionAndKind = place &<< 2 | UInt32(kind.rawValue)
         bytes = UInt32(clamping: record.keyCount + record.contentTypeCount + record.valueCount)
     }
 
-    public var place: UInt32 { placeAndKind &>> 2 }
-    public var kind: Kind { Kind(rawValue: UInt8(truncatingIfNeeded: placeAndKind & 3)) ?? .put }
+    public var place: UInt32 { positionAndKind &>> 2 }
+    public var kind: Kind { Kind(rawValue: UInt8(truncatingIfNeeded: positionAndKind & 3)) ?? .put }
     public var id: EventID { EventID(revision, place: place) }
 }

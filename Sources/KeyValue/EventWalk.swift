@@ -1,12 +1,13 @@
-// One watcher's way through the history, from its place on, a bounded piece at a time (Interface §3).
+// Reads the history for one watcher, a limited number of events at a time (Interface §3).
 
-/// The keys that are watched.
+/// The keys that a watch covers.
 public enum WatchedKeys: Hashable, Sendable {
     case key([UInt8])
-    /// All that begin with these bytes.
+    /// All keys with this prefix.
     case prefix([UInt8])
+    case range(KeyRange)
 
-    /// Whether a change of this key is among what is watched.
+    /// Whether the record's key is watched.
     public func contains(_ record: Record) -> Bool {
         switch self {
         case .key(let key):
@@ -15,6 +16,16 @@ public enum WatchedKeys: Hashable, Sendable {
         case .prefix(let prefix):
             guard record.keyCount >= prefix.count else { return false }
             return record.withKey { Self.begins($0, with: prefix.span) }
+        case .range(let range): return record.withKey { range.contains($0) }
+        }
+    }
+
+    /// The same keys as a range.
+    public var range: KeyRange {
+        switch self {
+        case .key(let key): KeyRange(start: key, end: key + [0])
+        case .prefix(let prefix): KeyRange(prefix: prefix)
+        case .range(let range): range
         }
     }
 
@@ -24,73 +35,73 @@ public enum WatchedKeys: Hashable, Sendable {
     }
 }
 
-/// Finds what one watcher is to be told, and remembers how far it has looked.
+/// Finds the events of one watcher, and remembers its position in the history.
 public struct EventWalk: Sendable {
     private let keys: WatchedKeys
     private let end: Revision
-    /// All up to here was handed over, or is of other keys.
+    /// All events up to this position were delivered, or are of other keys.
     public private(set) var cursor: EventID
-    /// How many events were looked at.
+    /// The number of events examined.
     public private(set) var scans = 0
-    /// Everything up to the end was looked at.
+    /// Whether all events up to the end were examined.
     public private(set) var isOver = false
 
     /// - Parameters:
-    ///   - keys: what is watched.
-    ///   - cursor: where the way begins; the history holds all after it.
-    ///   - end: the last revision that is looked at.
+    ///   - keys: the watched keys.
+    ///   - cursor: the starting position. The history must have all events after it.
+    ///   - end: the last revision to examine.
     public init(_ keys: WatchedKeys, after cursor: EventID, through end: Revision) {
         self.keys = keys
         self.cursor = cursor
         self.end = end
     }
 
-    /// Hands over what is watched until `body` answers false.
+    /// Calls `body` with the watcher's events until it returns false.
     ///
     /// - Parameters:
-    ///   - history: where it is found.
-    ///   - scansMax: so many events are looked at, and more only where a match was found and its revision
-    ///     must be looked at to its end.
-    ///   - body: takes an event, and whether it is the last of its revision that is watched.
+    ///   - history: the store's history.
+    ///   - scansMax: the maximum number of events to examine. After a match, the rest of its revision is
+    ///     examined too.
+    ///   - body: receives an event, and whether it is the watcher's last one in its revision.
     public mutating func forEach(
-        in history: History, scansMax: Int, _ body: (Event, _ isLast: Bool) -> Bool
+        in history: EventHistory, scansMax: Int, _ body: (Event, _ isLast: Bool) -> Bool
     ) {
-        // Whether a match is the last of its revision is seen by what follows.
-        var held: Event?
+        // Only the following events show whether a match is the last one in its revision.
+        var pendingMatch: Event?
         var isStopped = false
         let limit = scans + scansMax
         history.forEach(after: cursor) { event in
             if event.revision > end { return false }
-            if let match = held, match.revision != event.revision {
-                held = nil
-                isStopped = !hand(match, isLast: true, body)
+            if let match = pendingMatch, match.revision != event.revision {
+                pendingMatch = nil
+                isStopped = !deliver(match, isLast: true, body)
             }
-            if held == nil, scans >= limit { isStopped = true }
+            if pendingMatch == nil, scans >= limit { isStopped = true }
             if isStopped {
-                // A revision that was looked at to its end is not wanted again, and may be trimmed.
-                if event.place == 0 { cursor = max(cursor, .end(of: event.id.whole)) }
+                // All earlier revisions were examined, and may be trimmed.
+                if event.place == 0 { cursor = max(cursor, .end(of: event.id.completeRevision)) }
                 return false
             }
             scans += 1
             guard keys.contains(event.record) else {
-                if held == nil { cursor = event.id }
+                if pendingMatch == nil { cursor = event.id }
                 return true
             }
-            if let match = held {
-                held = nil
-                isStopped = !hand(match, isLast: false, body)
+            if let match = pendingMatch {
+                pendingMatch = nil
+                isStopped = !deliver(match, isLast: false, body)
                 if isStopped { return false }
             }
-            held = event
+            pendingMatch = event
             return true
         }
         if isStopped { return }
-        if let match = held { _ = hand(match, isLast: true, body) }
+        if let match = pendingMatch { _ = deliver(match, isLast: true, body) }
         isOver = true
         cursor = max(cursor, .end(of: end))
     }
 
-    private mutating func hand(
+    private mutating func deliver(
         _ event: Event, isLast: Bool, _ body: (Event, Bool) -> Bool
     ) -> Bool {
         cursor = isLast ? .end(of: event.revision) : event.id

@@ -1,7 +1,7 @@
-// A range of keys in byte order: what lists, range deletes and watches are about (Interface §2).
+// Ranges of keys in byte order, for lists and range deletes (Interface §2).
 
-/// The keys from `start` (inclusive) up to `end` (exclusive; none: to the last key).
-public struct KeyRange: Equatable, Sendable {
+/// The keys from `start` (inclusive) to `end` (exclusive). Without an `end`, there is no upper bound.
+public struct KeyRange: Hashable, Sendable {
     public var start: [UInt8]
     public var end: [UInt8]?
 
@@ -13,7 +13,7 @@ public struct KeyRange: Equatable, Sendable {
     /// Every key.
     public static var all: KeyRange { KeyRange() }
 
-    /// The keys that begin with these bytes.
+    /// The keys with this prefix.
     public init(prefix: [UInt8]) {
         var end = prefix
         while end.last == 0xFF { end.removeLast() }
@@ -25,12 +25,16 @@ public struct KeyRange: Equatable, Sendable {
         }
     }
 
-    /// The part of this range that lies after a key: where a list goes on.
+    /// Whether the key is in this range.
+    public func contains(_ key: Span<UInt8>) -> Bool {
+        if compareBytes(key, start.span) < 0 { return false }
+        guard let end else { return true }
+        return compareBytes(key, end.span) < 0
+    }
+
+    /// The part of this range after a key, to continue a list.
     public func after(_ key: [UInt8]) -> KeyRange {
         var next = key
-        #if PlantedFaults
-            if unsafe KeyRange.afterSkips, let last = next.popLast() { next.append(last + 1) }
-        #endif
         next.append(0)
         return KeyRange(start: start.lexicographicallyPrecedes(next) ? next : start, end: end)
     }

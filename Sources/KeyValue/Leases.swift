@@ -1,134 +1,140 @@
-// The leases, and which keys end with them or at a moment of their own (Interface §4, rules 21 and 22).
+// Leases, and the indexes of the keys that expire (Interface §4, rules 21 and 22).
 
-/// A lease as it stands in the store. Until when it lives is the leader's to know, not the store's.
+/// A lease in the store. Only the leader knows its deadline.
 public struct Lease: Hashable, Sendable {
-    /// A positive number of 63 bits.
+    /// 1 to 2^63−1.
     public let id: UInt64
     /// How long it lives without a keepalive.
     public let ttlMilliseconds: UInt64
-    /// How many keys it holds.
+    /// The number of keys attached to it.
     public let keyCount: Int
 
-    /// The most keys that one lease holds (rule 22).
+    /// The maximum number of keys per lease (rule 22).
     public static let keysMax = 10_000
-    /// The shortest and the longest time to live: a second, and a day.
+    /// The allowed times to live: one second to one day.
     public static let ttlMilliseconds: ClosedRange<UInt64> = 1_000...86_400_000
     /// The largest id.
     public static let idMax = UInt64(Int64.max)
 }
 
-/// All leases; and every key that has one, or a moment at which it ends.
+/// All leases, and all keys that expire.
 ///
-/// Three trees, so that a frozen copy of the store shares them as it shares its keys.
+/// These are trees, so that copies of the store share them.
 struct Leases: Sendable {
-    /// Id → time to live and number of keys.
-    private var granted = Tree()
-    /// Id and key.
-    private var held = Tree()
-    /// Moment and key.
-    private var ends = Tree()
+    /// By id: time to live, and number of keys.
+    private var leasesByID = Tree()
+    /// Lease id and key, for each key with a lease.
+    private var keysByLease = Tree()
+    /// Expiry time and key, for each key with a TTL.
+    private var keysByExpiry = Tree()
 
-    var count: Int { granted.count }
-    /// How many keys end at a moment of their own.
-    var endCount: Int { ends.count }
+    var count: Int { leasesByID.count }
+    /// The memory of the trees, and of the leader's deadlines for these leases, in bytes.
+    var memoryBytes: Int {
+        leasesByID.memoryBytes + keysByLease.memoryBytes + keysByExpiry.memoryBytes + leasesByID.count
+            * MemoryUse.leaseDeadlineBytes
+    }
 
-    func lease(_ id: UInt64) -> Lease? { granted.record(Leases.bytes(id).span).map(Leases.lease) }
+    func lease(_ id: UInt64) -> Lease? { leasesByID.record(Leases.bytes(id).span).map(Leases.lease) }
 
-    /// Hands over the leases in the order of their ids, from one after `id` on.
+    /// Calls `body` with the leases after `id`, in the order of their ids, until it returns false.
     func forEach(after id: UInt64, _ body: (Lease) -> Bool) {
         let start = KeyRange.all.after(Leases.bytes(id))
-        granted.forEach(in: id == 0 ? .all : start) { body(Leases.lease($0)) }
+        leasesByID.forEach(in: id == 0 ? .all : start) { body(Leases.lease($0)) }
     }
 
-    /// The keys of a lease, in order.
+    /// The keys attached to a lease, in byte order.
     func keys(of id: UInt64) -> [[UInt8]] {
         var keys: [[UInt8]] = []
-        held.forEach(in: KeyRange(prefix: Leases.bytes(id))) {
+        keysByLease.forEach(in: KeyRange(prefix: Leases.bytes(id))) {
             keys.append([UInt8]($0.key.dropFirst(8)))
             return true
         }
         return keys
     }
 
-    /// The keys that end at `now` or before, the earliest first, at most `limit`.
-    func ended(by now: ClusterTime, limit: Int) -> [[UInt8]] {
+    /// The keys with a TTL that have expired at `now`, earliest first, at most `limit`.
+    func expired(by now: ClusterTime, limit: Int) -> [[UInt8]] {
         var keys: [[UInt8]] = []
         let end = Leases.bytes(now.milliseconds + 1)
-        ends.forEach(in: KeyRange(start: [], end: end), limit: limit) {
+        keysByExpiry.forEach(in: KeyRange(start: [], end: end), limit: limit) {
             keys.append([UInt8]($0.key.dropFirst(8)))
             return true
         }
         return keys
     }
 
-    /// The earliest moment at which a key ends.
-    var firstEnd: ClusterTime? {
+    /// The earliest expiry time of a key with a TTL.
+    var nextExpiry: ClusterTime? {
         var first: ClusterTime?
-        ends.forEach(in: .all, limit: 1) {
+        keysByExpiry.forEach(in: .all, limit: 1) {
             first = ClusterTime(milliseconds: Leases.number($0.key.prefix(8)))
             return false
         }
         return first
     }
 
-    /// Why a write does not get what it asks for.
-    enum Refusal: Error { case leaseNotFound, leaseFull }
+    /// Why a write cannot attach its key to a lease.
+    enum AttachError: Error { case leaseNotFound, leaseFull }
 
-    /// What a key's next record hangs on, as a write asks for it.
-    func hold(_ lifetime: Lifetime, for current: Record?, now: ClusterTime) -> Result<Hold, Refusal> {
+    /// The expiry for a key's next record, from the lifetime that a write requests.
+    func expiry(
+        _ lifetime: Lifetime, for current: Record?, now: ClusterTime
+    ) -> Result<KeyExpiry, AttachError> {
         switch lifetime {
         case .unbounded: return .success(.none)
         case .ttl(let milliseconds):
-            return .success(Hold(end: ClusterTime(milliseconds: now.milliseconds + milliseconds)))
+            return .success(KeyExpiry(end: ClusterTime(milliseconds: now.milliseconds + milliseconds)))
         case .lease(let id):
             guard let lease = lease(id) else { return .failure(.leaseNotFound) }
             guard lease.keyCount < Lease.keysMax || current?.lease == id else {
                 return .failure(.leaseFull)
             }
-            return .success(Hold(lease: id))
+            return .success(KeyExpiry(lease: id))
         }
     }
 
-    /// A new lease, without keys.
+    /// Adds a lease without keys.
     mutating func grant(_ id: UInt64, ttlMilliseconds: UInt64) { set(id, ttlMilliseconds, keyCount: 0) }
 
-    /// Forgets a lease that holds no key any more.
-    mutating func remove(_ id: UInt64) { granted.remove(Leases.bytes(id).span) }
+    /// Removes a lease, but not its keys.
+    mutating func remove(_ id: UInt64) { leasesByID.remove(Leases.bytes(id).span) }
 
-    /// A key's record is replaced by another of the same key, comes to be, or goes.
-    mutating func move(from old: Record?, to new: Record?) {
-        let (before, after) = (old?.hold ?? .none, new?.hold ?? .none)
+    /// Updates the indexes after a key's record was added, replaced or removed.
+    mutating func updateIndexes(from old: Record?, to new: Record?) {
+        let (before, after) = (old?.expiry ?? .none, new?.expiry ?? .none)
         if before == after { return }
-        if let old { release(old, before) }
-        if let new { take(new, after) }
+        if let old { removeEntry(old, before) }
+        if let new { addEntry(new, after) }
     }
 
-    private mutating func take(_ record: Record, _ hold: Hold) {
-        if let end = hold.end {
-            ends.put(Leases.place(end.milliseconds, record))
-        } else if hold != .none {
-            held.put(Leases.place(hold.lease, record))
-            count(hold.lease, by: 1)
+    private mutating func addEntry(_ record: Record, _ expiry: KeyExpiry) {
+        if let end = expiry.end {
+            keysByExpiry.put(Leases.entry(end.milliseconds, record))
+        } else if expiry != .none {
+            keysByLease.put(Leases.entry(expiry.lease, record))
+            count(expiry.lease, by: 1)
         }
     }
 
-    private mutating func release(_ record: Record, _ hold: Hold) {
-        if let end = hold.end {
-            Leases.place(end.milliseconds, record).withKey { _ = ends.remove($0) }
-        } else if hold != .none {
-            Leases.place(hold.lease, record).withKey { _ = held.remove($0) }
-            count(hold.lease, by: -1)
+    private mutating func removeEntry(_ record: Record, _ expiry: KeyExpiry) {
+        if let end = expiry.end {
+            Leases.entry(end.milliseconds, record).withKey { _ = keysByExpiry.remove($0) }
+        } else if expiry != .none {
+            Leases.entry(expiry.lease, record).withKey { _ = keysByLease.remove($0) }
+            count(expiry.lease, by: -1)
         }
     }
 
-    private mutating func count(_ id: UInt64, by change: Int) {
+    /// Adds `change` to the number of a lease's keys, if the lease exists.
+    mutating func count(_ id: UInt64, by change: Int) {
         guard let lease = lease(id) else { return }
         set(id, lease.ttlMilliseconds, keyCount: lease.keyCount + change)
     }
 
     private mutating func set(_ id: UInt64, _ ttlMilliseconds: UInt64, keyCount: Int) {
         let value = Leases.bytes(ttlMilliseconds) + Leases.bytes(UInt64(keyCount))
-        granted.put(Leases.record(Leases.bytes(id), value))
+        leasesByID.put(Leases.record(Leases.bytes(id), value))
     }
 }
 
@@ -140,8 +146,8 @@ extension Leases {
             keyCount: Int(number(value.suffix(8))))
     }
 
-    /// What stands in `held` or `ends` for a key.
-    private static func place(_ number: UInt64, _ record: Record) -> Record {
+    /// An entry of `keysByLease` or `keysByExpiry`.
+    private static func entry(_ number: UInt64, _ record: Record) -> Record {
         Leases.record(bytes(number) + record.key, [])
     }
 
@@ -151,7 +157,7 @@ extension Leases {
             createdRevision: .empty, version: 1)
     }
 
-    /// The number so that the order of bytes is that of numbers.
+    /// The number in big-endian bytes, which sort as the numbers do.
     static func bytes(_ number: UInt64) -> [UInt8] {
         var bytes: [UInt8] = []
         append(number, to: &bytes)

@@ -1,25 +1,25 @@
-// What a write may demand of the key it is about to change: If-Match and If-None-Match (RFC 9110 §13.1).
+// Conditions of a write on its key: If-Match and If-None-Match (RFC 9110 §13.1).
 
-/// The conditions of one request on one key, decided when the write is applied and not before.
+/// The conditions of one request on one key. They are checked when the write is applied, not before.
 ///
-/// A key's entity tag is its revision. Tags that are no revision number are kept as "matches nothing", so a
-/// list of foreign tags still makes `If-Match` fail.
+/// A key's entity tag is its revision. Tags that are not revisions match nothing, so `If-Match` fails if its
+/// list has no other tags.
 public struct Precondition: Equatable, Sendable {
-    /// What one header field lists.
+    /// The tags of one header field.
     public enum Tags: Equatable, Sendable {
-        /// The field is not there.
+        /// The field is absent.
         case absent
         /// `*`: any current revision.
         case any
-        /// One tag; the usual case, and free of allocation.
+        /// One tag. This is the usual case, and needs no allocation.
         case one(Revision)
         /// Any number of tags; an empty list matches nothing.
         case list([Revision])
     }
 
-    /// `If-Match`: the key's revision must be among these. It holds strong tags only.
+    /// `If-Match`: the key's revision must be one of these. It has only strong tags.
     public var ifMatch: Tags
-    /// `If-None-Match`: the key's revision must not be among these.
+    /// `If-None-Match`: the key's revision must not be one of these.
     public var ifNoneMatch: Tags
 
     @inlinable public init(ifMatch: Tags = .absent, ifNoneMatch: Tags = .absent) {
@@ -27,35 +27,35 @@ public struct Precondition: Equatable, Sendable {
         self.ifNoneMatch = ifNoneMatch
     }
 
-    /// No condition at all.
+    /// No condition.
     @inlinable public static var none: Precondition { Precondition() }
 
-    /// Whether the request demands nothing.
+    /// Whether there is no condition.
     @inlinable public var isEmpty: Bool { ifMatch.isAbsent && ifNoneMatch.isAbsent }
 
-    /// Adds one tag of an `If-Match` field: the text between the quotes, and whether `W/` stood before it.
+    /// Adds a tag of an `If-Match` field: the text between the quotes, and whether `W/` was before it.
     ///
     /// The comparison is strong, so a weak tag matches nothing (RFC 9110 §13.1.1).
     public mutating func addIfMatch(tag: Span<UInt8>, isWeak: Bool) {
         ifMatch.add(isWeak ? nil : Revision(tag: tag))
     }
 
-    /// Adds one tag of an `If-None-Match` field. The comparison is weak: `W/"7"` and `"7"` are one.
+    /// Adds a tag of an `If-None-Match` field. The comparison is weak: `W/"7"` equals `"7"`.
     public mutating func addIfNoneMatch(tag: Span<UInt8>, isWeak: Bool) {
         ifNoneMatch.add(Revision(tag: tag))
     }
 
-    /// Whether `If-Match` lets a request through whose key has this revision, or is absent.
+    /// Whether `If-Match` allows the request. `current` is the key's revision, or nil if it is absent.
     @inlinable public func ifMatchHolds(current: Revision?) -> Bool {
         ifMatch.isAbsent || ifMatch.matches(current)
     }
 
-    /// Whether `If-None-Match` lets a request through whose key has this revision, or is absent.
+    /// Whether `If-None-Match` allows the request. `current` is the key's revision, or nil if it is absent.
     @inlinable public func ifNoneMatchHolds(current: Revision?) -> Bool {
         ifNoneMatch.isAbsent || !ifNoneMatch.matches(current)
     }
 
-    /// Whether both fields let a write through.
+    /// Whether both fields allow the write.
     @inlinable public func holds(current: Revision?) -> Bool {
         ifMatchHolds(current: current) && ifNoneMatchHolds(current: current)
     }
@@ -80,7 +80,7 @@ extension Precondition.Tags {
         }
     }
 
-    /// Adds a tag; `nil` is one that matches nothing. `*` stays `*`.
+    /// Adds a tag. `nil` stands for a tag that matches nothing. `*` stays `*`.
     @inlinable public mutating func add(_ revision: Revision?) {
         switch self {
         case .absent: self = revision.map { .one($0) } ?? .list([])
@@ -97,7 +97,7 @@ extension Precondition.Tags {
 }
 
 extension Revision {
-    /// Reads the text between an entity tag's quotes; `nil` if this store can never have given such a tag.
+    /// Parses the text between an entity tag's quotes; `nil` if it cannot be a tag of this store.
     public init?(tag: Span<UInt8>) {
         guard !tag.isEmpty, tag.count <= 16, tag[0] != UInt8(ascii: "0") else { return nil }
         var value: UInt64 = 0

@@ -1,46 +1,52 @@
-// One key with its value and numbers, immutable, in a single allocation of exact size.
-internal import JSON
+// A key with its value and metadata, immutable, in one allocation.
 
-/// A key as it stands in the store: bytes, content type, revisions, version, lease.
+/// A key in the store, with its value, content type, revisions, version and expiry.
 ///
-/// A record never changes: a new value is a new record, so frozen copies of the store and other threads may
-/// hold it. Unchecked because `ManagedBuffer` is not `Sendable`; its memory is written in `init` only.
+/// A record never changes: each write creates a new one. So copies of the store, and other threads, may hold
+/// it. The conformance is unchecked because `ManagedBuffer` is not `Sendable`. Its memory is written only in
+/// `init`.
 public struct Record: @unchecked Sendable {
     @usableFromInline let storage: RecordStorage
 
-    /// The header, read without the check for exclusive access that `ManagedBuffer.header` makes.
-    @inlinable @inline(__always) var numbers: RecordHeader {
+    /// The header. Unlike `ManagedBuffer.header`, this does not check for exclusive access.
+    @inlinable @inline(__always) var header: RecordHeader {
         unsafe storage.withUnsafeMutablePointerToHeader { unsafe $0.pointee }
     }
 
-    /// The revision at which the key came to be.
-    @inlinable public var createdRevision: Revision { numbers.createdRevision }
+    /// The revision at which the key was created.
+    @inlinable public var createdRevision: Revision { header.createdRevision }
     /// The revision of the last write; the key's entity tag.
-    @inlinable public var revision: Revision { numbers.revision }
-    /// 1 for the first write since the key came to be, and one more for each.
-    @inlinable public var version: UInt64 { numbers.version }
-    /// What the key's life hangs on.
-    @inlinable public var hold: Hold { numbers.hold }
-    /// The lease that keeps the key; 0 for none.
-    @inlinable public var lease: UInt64 { numbers.hold.lease }
+    @inlinable public var revision: Revision { header.revision }
+    /// The number of writes since the key was created. The first one counts.
+    @inlinable public var version: UInt64 { header.version }
+    /// When the key expires.
+    @inlinable public var expiry: KeyExpiry { header.expiry }
+    /// The lease to which the key is attached; 0 for none.
+    @inlinable public var lease: UInt64 { header.expiry.lease }
     /// The length of the key in bytes.
-    @inlinable public var keyCount: Int { Int(numbers.keyCount) }
+    @inlinable public var keyCount: Int { Int(header.keyCount) }
     /// The length of the value in bytes.
-    @inlinable public var valueCount: Int { Int(numbers.valueCount) }
+    @inlinable public var valueCount: Int { Int(header.valueCount) }
     /// The length of the content type in bytes; 0 stands for `application/octet-stream`.
-    @inlinable public var contentTypeCount: Int { Int(numbers.contentTypeCount) }
+    @inlinable public var contentTypeCount: Int { Int(header.contentTypeCount) }
+
+    /// The length of the key, the content type and the value, which follow each other.
+    var byteCount: Int {
+        let header = self.header
+        return Int(header.keyCount) + Int(header.contentTypeCount) + Int(header.valueCount)
+    }
 
     /// Copies a key, its content type and value into one allocation.
     ///
-    /// Precondition: `key` has at most 1,032 bytes (a key's 1,024, and a number's 8 before it in the trees
-    /// that lead to keys), `contentType` 255, `value` 2^32−1.
+    /// Precondition: `key` has at most 1,032 bytes, `contentType` 255, and `value` 2^32−1. (Keys have up to
+    /// 1,024 bytes, and the indexes of expiring keys add a number of 8 bytes.)
     public init(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
-        revision: Revision, createdRevision: Revision, version: UInt64, hold: Hold = .none
+        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none
     ) {
         precondition(key.count <= Command.keyBytesMax + 8, "a key is too long")
         let header = RecordHeader(
-            createdRevision: createdRevision, revision: revision, version: version, hold: hold,
+            createdRevision: createdRevision, revision: revision, version: version, expiry: expiry,
             valueCount: UInt32(value.count), keyCount: UInt16(key.count),
             contentTypeCount: UInt8(contentType.count))
         let byteCount = key.count + contentType.count + value.count
@@ -60,36 +66,27 @@ public struct Record: @unchecked Sendable {
         }
     }
 
-    /// Lends the key's bytes.
+    /// Calls `body` with the key's bytes.
     @inlinable public func withKey<R, E: Error>(_ body: (Span<UInt8>) throws(E) -> R) throws(E) -> R {
         try withBytes(from: 0, count: keyCount, body)
     }
 
-    /// Lends the value's bytes.
+    /// Calls `body` with the value's bytes.
     @inlinable public func withValue<R, E: Error>(_ body: (Span<UInt8>) throws(E) -> R) throws(E) -> R {
         try withBytes(from: keyCount + contentTypeCount, count: valueCount, body)
     }
 
-    /// Lends the content type; empty means `application/octet-stream`.
+    /// Calls `body` with the content type. It is empty for `application/octet-stream`.
     @inlinable public func withContentType<R, E: Error>(
         _ body: (Span<UInt8>) throws(E) -> R
     ) throws(E) -> R {
         try withBytes(from: keyCount, count: contentTypeCount, body)
     }
 
-    /// Appends the content type that the value is served with, the default too.
-    public func appendContentType(to out: inout [UInt8]) {
-        if contentTypeCount == 0 {
-            out.append(literal: Command.contentTypeDefault)
-        } else {
-            withContentType { out.append(bytes: $0) }
-        }
-    }
-
-    /// The key as an array of its own; where a copy is wanted anyway.
+    /// A copy of the key.
     public var key: [UInt8] { copy(from: 0, count: keyCount) }
 
-    /// The value as an array of its own; where a copy is wanted anyway.
+    /// A copy of the value.
     public var value: [UInt8] { copy(from: keyCount + contentTypeCount, count: valueCount) }
 
     private func copy(from offset: Int, count: Int) -> [UInt8] {
@@ -107,7 +104,7 @@ public struct Record: @unchecked Sendable {
         }
     }
 
-    /// The key's bytes; valid while somebody holds this record.
+    /// The key's bytes. They are valid only while this record is held.
     @inline(__always)
     var keyBytes: KeyBytes {
         unsafe storage.withUnsafeMutablePointers { header, start in
@@ -116,15 +113,15 @@ public struct Record: @unchecked Sendable {
     }
 }
 
-/// A record's memory: a header, then key, content type and value without a gap.
+/// A record's memory: the header, then key, content type and value without gaps.
 @usableFromInline final class RecordStorage: ManagedBuffer<RecordHeader, UInt8> {}
 
-/// A record's numbers.
+/// A record's metadata.
 @usableFromInline struct RecordHeader {
     @usableFromInline let createdRevision: Revision
     @usableFromInline let revision: Revision
     @usableFromInline let version: UInt64
-    @usableFromInline let hold: Hold
+    @usableFromInline let expiry: KeyExpiry
     @usableFromInline let valueCount: UInt32
     @usableFromInline let keyCount: UInt16
     @usableFromInline let contentTypeCount: UInt8

@@ -1,20 +1,20 @@
-// A kept answer read back from its JSON; anything that is not what the encoder writes is none.
+// Decodes replies that are stored under idempotency keys.
 internal import JSON
 
 extension Reply {
-    /// The reply that is kept, whole; nil if its JSON is none that the encoder writes.
-    init?(_ kept: KeptAnswer) {
+    /// Decodes a stored reply; nil if its JSON is not from the encoder.
+    init?(_ stored: StoredReply) {
         var reader = CommandReader()
         do throws(MalformedCommand) {
-            self = try reader.readReply(kept.reply.span, kept.at)
+            self = try reader.readReply(stored.reply.span, stored.at)
         } catch {
             return nil
         }
     }
 }
 
-/// The numbers and flags of an object: a reply has no others.
-private struct Numbers {
+/// The numbers and flags in a reply's object.
+private struct ReplyMembers {
     var created: Bool?
     var revision, createdRevision, version, count, current, lease, ttl: UInt64?
 }
@@ -32,7 +32,7 @@ extension CommandReader {
             reply = .leaseExists
             guard try next(bytes) == .boolean(true) else { throw MalformedCommand() }
         } else if name.equals("leaseNotFound", in: bytes) {
-            reply = .leaseNotFound(at: try placeOfPut(bytes))
+            reply = .leaseNotFound(at: try positionOfPut(bytes))
         } else {
             reply = try read(name, try readNumbers(bytes), bytes)
         }
@@ -41,7 +41,7 @@ extension CommandReader {
     }
 
     private func read(
-        _ name: Text, _ numbers: Numbers, _ bytes: Span<UInt8>
+        _ name: JSONString, _ numbers: ReplyMembers, _ bytes: Span<UInt8>
     ) throws(MalformedCommand) -> Reply {
         if name.equals("written", in: bytes), let created = numbers.created, let revision = numbers.revision,
             let createdRevision = numbers.createdRevision, let version = numbers.version
@@ -67,8 +67,8 @@ extension CommandReader {
         throw MalformedCommand()
     }
 
-    private mutating func readNumbers(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Numbers {
-        var numbers = Numbers()
+    private mutating func readNumbers(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ReplyMembers {
+        var numbers = ReplyMembers()
         try expectObject(bytes)
         while let name = try nextName(bytes) {
             if name.equals("created", in: bytes) {
@@ -101,8 +101,10 @@ extension CommandReader {
 
     // MARK: Transactions
 
-    /// Which put of a transaction it is about; `true` where there is but one.
-    private mutating func placeOfPut(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Transaction.Place? {
+    /// Reads the position of a put in a transaction. `true` stands for a put without a transaction.
+    private mutating func positionOfPut(
+        _ bytes: Span<UInt8>
+    ) throws(MalformedCommand) -> Transaction.OperationPosition? {
         let token = try next(bytes)
         if token == .boolean(true) { return nil }
         guard token == .objectStart, let name = try nextName(bytes) else { throw MalformedCommand() }
@@ -110,7 +112,7 @@ extension CommandReader {
         guard isThen || name.equals("else", in: bytes) else { throw MalformedCommand() }
         let number = try number(bytes)
         guard number < Transaction.operationsMax, try nextName(bytes) == nil else { throw MalformedCommand() }
-        return Transaction.Place(isThen: isThen, number: Int(number), .put)
+        return Transaction.OperationPosition(isThen: isThen, number: Int(number), .put)
     }
 
     private mutating func readTransactionReply(
@@ -164,7 +166,7 @@ extension CommandReader {
                     guard let record = try readRecord(bytes) else { throw MalformedCommand() }
                     records.append(record)
                 }
-                result = .listed(records, isMore: isMore)
+                result = .listed(ListedRecords(records), isMore: isMore)
             } else {
                 throw MalformedCommand()
             }
@@ -173,13 +175,13 @@ extension CommandReader {
         return result
     }
 
-    /// The rest of an object that has begun; nil if it is empty.
+    /// Reads the rest of a record's object; nil if the object is empty.
     private mutating func readRecord(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Record? {
         var key: [UInt8] = []
         var value: [UInt8] = []
         var type: [UInt8] = []
-        var numbers = Numbers()
-        var hold = Hold.none
+        var numbers = ReplyMembers()
+        var expiry = KeyExpiry.none
         while let name = try nextName(bytes) {
             if name.equals("key", in: bytes) {
                 key = try string(bytes)
@@ -192,9 +194,9 @@ extension CommandReader {
                     text.appendBase64Decoded(from: bytes, to: &value)
                 else { throw MalformedCommand() }
             } else if name.equals("lease", in: bytes) {
-                hold = Hold(lease: try leaseID(bytes))
+                expiry = KeyExpiry(lease: try leaseID(bytes))
             } else if name.equals("end", in: bytes) {
-                hold = Hold(end: ClusterTime(milliseconds: try number(bytes)))
+                expiry = KeyExpiry(end: ClusterTime(milliseconds: try number(bytes)))
             } else if name.equals("revision", in: bytes) {
                 numbers.revision = try number(bytes)
             } else if name.equals("createdRevision", in: bytes) {
@@ -212,7 +214,7 @@ extension CommandReader {
         else { throw MalformedCommand() }
         return Record(
             key: key.span, value: value.span, contentType: type.span, revision: Revision(revision),
-            createdRevision: Revision(created), version: version, hold: hold)
+            createdRevision: Revision(created), version: version, expiry: expiry)
     }
 
     private mutating func string(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8] {

@@ -1,8 +1,8 @@
-// What is kept of an answer under an idempotency key: the reply as one JSON object (Interface §6).
+// Encodes replies that are stored under idempotency keys (Interface §6).
 internal import JSON
 
 extension Reply {
-    /// Appends the reply, one that is kept, as JSON.
+    /// Appends a reply of a kind that is stored, as JSON.
     ///
     /// ```json
     /// {"written":{"created":true,"revision":7,"createdRevision":7,"version":1}}
@@ -39,11 +39,11 @@ extension Reply {
             out.append(literal: "}}")
         case .leaseExists: out.append(literal: "{\"leaseExists\":true}")
         case .leaseNotFound(nil): out.append(literal: "{\"leaseNotFound\":true}")
-        case .leaseNotFound(let place?):
-            // Only a put asks for a lease, so its kind need not be told.
+        case .leaseNotFound(let position?):
+            // Only puts can have a lease, so the kind of the operation is not stored.
             out.append(
-                literal: place.isThen ? "{\"leaseNotFound\":{\"then\":" : "{\"leaseNotFound\":{\"else\":")
-            out.append(decimal: UInt64(place.number))
+                literal: position.isThen ? "{\"leaseNotFound\":{\"then\":" : "{\"leaseNotFound\":{\"else\":")
+            out.append(decimal: UInt64(position.number))
             out.append(literal: "}}")
         case .revoked(let lease, let deleted, let revision):
             out.append("{\"revoked\":{\"lease\":\"", lease)
@@ -51,7 +51,7 @@ extension Reply {
             out.append(",\"revision\":", revision.rawValue)
             out.append(literal: "}}")
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .none, .malformed:
-            preconditionFailure("a reply that is not kept")
+            preconditionFailure("a reply that is never stored")
         }
     }
 }
@@ -62,21 +62,21 @@ extension TransactionReply {
         out.append(literal: succeeded ? "true" : "false")
         out.append(",\"revision\":", revision.rawValue)
         out.append(literal: ",\"results\":[")
-        for (place, result) in results.enumerated() {
-            if place > 0 { out.append(UInt8(ascii: ",")) }
+        for (position, result) in results.enumerated() {
+            if position > 0 { out.append(UInt8(ascii: ",")) }
             switch result {
             case .put(let record):
                 out.append(literal: "{\"put\":")
-                out.append(kept: record, isWhole: false)
+                out.append(kept: record, isComplete: false)
             case .got(let record?):
                 out.append(literal: "{\"got\":")
-                out.append(kept: record, isWhole: true)
+                out.append(kept: record, isComplete: true)
             case .got(nil): out.append(literal: "{\"got\":{}")
             case .listed(let records, let isMore):
                 out.append(literal: isMore ? "{\"more\":true,\"listed\":[" : "{\"more\":false,\"listed\":[")
-                for (place, record) in records.enumerated() {
-                    if place > 0 { out.append(UInt8(ascii: ",")) }
-                    out.append(kept: record, isWhole: true)
+                for (position, record) in records.enumerated() {
+                    if position > 0 { out.append(UInt8(ascii: ",")) }
+                    out.append(kept: record, isComplete: true)
                 }
                 out.append(UInt8(ascii: "]"))
             case .deleted(let count): out.append("{\"deleted\":", UInt64(count))
@@ -93,22 +93,22 @@ extension [UInt8] {
         append(decimal: number)
     }
 
-    /// Of a record that was put, the answer tells the key and its numbers only.
-    fileprivate mutating func append(kept record: Record, isWhole: Bool) {
+    /// Appends a record. Responses to puts have no value, type and expiry, so these are omitted.
+    fileprivate mutating func append(kept record: Record, isComplete: Bool) {
         append(literal: "{\"key\":")
         record.withKey { append(jsonString: $0) }
-        if isWhole { record.withValue { Command.append(value: $0, to: &self) } }
-        if record.contentTypeCount > 0, isWhole {
+        if isComplete { record.withValue { Command.append(value: $0, to: &self) } }
+        if record.contentTypeCount > 0, isComplete {
             append(literal: ",\"type\":")
             record.withContentType { append(jsonString: $0) }
         }
         append(",\"revision\":", record.revision.rawValue)
         append(",\"createdRevision\":", record.createdRevision.rawValue)
         append(",\"version\":", record.version)
-        if isWhole, record.lease != 0 {
+        if isComplete, record.lease != 0 {
             append(",\"lease\":\"", record.lease)
             append(UInt8(ascii: "\""))
-        } else if isWhole, let end = record.hold.end {
+        } else if isComplete, let end = record.expiry.end {
             append(",\"end\":", end.milliseconds)
         }
         append(UInt8(ascii: "}"))

@@ -1,52 +1,52 @@
-// What the store answers to one applied command; the same on every node.
+// The store's replies to applied commands, the same on every node.
 
-/// The outcome of one applied command.
+/// The result of one applied command.
 public enum Reply: Equatable, Sendable {
-    /// The value was stored: whether the key was absent before, and the key's numbers from now on.
+    /// The value was stored. `created` says whether the key was absent before.
     case written(created: Bool, revision: Revision, createdRevision: Revision, version: UInt64)
-    /// So many keys were removed; the store's revision after it, which is unchanged where none was.
+    /// Keys were deleted. `revision` is the store's revision after that, unchanged if there were none.
     case deleted(count: Int, revision: Revision)
-    /// A condition did not hold, and nothing changed; the key's revision, if it exists.
+    /// A condition failed, and nothing changed. `current` is the key's revision, if it exists.
     case conditionFailed(current: Revision?)
-    /// A transaction took effect, one branch or the other.
+    /// A transaction took effect, with one of its branches.
     case transacted(TransactionReply)
-    /// More keys would change than may at one revision, and nothing changed: so many, those of a transaction
-    /// up to the operation that is one too much.
-    case tooManyKeys(count: Int, at: Transaction.Place?)
-    /// The lease holds as many keys as it may, and nothing changed.
-    case leaseFull(at: Transaction.Place?)
-    /// What a transaction reads is more than an answer holds, or, of one with an idempotency key, more than
-    /// is kept; and nothing changed.
-    case answerTooLarge(at: Transaction.Place)
+    /// One revision would change too many keys, and nothing changed. For a transaction, `count` includes the
+    /// operations up to the one that exceeds the limit.
+    case tooManyKeys(count: Int, at: Transaction.OperationPosition?)
+    /// The lease has the maximum number of keys, and nothing changed.
+    case leaseFull(at: Transaction.OperationPosition?)
+    /// The results of a transaction exceed the maximum size of a response, or of a stored reply if it has an
+    /// idempotency key. Nothing changed.
+    case answerTooLarge(at: Transaction.OperationPosition)
     /// A lease was granted.
     case granted(lease: UInt64, ttlMilliseconds: UInt64)
-    /// There is a lease of the id that was asked for.
+    /// The requested id belongs to another lease.
     case leaseExists
-    /// There is no such lease, and nothing changed.
-    case leaseNotFound(at: Transaction.Place?)
-    /// A lease is no more, nor are the keys that it held; the store's revision after it.
+    /// The lease does not exist, and nothing changed.
+    case leaseNotFound(at: Transaction.OperationPosition?)
+    /// The lease was revoked, and its keys were deleted. `revision` is the store's revision after that.
     case revoked(lease: UInt64, deleted: Int, revision: Revision)
-    /// What was answered when the same write was first applied, and the store's revision then.
+    /// The write was applied before. This is the stored reply, with the store's revision at that time.
     indirect case replayed(Reply, revision: Revision)
-    /// The idempotency key stands for another request, and nothing changed.
+    /// The idempotency key belongs to another request, and nothing changed.
     case keyReused
-    /// No further idempotency key can be kept, and nothing changed.
+    /// The idempotency table is full, and nothing changed.
     case keysFull
-    /// The entry asked for nothing: a new leader's first.
+    /// The entry had no operation, like a new leader's first entry.
     case none
-    /// The command could not be understood, and nothing changed.
+    /// The command is malformed, and nothing changed.
     case malformed
 }
 
-/// What a transaction came to.
+/// The result of a transaction.
 ///
-/// A class so that other replies stay small; it never changes.
+/// A class, so that other replies stay small. It is immutable.
 public final class TransactionReply: Sendable, Equatable {
-    /// What one operation came to.
+    /// The result of one operation.
     public enum Result: Sendable {
         case put(Record)
         case got(Record?)
-        case listed([Record], isMore: Bool)
+        case listed(ListedRecords, isMore: Bool)
         case deleted(Int)
     }
 
@@ -54,13 +54,18 @@ public final class TransactionReply: Sendable, Equatable {
     public let succeeded: Bool
     /// The store's revision after it.
     public let revision: Revision
-    /// Cluster time when it took effect: what is left of a key's life is told from there, also when the
-    /// answer is given again.
+    /// The cluster time when it took effect. Remaining TTLs are relative to it, so that a repeated response
+    /// is the same.
     public let at: ClusterTime
-    /// One for each operation of the branch.
+    /// One for each operation of the branch; none if no client waits for them.
     public let results: [Result]
+    /// The maximum size of the response; 0 if the reply was not made by this transaction.
+    public let answerBytes: Int
 
-    public init(succeeded: Bool, revision: Revision, at: ClusterTime, results: [Result]) {
+    public init(
+        succeeded: Bool, revision: Revision, at: ClusterTime, results: [Result], answerBytes: Int = 0
+    ) {
+        self.answerBytes = answerBytes
         self.succeeded = succeeded
         self.revision = revision
         self.at = at
@@ -73,7 +78,7 @@ public final class TransactionReply: Sendable, Equatable {
 }
 
 extension TransactionReply.Result: Equatable {
-    /// Records are compared by what they hold.
+    /// Records are compared by their content.
     public static func == (a: Self, b: Self) -> Bool {
         switch (a, b) {
         case (.put(let a), .put(let b)): a.isSame(as: b)
@@ -90,13 +95,7 @@ extension TransactionReply.Result: Equatable {
 extension Record {
     fileprivate func isSame(as other: Record) -> Bool {
         revision == other.revision && createdRevision == other.createdRevision && version == other.version
-            && hold == other.hold && key == other.key && value == other.value
-            && withContentType({ type in other.withContentType { areEqual(type, $0) } })
+            && expiry == other.expiry && key == other.key && value == other.value
+            && withContentType({ type in other.withContentType { compareBytes(type, $0) == 0 } })
     }
-}
-
-private func areEqual(_ a: Span<UInt8>, _ b: Span<UInt8>) -> Bool {
-    guard a.count == b.count else { return false }
-    for i in a.indices where a[i] != b[i] { return false }
-    return true
 }

@@ -1,138 +1,162 @@
-// A store made again from a snapshot: its numbers first, then its records in key order (rule 26).
+// Rebuilds a store from a snapshot: first its metadata, then its records in key order (rule 26).
 
-/// A store on its way back from a snapshot's rows.
+/// A store that is being rebuilt from a snapshot's rows.
 public struct Restoration: ~Copyable {
     private var store = Store()
     private var tree = TreeBuilder()
     private let keepsRecords: Bool
-    /// Where no record is kept, the one before.
+    /// The previous record, if records are not kept.
     private var last: Record?
     private var lastLease: UInt64 = 0
-    private var lastAnswer: UInt64 = 0
-    /// How many records there are so far.
+    private var lastReplyIndex: UInt64 = 0
+    /// The number of stored replies so far.
+    public private(set) var storedReplyCount = 0
+    /// The number of records so far.
     public private(set) var count = 0
-    /// All records are there; nothing but events may follow.
-    private var isTreeWhole = false
+    /// All records were added. Only events may follow.
+    private var isTreeComplete = false
 
-    /// A store without keys that stands where a snapshot's header says.
+    /// Creates a store without keys, with the metadata of a snapshot's header.
     ///
     /// - Parameters:
     ///   - revision: the store's revision.
     ///   - clusterTime: its cluster time.
-    ///   - appliedIndex: the last entry that it has applied.
-    ///   - hash: its chain of hashes.
+    ///   - appliedIndex: the index of the last applied entry.
+    ///   - hash: the state hash.
     ///   - settings: its limits.
-    ///   - floor: the revision after which its history begins; left out, it has none.
-    ///   - keepsRecords: otherwise records are checked in the same way, and the store stays empty.
+    ///   - floor: the revision after which its history begins; nil if there is no history.
+    ///   - keepsRecords: if false, records are checked, but the store stays empty.
     public init(
         revision: Revision, clusterTime: ClusterTime, appliedIndex: UInt64, hash: UInt64,
-        settings: Store.Settings = .usual, historyAfter floor: Revision? = nil, keepsRecords: Bool = true
+        settings: Store.Settings = .standard, historyAfter floor: Revision? = nil, keepsRecords: Bool = true
     ) {
         self.keepsRecords = keepsRecords
-        store.history = History(after: floor ?? revision, limits: settings)
+        store.history = EventHistory(after: floor ?? revision, limits: settings)
         store.revision = revision
         store.clusterTime = clusterTime
         store.appliedIndex = appliedIndex
-        store.chain = StateHash(hash)
+        store.stateHash = StateHash(hash)
     }
 
-    /// How many leases there are so far, and how many answers.
+    /// The number of leases so far.
     public var leaseCount: Int { store.leaseCount }
-    public var answerCount: Int { store.answerCount }
 
-    /// Adds the next lease, whose id must be larger than all others'; leases come before the keys they hold.
+    /// Adds the next lease. Ids must increase. A lease must be added before its keys.
     ///
-    /// - Returns: false, with nothing changed, if no store can hold it there.
+    /// - Returns: false, with nothing changed, if the lease is invalid here.
     public mutating func add(lease id: UInt64, ttlMilliseconds: UInt64) -> Bool {
         guard (1...Lease.idMax).contains(id), Lease.ttlMilliseconds.contains(ttlMilliseconds),
-            count == 0, answerCount == 0, lastLease < id
+            count == 0, storedReplyCount == 0, lastLease < id
         else { return false }
         lastLease = id
         store.leases.grant(id, ttlMilliseconds: ttlMilliseconds)
         return true
     }
 
-    /// Adds the next answer that is kept, in the order of the entries that were answered.
+    /// Adds the next stored reply, in the order of the entries.
     ///
-    /// - Returns: false, with nothing changed, if no store can hold it there.
-    public mutating func add(_ answer: KeptAnswer, key: [UInt8]) -> Bool {
-        guard (1...Once.keyBytesMax).contains(key.count), lastAnswer < answer.index,
+    /// - Returns: false, with nothing changed, if the reply is invalid here. Duplicate keys are found only at
+    ///   the end, by ``hasDistinctAnswers()``.
+    public mutating func add(_ answer: StoredReply, key: [UInt8]) -> Bool {
+        guard (1...IdempotencyKey.keyBytesMax).contains(key.count), lastReplyIndex < answer.index,
             answer.index <= store.appliedIndex, answer.at <= store.clusterTime,
-            answer.revision <= store.revision, store.answers.kept(key) == nil,
-            Reply(answer) != nil
+            answer.revision <= store.revision, Reply(answer) != nil
         else { return false }
-        lastAnswer = answer.index
-        store.answers.keep(key, answer)
+        lastReplyIndex = answer.index
+        storedReplyCount += 1
+        if keepsRecords { store.storedReplies.append(key, answer) }
         return true
     }
 
-    /// The bytes of their keys and values.
+    /// Whether all idempotency keys are distinct. Call this before ``finish()`` if the rows come from
+    /// outside. If records are not kept, it is always true.
+    public mutating func hasDistinctAnswers() -> Bool { store.storedReplies.indexKeys() }
+
+    /// The bytes of all keys and values so far.
     public var bytes: Int { store.bytes }
 
-    /// Adds the next record, whose key must lie after all others.
+    /// Adds the next record. Keys must increase.
     ///
-    /// - Returns: false, with nothing changed, if no store can hold this record there: keys that do not rise,
-    ///   an empty or too long key, revisions out of order or later than the store's, a lease that is not
-    /// there.
+    /// - Returns: false, with nothing changed, if the record is invalid here. Its key may be empty, too long,
+    ///   or not greater than the last one. Its revisions may be out of order, or later than the store's. Its
+    ///   lease may be absent or full.
     public mutating func add(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
-        revision: Revision, createdRevision: Revision, version: UInt64, hold: Hold = .none
+        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none
     ) -> Bool {
-        guard !key.isEmpty, key.count <= Command.keyBytesMax, value.count <= Int(UInt32.max),
-            contentType.count <= Command.contentTypeBytesMax,
-            Revision.empty < createdRevision, createdRevision <= revision, revision <= store.revision,
-            version > 0, version <= revision.rawValue, !isTreeWhole
+        guard !isTreeComplete, revision <= store.revision, Command.isValidKey(key),
+            Self.areValid(value, contentType, revision, createdRevision, version)
         else { return false }
         let record = Record(
             key: key, value: value, contentType: contentType, revision: revision,
-            createdRevision: createdRevision, version: version, hold: hold)
-        guard hold.lease == 0 || store.lease(hold.lease) != nil,
+            createdRevision: createdRevision, version: version, expiry: expiry)
+        // A lease with more keys could never end, because no revision changes so many.
+        guard expiry.lease == 0 || store.lease(expiry.lease).map({ $0.keyCount < Lease.keysMax }) ?? false,
             keepsRecords ? tree.append(record) : follows(record)
         else { return false }
-        if keepsRecords { store.leases.move(from: nil, to: record) }
+        if keepsRecords {
+            store.leases.updateIndexes(from: nil, to: record)
+        } else {
+            store.leases.count(expiry.lease, by: 1)
+        }
         count += 1
         store.bytes += key.count + value.count
         return true
     }
 
+    /// Whether a record can have this content and these numbers.
+    private static func areValid(
+        _ value: Span<UInt8>, _ contentType: Span<UInt8>, _ revision: Revision, _ createdRevision: Revision,
+        _ version: UInt64
+    ) -> Bool {
+        value.count <= Int(UInt32.max) && contentType.count <= Command.contentTypeBytesMax
+            && Revision.empty < createdRevision && createdRevision <= revision
+            && version > 0 && version <= revision.rawValue
+    }
+
+    /// Whether the record's key is greater than all previous ones.
     private mutating func follows(_ record: Record) -> Bool {
         if let last, unsafe last.keyBytes.compare(record.keyBytes) >= 0 { return false }
         last = record
         return true
     }
 
-    /// The store with all that was added.
+    /// The complete store.
+    ///
+    /// - Precondition: all idempotency keys are distinct.
     public consuming func finish() -> Store {
         endRecords()
+        let areDistinct = store.storedReplies.indexKeys()
+        precondition(areDistinct, "two replies have the same idempotency key")
         return store
     }
 
-    /// No further record comes.
+    /// Builds the tree. No further records may follow.
     private mutating func endRecords() {
-        guard !isTreeWhole else { return }
-        isTreeWhole = true
-        var whole = TreeBuilder()
-        swap(&whole, &tree)
-        store.tree = whole.finish()
+        guard !isTreeComplete else { return }
+        isTreeComplete = true
+        var builder = TreeBuilder()
+        swap(&builder, &tree)
+        store.tree = builder.finish()
     }
 }
 
 // MARK: - Events
 
 extension Restoration {
-    /// How many events there are so far.
+    /// The number of events so far.
     public var eventsCount: Int { store.history.count }
 
-    /// Whether the events that were added lead up to the store's revision without a gap.
-    public var isHistoryWhole: Bool { store.history.last == store.revision }
+    /// Whether the events lead up to the store's revision without a gap.
+    public var isHistoryComplete: Bool { store.history.last == store.revision }
 
-    /// Adds the next event: that a key was put, and is since then as it stands among the records.
+    /// Adds the next event: the put of a record that is still current.
     ///
-    /// - Returns: false, with nothing changed, if there is no such record, or no store can have this event
-    ///   there. Where no records are kept, the first is not looked for.
+    /// - Returns: false, with nothing changed, if there is no such record, or if the event is invalid here.
+    ///   If records are not kept, the record is not checked.
     public mutating func addPut(key: Span<UInt8>, revision: Revision) -> Bool {
         endRecords()
-        guard isNext(revision), isKey(key) else { return false }
+        guard isNext(revision), Command.isValidKey(key) else { return false }
         guard keepsRecords else {
             store.history.append(.put, key: key, at: revision)
             return true
@@ -142,16 +166,14 @@ extension Restoration {
         return true
     }
 
-    /// Adds the next event: that a key was put as it is not any more.
+    /// Adds the next event: the put of a record that was replaced or removed later.
     public mutating func addPut(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
-        revision: Revision, createdRevision: Revision, version: UInt64, hold: Hold = .none
+        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none
     ) -> Bool {
         endRecords()
-        guard isNext(revision), isKey(key), value.count <= Int(UInt32.max),
-            contentType.count <= Command.contentTypeBytesMax,
-            Revision.empty < createdRevision, createdRevision <= revision,
-            version > 0, version <= revision.rawValue
+        guard isNext(revision), Command.isValidKey(key),
+            Self.areValid(value, contentType, revision, createdRevision, version)
         else { return false }
         guard keepsRecords else {
             store.history.append(.put, key: key, at: revision)
@@ -160,14 +182,14 @@ extension Restoration {
         store.history.append(
             Record(
                 key: key, value: value, contentType: contentType, revision: revision,
-                createdRevision: createdRevision, version: version, hold: hold))
+                createdRevision: createdRevision, version: version, expiry: expiry))
         return true
     }
 
-    /// Adds the next event: that a key went, in one way or the other.
-    public mutating func addGone(_ kind: Event.Kind, key: Span<UInt8>, revision: Revision) -> Bool {
+    /// Adds the next event: the deletion or the expiry of a key.
+    public mutating func addRemoval(_ kind: Event.Kind, key: Span<UInt8>, revision: Revision) -> Bool {
         endRecords()
-        guard isNext(revision), isKey(key), kind != .put else { return false }
+        guard isNext(revision), Command.isValidKey(key), kind != .put else { return false }
         store.history.append(kind, key: key, at: revision)
         return true
     }
@@ -177,6 +199,4 @@ extension Restoration {
         guard revision <= store.revision else { return false }
         return revision == history.last.next || revision == history.last && history.count > 0
     }
-
-    private func isKey(_ key: Span<UInt8>) -> Bool { !key.isEmpty && key.count <= Command.keyBytesMax }
 }

@@ -1,17 +1,18 @@
-// The chain of hashes over what every applied entry did (rule 25): the same in every process.
+// A running hash of the effects of all applied entries (rule 25), the same in every process.
 
-/// A 64-bit chain: each step is a bijection of the state before it, so stores that once differed keep
-/// different hashes while they apply the same.
+/// A 64-bit hash chain. Each step is a bijection of the previous value. So stores that differed once keep
+/// different hashes while they apply the same entries.
 ///
-/// It guards against faults, not against a forger. (`Hasher` is no choice: each process seeds it anew.)
+/// It detects faults, not forgery. (`Hasher` is not suitable, because each process seeds it differently.)
 struct StateHash: Equatable, Sendable {
-    /// What an entry did; the numbers are part of what the hash means.
-    enum Effect: UInt64 {
+    /// The effect of an entry. The raw values are part of the hash, so they must not change.
+    enum EntryEffect: UInt64 {
         case none = 1
         case put, delete, conditionFailed, malformed
-        /// A range was deleted; a transaction took one branch or the other; or nothing, for it was too large.
+        /// A range was deleted; a transaction took one of its branches; a request was refused, and changed
+        /// nothing.
         case deleteRange, then, otherwise, refused
-        /// A lease came or went, keys or leases ran out; a write was asked for again under its own key.
+        /// A lease was granted or revoked; leases or keys expired; a repeated write got its stored reply.
         case grant, revoke, expire, replayed
         /// The store's limits were set.
         case settings = 32
@@ -23,12 +24,12 @@ struct StateHash: Equatable, Sendable {
 
     @inline(__always)
     mutating func mix(_ word: UInt64) {
-        // An odd multiplier and a shift to the right: both can be undone, so nothing is lost.
+        // An odd multiplier and a shift to the right are both invertible, so no information is lost.
         value = (value ^ word) &* 0x9FB2_1C65_1E98_DF25
         value ^= value &>> 32
     }
 
-    mutating func mix(_ effect: Effect, index: UInt64, at: ClusterTime) {
+    mutating func mix(_ effect: EntryEffect, index: UInt64, at: ClusterTime) {
         mix(index)
         mix(at.milliseconds)
         mix(effect.rawValue)
@@ -38,13 +39,13 @@ struct StateHash: Equatable, Sendable {
         mix(record.revision.rawValue)
         mix(record.createdRevision.rawValue)
         mix(record.version)
-        mix(record.hold.rawValue)
+        mix(record.expiry.rawValue)
         record.withKey { mix($0) }
         record.withContentType { mix($0) }
         record.withValue { mix($0) }
     }
 
-    /// Mixes the count and the bytes, eight at a time, little-endian, zeros after the last.
+    /// Mixes in the count, then the bytes as little-endian words. The last word is padded with zeros.
     mutating func mix(_ bytes: Span<UInt8>) {
         mix(UInt64(bytes.count))
         unsafe bytes.withUnsafeBytes { bytes in

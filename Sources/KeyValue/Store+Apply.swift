@@ -1,30 +1,42 @@
-// One entry of the log applied to the store (rule 20): deterministic, and never trapping.
+// Applies log entries to the store (rule 20).
 internal import JSON
 
 extension Store {
-    /// Applies the command of the log's entry `index`. Never traps, whatever the bytes are.
+    /// Applies the command of log entry `index`. No input can stop the process.
     ///
-    /// A command that cannot be understood changes no key, no revision and no clock; all nodes see it alike.
+    /// A malformed command changes no key, revision or clock, on any node.
     ///
-    /// Precondition: `index` lies after ``appliedIndex``; entries that are not commands may be left out.
-    public mutating func apply(_ command: Span<UInt8>, index: UInt64) -> Reply {
-        precondition(index > appliedIndex, "an entry is applied once, and in order")
+    /// Precondition: `index` is greater than ``appliedIndex``. Entries that are not commands may be skipped.
+    ///
+    /// - Parameters:
+    ///   - command: the entry's command.
+    ///   - index: the entry's index.
+    ///   - isAwaited: whether a client may wait for the reply. Otherwise a transaction's reply has no
+    ///     results.
+    /// - Returns: the reply, the same on all members except for a transaction's results.
+    public mutating func apply(_ command: Span<UInt8>, index: UInt64, isAwaited: Bool = true) -> Reply {
+        precondition(index > appliedIndex, "entries are applied once, and in order")
         appliedIndex = index
-        if let (at, put) = CommandReader.readUsualPut(command) { return apply(put, command, at) }
-        let read: CommandReader.Entry
+        if let (at, put) = CommandReader.readSimplePut(command) { return apply(put, command, at) }
+        let read: CommandReader.ParsedCommand
         do throws(MalformedCommand) {
             read = try CommandReader.read(command)
         } catch {
             return malformed()
         }
-        guard let once = read.once else { return apply(read.operation, command, read.at) }
-        return apply(once, read.at) { store in
-            store.apply(read.operation, command, read.at, answerBytesMax: Once.answerBytesMax)
+        guard let idempotencyKey = read.idempotencyKey else {
+            return apply(read.operation, command, read.at, hasResults: isAwaited)
+        }
+        return apply(idempotencyKey, read.at) { store in
+            // The reply is stored on every member.
+            store.apply(
+                read.operation, command, read.at, hasResults: true,
+                answerBytesMax: IdempotencyKey.answerBytesMax)
         }
     }
 
     private mutating func apply(
-        _ operation: Operation, _ command: Span<UInt8>, _ at: ClusterTime,
+        _ operation: ParsedOperation, _ command: Span<UInt8>, _ at: ClusterTime, hasResults: Bool,
         answerBytesMax: Int = Transaction.answerBytesMax
     ) -> Reply {
         switch operation {
@@ -34,7 +46,8 @@ extension Store {
         case .put(let put): return apply(put, command, at)
         case .delete(let delete): return apply(delete, command, at)
         case .deleteRange(let range): return apply(range, at)
-        case .transaction(let branches): return apply(branches, command, at, answerBytesMax: answerBytesMax)
+        case .transaction(let branches):
+            return apply(branches, command, at, hasResults: hasResults, answerBytesMax: answerBytesMax)
         case .settings(let settings): return apply(settings, at)
         case .grant(let id, let ttl): return grant(id, ttlMilliseconds: ttl, at)
         case .revoke(let id): return revoke(id, at)
@@ -42,14 +55,14 @@ extension Store {
         }
     }
 
-    /// Takes over the stamp of a command that is well formed; the clock never goes back (rule 21).
+    /// Advances cluster time to the stamp of a valid command. Cluster time never goes back (rule 21).
     mutating func advance(to at: ClusterTime) { clusterTime = max(clusterTime, at) }
 
     mutating func malformed() -> Reply { finish(.malformed, .malformed) }
 
-    /// Mixes an entry that changed no key into the hash.
-    mutating func finish(_ effect: StateHash.Effect, _ reply: Reply) -> Reply {
-        chain.mix(effect, index: appliedIndex, at: clusterTime)
+    /// Adds an entry that changed no key to the state hash.
+    mutating func finish(_ effect: StateHash.EntryEffect, _ reply: Reply) -> Reply {
+        stateHash.mix(effect, index: appliedIndex, at: clusterTime)
         return reply
     }
 }
@@ -57,7 +70,7 @@ extension Store {
 // MARK: - Put
 
 extension Store {
-    private mutating func apply(_ put: Operation.Put, _ command: Span<UInt8>, _ at: ClusterTime) -> Reply {
+    private mutating func apply(_ put: ParsedPut, _ command: Span<UInt8>, _ at: ClusterTime) -> Reply {
         if put.isPlain {
             return self.put(
                 key: command.extracting(put.key.range), value: command.extracting(put.value.range),
@@ -77,7 +90,7 @@ extension Store {
         let reply = self.put(
             key: plain.span.extracting(0..<keyEnd), value: plain.span.extracting(typeEnd..<plain.count),
             contentType: plain.span.extracting(keyEnd..<typeEnd), put.precondition, put.lifetime, at)
-        giveBack(&plain)
+        returnScratch(&plain)
         return reply
     }
 
@@ -85,7 +98,8 @@ extension Store {
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>, _ precondition: Precondition,
         _ lifetime: Lifetime, _ at: ClusterTime
     ) -> Reply {
-        guard isKey(key), contentType.count <= Command.contentTypeBytesMax, value.count <= Int(UInt32.max),
+        guard Command.isValidKey(key), contentType.count <= Command.contentTypeBytesMax,
+            value.count <= Int(UInt32.max),
             revision < .largest
         else { return malformed() }
         advance(to: at)
@@ -95,10 +109,10 @@ extension Store {
                 return finish(.conditionFailed, .conditionFailed(current: current))
             }
         }
-        var hold = Hold.none
+        var expiry = KeyExpiry.none
         if lifetime != .unbounded {
-            switch leases.hold(lifetime, for: tree.record(key), now: clusterTime) {
-            case .success(let asked): hold = asked
+            switch leases.expiry(lifetime, for: tree.record(key), now: clusterTime) {
+            case .success(let requested): expiry = requested
             case .failure(.leaseNotFound): return finish(.refused, .leaseNotFound(at: nil))
             case .failure(.leaseFull): return finish(.refused, .leaseFull(at: nil))
             }
@@ -110,11 +124,11 @@ extension Store {
             let record = Record(
                 key: key, value: value, contentType: contentType, revision: revision,
                 createdRevision: current?.createdRevision ?? revision, version: (current?.version ?? 0) + 1,
-                hold: hold)
-            if (current?.hold ?? .none) != hold { leases.move(from: current, to: record) }
+                expiry: expiry)
+            if (current?.expiry ?? .none) != expiry { leases.updateIndexes(from: current, to: record) }
             bytes += value.count - (current?.valueCount ?? -key.count)
-            chain.mix(.put, index: appliedIndex, at: clusterTime)
-            chain.mix(record)
+            stateHash.mix(.put, index: appliedIndex, at: clusterTime)
+            stateHash.mix(record)
             history.append(record)
             reply = .written(
                 created: current == nil, revision: revision, createdRevision: record.createdRevision,
@@ -123,15 +137,13 @@ extension Store {
         }
         return reply
     }
-
-    private func isKey(_ key: Span<UInt8>) -> Bool { !key.isEmpty && key.count <= Command.keyBytesMax }
 }
 
 // MARK: - Delete
 
 extension Store {
     private mutating func apply(
-        _ delete: Operation.Delete, _ command: Span<UInt8>, _ at: ClusterTime
+        _ delete: ParsedDelete, _ command: Span<UInt8>, _ at: ClusterTime
     ) -> Reply {
         if !delete.key.isEscaped {
             return self.delete(key: command.extracting(delete.key.range), delete.precondition, at)
@@ -139,12 +151,12 @@ extension Store {
         var plain = takeScratch()
         delete.key.append(from: command, to: &plain)
         let reply = self.delete(key: plain.span, delete.precondition, at)
-        giveBack(&plain)
+        returnScratch(&plain)
         return reply
     }
 
     private mutating func delete(key: Span<UInt8>, _ precondition: Precondition, _ at: ClusterTime) -> Reply {
-        guard isKey(key), revision < .largest else { return malformed() }
+        guard Command.isValidKey(key), revision < .largest else { return malformed() }
         advance(to: at)
         let current = tree.record(key)
         guard precondition.holds(current: current?.revision) else {
@@ -152,12 +164,12 @@ extension Store {
         }
         guard let current else { return finish(.none, .deleted(count: 0, revision: revision)) }
         tree.remove(key)
-        leases.move(from: current, to: nil)
+        leases.updateIndexes(from: current, to: nil)
         revision = revision.next
         bytes -= current.keyCount + current.valueCount
-        chain.mix(.delete, index: appliedIndex, at: clusterTime)
-        chain.mix(revision.rawValue)
-        chain.mix(key)
+        stateHash.mix(.delete, index: appliedIndex, at: clusterTime)
+        stateHash.mix(revision.rawValue)
+        stateHash.mix(key)
         history.append(.delete, key: key, at: revision)
         return .deleted(count: 1, revision: revision)
     }
@@ -166,17 +178,17 @@ extension Store {
 // MARK: - Scratch
 
 extension Store {
-    /// The most a scratch buffer keeps between two commands.
+    /// The maximum capacity of the scratch buffer between two commands.
     private static let scratchBytesMax = 64 << 10
 
-    /// The scratch buffer, out of the store while spans of it are in use.
+    /// Takes the scratch buffer out of the store, so that spans of it can be used while the store changes.
     private mutating func takeScratch() -> [UInt8] {
         var taken: [UInt8] = []
         swap(&taken, &scratch)
         return taken
     }
 
-    private mutating func giveBack(_ buffer: inout [UInt8]) {
+    private mutating func returnScratch(_ buffer: inout [UInt8]) {
         guard buffer.capacity <= Store.scratchBytesMax else { return }
         buffer.removeAll(keepingCapacity: true)
         swap(&buffer, &scratch)

@@ -1,13 +1,13 @@
-// The store's settings and its history, as the rooms above see them (rules 20, 24).
+// The limits of the event history, and the command that sets them (rules 20 and 24).
 internal import JSON
 
 extension Store {
-    /// Limits that change what `apply` comes to, and are therefore state: changed by a command, and kept in
-    /// snapshots (rule 20).
+    /// Limits that affect the result of `apply`. So they are part of the replicated state: a command changes
+    /// them, and snapshots have them (rule 20).
     public struct Settings: Hashable, Sendable {
-        /// So many events are kept at most.
+        /// The maximum number of events.
         public var historyEvents: Int
-        /// So many bytes of keys, content types and values are kept in events at most.
+        /// The maximum bytes of keys, content types and values in events.
         public var historyBytes: Int
 
         public init(historyEvents: Int, historyBytes: Int) {
@@ -15,15 +15,15 @@ extension Store {
             self.historyBytes = historyBytes
         }
 
-        /// What holds until a command says otherwise.
-        public static let usual = Settings(historyEvents: 100_000, historyBytes: 64 << 20)
+        /// The limits of a new store.
+        public static let standard = Settings(historyEvents: 100_000, historyBytes: 64 << 20)
 
-        /// Bounds that a node of any usual size can hold.
+        /// The allowed limits, which fit into the memory of a common node.
         public static let historyEventsRange = 1...10_000_000
         public static let historyBytesRange = 1...(16 << 30)
 
-        /// Whether every limit is one that there may be.
-        public var isPossible: Bool {
+        /// Whether all limits are allowed.
+        public var isValid: Bool {
             Self.historyEventsRange.contains(historyEvents) && Self.historyBytesRange.contains(historyBytes)
         }
     }
@@ -34,9 +34,9 @@ extension Store {
         advance(to: at)
         history.limits = settings
         history.trim()
-        chain.mix(.settings, index: appliedIndex, at: clusterTime)
-        chain.mix(UInt64(settings.historyEvents))
-        chain.mix(UInt64(settings.historyBytes))
+        stateHash.mix(.settings, index: appliedIndex, at: clusterTime)
+        stateHash.mix(UInt64(settings.historyEvents))
+        stateHash.mix(UInt64(settings.historyBytes))
         return .none
     }
 }
@@ -54,24 +54,24 @@ extension Command {
 }
 
 extension CommandReader {
-    /// All limits, each once.
+    /// Reads the limits, each of which must be given once.
     mutating func readSettings(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Store.Settings {
-        var events: UInt64?
-        var most: UInt64?
+        var eventsMax: UInt64?
+        var bytesMax: UInt64?
         try expectObject(bytes)
         while let name = try nextName(bytes) {
-            if name.equals("historyEvents", in: bytes), events == nil {
-                events = try number(bytes)
-            } else if name.equals("historyBytes", in: bytes), most == nil {
-                most = try number(bytes)
+            if name.equals("historyEvents", in: bytes), eventsMax == nil {
+                eventsMax = try number(bytes)
+            } else if name.equals("historyBytes", in: bytes), bytesMax == nil {
+                bytesMax = try number(bytes)
             } else {
                 throw MalformedCommand()
             }
         }
-        guard let events, let most else { throw MalformedCommand() }
+        guard let eventsMax, let bytesMax else { throw MalformedCommand() }
         // Numbers in JSON are at most 2^53−1.
-        let settings = Store.Settings(historyEvents: Int(events), historyBytes: Int(most))
-        guard settings.isPossible else { throw MalformedCommand() }
+        let settings = Store.Settings(historyEvents: Int(eventsMax), historyBytes: Int(bytesMax))
+        guard settings.isValid else { throw MalformedCommand() }
         return settings
     }
 }

@@ -1,58 +1,65 @@
-// Leases granted, revoked and run out; keys whose moment has come (Interface §4, rules 21 to 23).
+// Applies commands that grant, revoke and expire leases, and expires keys (Interface §4, rules 21 to 23).
 
 extension Store {
-    /// Grants a lease: under the id that is asked for, or the first free one from the entry's index on.
-    mutating func grant(_ wanted: UInt64?, ttlMilliseconds: UInt64, _ at: ClusterTime) -> Reply {
+    /// Grants a lease with the requested id, or with the first free one, beginning with the entry's index.
+    mutating func grant(_ requestedID: UInt64?, ttlMilliseconds: UInt64, _ at: ClusterTime) -> Reply {
         advance(to: at)
-        var id = wanted ?? appliedIndex
-        if wanted == nil {
-            // Clients may have chosen ids that are indexes.
+        var id = requestedID ?? appliedIndex
+        if requestedID == nil {
+            // A client may have chosen this id for its lease.
             while leases.lease(id) != nil, id < Lease.idMax { id += 1 }
         }
         guard leases.lease(id) == nil else { return finish(.refused, .leaseExists) }
         leases.grant(id, ttlMilliseconds: ttlMilliseconds)
-        chain.mix(.grant, index: appliedIndex, at: clusterTime)
-        chain.mix(id)
-        chain.mix(ttlMilliseconds)
+        stateHash.mix(.grant, index: appliedIndex, at: clusterTime)
+        stateHash.mix(id)
+        stateHash.mix(ttlMilliseconds)
         return .granted(lease: id, ttlMilliseconds: ttlMilliseconds)
     }
 
-    /// Ends a lease, and deletes its keys at one revision.
+    /// Revokes a lease, and deletes its keys at one revision.
     mutating func revoke(_ id: UInt64, _ at: ClusterTime) -> Reply {
         guard revision < .largest else { return malformed() }
         advance(to: at)
         guard leases.lease(id) != nil else { return finish(.refused, .leaseNotFound(at: nil)) }
-        var draft = Draft(revision: revision.next, now: clusterTime)
-        lend(to: &draft)
-        for key in draft.leases.keys(of: id) { draft.delete(key) }
-        draft.leases.remove(id)
-        lend(to: &draft)
-        take(draft, .revoke)
-        chain.mix(id)
-        return .revoked(lease: id, deleted: draft.changes.count, revision: revision)
+        var changeSet = ChangeSet(revision: revision.next, now: clusterTime)
+        exchangeTrees(with: &changeSet)
+        let keys = changeSet.leases.keys(of: id)
+        // Remove the lease first, so that its number of keys is not updated for each key.
+        changeSet.leases.remove(id)
+        for key in keys { changeSet.delete(key) }
+        exchangeTrees(with: &changeSet)
+        commit(changeSet, .revoke)
+        stateHash.mix(id)
+        return .revoked(lease: id, deleted: changeSet.changes.count, revision: revision)
     }
 
-    /// Ends the keys whose moment has come by this command's stamp, and leases of which the leader knows that
-    /// they have run out, with their keys: all at one revision. Leases whose keys would be too many for it
-    /// stay as they are, and so do keys: what is left is asked for again.
+    /// Removes the keys whose TTL is over at this command's time, and the leases that have expired by the
+    /// leader's clock, with their keys. All changes have one revision.
+    ///
+    /// If the keys of a lease do not fit into this revision, the lease stays. The leader then proposes the
+    /// next command. The same applies to keys with a TTL.
     mutating func expire(_ ids: [UInt64], _ at: ClusterTime) -> Reply {
         guard revision < .largest else { return malformed() }
         advance(to: at)
-        var draft = Draft(revision: revision.next, now: clusterTime)
-        lend(to: &draft)
-        for key in draft.leases.ended(by: clusterTime, limit: Transaction.changesMax) { draft.expire(key) }
-        var gone: [UInt64] = []
-        for id in ids {
-            guard let lease = draft.leases.lease(id),
-                draft.changes.count + lease.keyCount <= Transaction.changesMax
-            else { continue }
-            for key in draft.leases.keys(of: id) { draft.expire(key) }
-            draft.leases.remove(id)
-            gone.append(id)
+        var changeSet = ChangeSet(revision: revision.next, now: clusterTime)
+        exchangeTrees(with: &changeSet)
+        for key in changeSet.leases.expired(by: clusterTime, limit: Transaction.changesMax) {
+            changeSet.expire(key)
         }
-        lend(to: &draft)
-        take(draft, .expire)
-        for id in gone { chain.mix(id) }
+        var ended: [UInt64] = []
+        for id in ids {
+            guard let lease = changeSet.leases.lease(id),
+                changeSet.changes.count + lease.keyCount <= Transaction.changesMax
+            else { continue }
+            let keys = changeSet.leases.keys(of: id)
+            changeSet.leases.remove(id)
+            for key in keys { changeSet.expire(key) }
+            ended.append(id)
+        }
+        exchangeTrees(with: &changeSet)
+        commit(changeSet, .expire)
+        for id in ended { stateHash.mix(id) }
         return .none
     }
 }

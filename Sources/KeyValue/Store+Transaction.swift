@@ -1,7 +1,7 @@
-// Transactions and range deletes applied (rule 20): everything at one revision, or nothing.
+// Applies transactions and range deletes: all changes at one revision, or none (rule 20).
 
 extension Store {
-    /// Deletes the keys of a range, if they are not too many (rule 23).
+    /// Deletes the keys of a range, unless there are too many (rule 23).
     mutating func apply(_ range: KeyRange, _ at: ClusterTime) -> Reply {
         guard revision < .largest else { return malformed() }
         advance(to: at)
@@ -9,124 +9,139 @@ extension Store {
         guard count <= Transaction.changesMax else {
             return finish(.refused, .tooManyKeys(count: count, at: nil))
         }
-        var draft = Draft(revision: revision.next, now: clusterTime)
-        lend(to: &draft)
-        draft.delete(range)
-        lend(to: &draft)
-        take(draft, .deleteRange)
+        var changeSet = ChangeSet(revision: revision.next, now: clusterTime)
+        exchangeTrees(with: &changeSet)
+        changeSet.delete(range)
+        exchangeTrees(with: &changeSet)
+        commit(changeSet, .deleteRange)
         return .deleted(count: count, revision: revision)
     }
 
-    /// Does what the branch says that the comparisons choose; all of it, or nothing.
+    /// Performs the branch that the comparisons select. If one operation fails, nothing changes.
+    ///
+    /// The size of the response decides whether it fails, so every member counts it, also without results.
     mutating func apply(
-        _ transaction: Operation.Branches, _ command: Span<UInt8>, _ at: ClusterTime, answerBytesMax: Int
+        _ transaction: ParsedTransaction, _ command: Span<UInt8>, _ at: ClusterTime, hasResults: Bool,
+        answerBytesMax: Int
     ) -> Reply {
         guard revision < .largest else { return malformed() }
         let holds = transaction.comparisons.allSatisfy { $0.holds(tree.record($0.key.span)) }
         let steps = holds ? transaction.then : transaction.otherwise
-        var draft = Draft(revision: revision.next, now: max(clusterTime, at), answerBytesMax: answerBytesMax)
-        lend(to: &draft)
+        var changeSet = ChangeSet(
+            revision: revision.next, now: max(clusterTime, at), answerBytesMax: answerBytesMax)
+        exchangeTrees(with: &changeSet)
         var results: [TransactionReply.Result] = []
-        results.reserveCapacity(steps.count)
-        draft.expect(steps.count)
-        var failure: Draft.Failure?
-        do throws(Draft.Failure) {
-            for step in steps { results.append(try draft.perform(step, of: command)) }
+        if hasResults { results.reserveCapacity(steps.count) }
+        var number = 0
+        changeSet.reserveCapacity(steps.count)
+        var abortReason: ChangeSet.AbortReason?
+        do throws(ChangeSet.AbortReason) {
+            while number < steps.count {
+                let result = try changeSet.perform(steps[number], of: command)
+                if hasResults { results.append(result) }
+                number += 1
+            }
         } catch {
-            draft.undo()
-            failure = error
+            effort += 2 * changeSet.effort
+            changeSet.undo()
+            abortReason = error
         }
-        lend(to: &draft)
-        if let failure {
-            let number = results.count
-            return refuse(failure, Transaction.Place(isThen: holds, number: number, steps[number].kind), at)
+        exchangeTrees(with: &changeSet)
+        if let abortReason {
+            return refuse(
+                abortReason, Transaction.OperationPosition(isThen: holds, number: number, steps[number].kind),
+                at)
         }
         advance(to: at)
-        take(draft, holds ? .then : .otherwise)
+        commit(changeSet, holds ? .then : .otherwise)
         return .transacted(
-            TransactionReply(succeeded: holds, revision: revision, at: clusterTime, results: results))
+            TransactionReply(
+                succeeded: holds, revision: revision, at: clusterTime, results: results,
+                answerBytes: changeSet.answerBytes))
     }
 
-    /// Nothing is done, for the operation at `place` cannot be.
+    /// Refuses a transaction, because the operation at `position` failed.
     private mutating func refuse(
-        _ failure: Draft.Failure, _ place: Transaction.Place, _ at: ClusterTime
+        _ abortReason: ChangeSet.AbortReason, _ position: Transaction.OperationPosition, _ at: ClusterTime
     ) -> Reply {
         let reply: Reply
-        switch failure {
-        case .twice: return malformed()
-        case .tooManyKeys(let count): reply = .tooManyKeys(count: count, at: place)
-        case .leaseFull: reply = .leaseFull(at: place)
-        case .answerTooLarge: reply = .answerTooLarge(at: place)
-        case .leaseNotFound: reply = .leaseNotFound(at: place)
+        switch abortReason {
+        case .duplicatePut: return malformed()
+        case .tooManyKeys(let count): reply = .tooManyKeys(count: count, at: position)
+        case .leaseFull: reply = .leaseFull(at: position)
+        case .answerTooLarge: reply = .answerTooLarge(at: position)
+        case .leaseNotFound: reply = .leaseNotFound(at: position)
         }
         advance(to: at)
         return finish(.refused, reply)
     }
 
-    /// A draft works on the store's own trees, so that nothing is copied: lent, and given back the same way.
-    mutating func lend(to draft: inout Draft) {
-        swap(&draft.tree, &tree)
-        swap(&draft.leases, &leases)
+    /// Exchanges the trees of the store and of `changeSet`, so that nothing is copied. A second call returns
+    /// them.
+    mutating func exchangeTrees(with changeSet: inout ChangeSet) {
+        swap(&changeSet.tree, &tree)
+        swap(&changeSet.leases, &leases)
     }
 
-    /// What was drafted is what is, from now on.
-    mutating func take(_ draft: Draft, _ effect: StateHash.Effect) {
-        chain.mix(effect, index: appliedIndex, at: clusterTime)
-        chain.mix(UInt64(draft.changes.count))
-        if draft.changes.isEmpty { return }
-        revision = draft.revision
-        chain.mix(revision.rawValue)
-        bytes += draft.bytes
-        for change in draft.changes {
+    /// Commits all changes.
+    mutating func commit(_ changeSet: ChangeSet, _ effect: StateHash.EntryEffect) {
+        effort += changeSet.effort
+        stateHash.mix(effect, index: appliedIndex, at: clusterTime)
+        stateHash.mix(UInt64(changeSet.changes.count))
+        if changeSet.changes.isEmpty { return }
+        revision = changeSet.revision
+        stateHash.mix(revision.rawValue)
+        bytes += changeSet.bytes
+        for change in changeSet.changes {
             switch change {
             case .put(let record, _):
-                chain.mix(StateHash.Effect.put.rawValue)
-                chain.mix(record)
+                stateHash.mix(StateHash.EntryEffect.put.rawValue)
+                stateHash.mix(record)
                 history.append(record)
             case .delete(let record):
-                chain.mix(StateHash.Effect.delete.rawValue)
-                record.withKey { chain.mix($0) }
+                stateHash.mix(StateHash.EntryEffect.delete.rawValue)
+                record.withKey { stateHash.mix($0) }
                 record.withKey { history.append(.delete, key: $0, at: revision) }
             case .expire(let record):
-                chain.mix(StateHash.Effect.expire.rawValue)
-                record.withKey { chain.mix($0) }
+                stateHash.mix(StateHash.EntryEffect.expire.rawValue)
+                record.withKey { stateHash.mix($0) }
                 record.withKey { history.append(.expire, key: $0, at: revision) }
             }
         }
     }
 }
 
-/// Writes that are under way in the store's tree, and how to take them back.
-struct Draft {
-    /// Why none of it takes effect.
-    enum Failure: Error {
-        /// One key is put twice: no node proposes that.
-        case twice
-        /// So many would change by the operations up to this one.
+/// The changes of one revision while they are made in the store's trees. They can be undone.
+struct ChangeSet {
+    /// The reason why no change takes effect.
+    enum AbortReason: Error {
+        /// A key is put twice. No node proposes such a command.
+        case duplicatePut
+        /// The operations up to this one would change `count` keys.
         case tooManyKeys(count: Int)
         case answerTooLarge, leaseNotFound, leaseFull
     }
 
-    enum Change {
-        case put(Record, over: Record?)
+    enum AppliedChange {
+        case put(Record, replaced: Record?)
         case delete(Record)
-        /// What it hung on has ended.
+        /// The key's TTL is over, or its lease has ended.
         case expire(Record)
     }
 
-    /// The store's own trees while the draft is made.
+    /// The store's trees, while the changes are made.
     var tree = Tree()
     var leases = Leases()
-    /// The revision that all of it will have.
+    /// The revision of all changes.
     let revision: Revision
     /// Cluster time.
     private let now: ClusterTime
     private let answerBytesMax: Int
-    private(set) var changes: [Change] = []
-    /// How many bytes more there are, keys and values, than before.
+    private(set) var changes: [AppliedChange] = []
+    /// The difference in the bytes of all keys and values.
     private(set) var bytes = 0
-    /// What the answer takes so far.
-    private var answerBytes: Int
+    /// The size of the response so far.
+    private(set) var answerBytes: Int
 
     init(revision: Revision, now: ClusterTime, answerBytesMax: Int = Transaction.answerBytesMax) {
         self.revision = revision
@@ -135,87 +150,94 @@ struct Draft {
         answerBytes = TransactionReply.frameBytes(revision)
     }
 
-    /// About so many changes follow.
-    mutating func expect(_ count: Int) { changes.reserveCapacity(count) }
+    /// See ``Store/effort``. A list takes little time for each of its bytes.
+    var effort: Int { changes.count + answerBytes / 512 }
+
+    /// Reserves memory for about `count` changes.
+    mutating func reserveCapacity(_ count: Int) { changes.reserveCapacity(count) }
 
     mutating func perform(
-        _ step: Operation.Branches.Step, of command: Span<UInt8>
-    ) throws(Failure) -> TransactionReply.Result {
+        _ step: ParsedTransaction.Step, of command: Span<UInt8>
+    ) throws(AbortReason) -> TransactionReply.Result {
         switch step {
         case .put(let plain):
             let put = try put(
                 command.extracting(plain.key), command.extracting(plain.value),
                 command.extracting(plain.contentType), plain.lifetime)
-            return try admitted(put)
+            return try fitting(put)
         case .other(let step): return try perform(step)
         }
     }
 
-    private mutating func perform(_ step: Transaction.Step) throws(Failure) -> TransactionReply.Result {
+    private mutating func perform(_ step: Transaction.Step) throws(AbortReason) -> TransactionReply.Result {
         switch step {
         case .put(let key, let value, let contentType, let lifetime):
-            return try admitted(put(key.span, value.span, contentType.span, lifetime))
-        case .get(let key): return try admitted(.got(tree.record(key.span)))
+            return try fitting(put(key.span, value.span, contentType.span, lifetime))
+        case .get(let key):
+            let record = tree.record(key.span)
+            if let record { try checkAnswer(has: record) }
+            return try fitting(.got(record))
         case .list(let prefix, let limit): return try list(KeyRange(prefix: prefix), limit)
         case .delete(let key):
-            guard let record = tree.remove(key.span) else { return try admitted(.deleted(0)) }
-            try note(.delete(record))
-            return try admitted(.deleted(1))
+            guard let record = tree.remove(key.span) else { return try fitting(.deleted(0)) }
+            try addChecked(.delete(record))
+            return try fitting(.deleted(1))
         case .deleteAll(let prefix):
             let range = KeyRange(prefix: prefix)
             let count = tree.count(in: range)
-            try admit(changes: count)
+            try checkLimit(adding: count)
             delete(range)
-            return try admitted(.deleted(count))
+            return try fitting(.deleted(count))
         }
     }
 
     private mutating func put(
         _ key: Span<UInt8>, _ value: Span<UInt8>, _ contentType: Span<UInt8>, _ lifetime: Lifetime
-    ) throws(Failure) -> TransactionReply.Result {
-        var hold = Hold.none
+    ) throws(AbortReason) -> TransactionReply.Result {
+        var expiry = KeyExpiry.none
         if lifetime != .unbounded {
             let present = tree.record(key)
-            if present?.revision == revision { throw .twice }
-            switch leases.hold(lifetime, for: present, now: now) {
-            case .success(let asked): hold = asked
+            if present?.revision == revision { throw .duplicatePut }
+            switch leases.expiry(lifetime, for: present, now: now) {
+            case .success(let requested): expiry = requested
             case .failure(.leaseNotFound): throw .leaseNotFound
             case .failure(.leaseFull): throw .leaseFull
             }
         }
-        var over: Record?
+        var replaced: Record?
         var stored: Record?
         tree.put(key) { present in
             if let present, present.revision == revision { return present }
             let record = Record(
                 key: key, value: value, contentType: contentType, revision: revision,
                 createdRevision: present?.createdRevision ?? revision, version: (present?.version ?? 0) + 1,
-                hold: hold)
-            (over, stored) = (present, record)
+                expiry: expiry)
+            (replaced, stored) = (present, record)
             return record
         }
-        guard let record = stored else { throw .twice }
-        try note(.put(record, over: over))
+        guard let record = stored else { throw .duplicatePut }
+        try addChecked(.put(record, replaced: replaced))
         return .put(record)
     }
 
     private mutating func list(
         _ range: KeyRange, _ limit: Int
-    ) throws(Failure) -> TransactionReply.Result {
-        try admit(TransactionReply.listBytes(limit: limit))
-        var records: [Record] = []
+    ) throws(AbortReason) -> TransactionReply.Result {
+        try addAnswerBytes(TransactionReply.listBytes(limit: limit))
+        var count = 0
         var isMore = false
-        try tree.forEach(in: range, limit: limit + 1) { record throws(Failure) in
-            isMore = records.count == limit
+        try tree.forEach(in: range, limit: limit + 1) { record throws(AbortReason) in
+            isMore = count == limit
             if isMore { return false }
-            try admit(TransactionReply.bytes(of: record, now: now))
-            records.append(record)
+            try checkAnswer(has: record)
+            try addAnswerBytes(TransactionReply.bytes(of: record, now: now))
+            count += 1
             return true
         }
-        return .listed(records, isMore: isMore)
+        return .listed(ListedRecords(count, in: range, of: tree), isMore: isMore)
     }
 
-    /// Deletes a range, of which the caller has seen to it that it is not too much.
+    /// Deletes a range. The caller has checked that it does not have too many keys.
     mutating func delete(_ range: KeyRange) {
         var records: [Record] = []
         tree.forEach(in: range) { record in
@@ -228,66 +250,73 @@ struct Draft {
         }
     }
 
-    /// Removes a key whose time is over, if it is there.
+    /// Removes an expired key, if it exists.
     mutating func expire(_ key: [UInt8]) {
         if let record = tree.remove(key.span) { add(.expire(record)) }
     }
 
-    /// Removes a key, if it is there.
+    /// Deletes a key, if it exists.
     mutating func delete(_ key: [UInt8]) {
         if let record = tree.remove(key.span) { add(.delete(record)) }
     }
 
-    private mutating func note(_ change: Change) throws(Failure) {
+    private mutating func addChecked(_ change: AppliedChange) throws(AbortReason) {
         add(change)
-        try admit(changes: 0)
+        try checkLimit(adding: 0)
     }
 
-    /// Whether so many changes more are not too many.
-    private func admit(changes more: Int) throws(Failure) {
+    /// Checks that the revision can have `more` changes.
+    private func checkLimit(adding more: Int) throws(AbortReason) {
         let count = changes.count + more
         guard count <= Transaction.changesMax else { throw .tooManyKeys(count: count) }
     }
 
-    /// The tree has been changed so: what follows from it is counted.
-    private mutating func add(_ change: Change) {
+    /// Records a change that was made in the tree, and updates the counters and leases.
+    private mutating func add(_ change: AppliedChange) {
         changes.append(change)
         switch change {
-        case .put(let record, let over):
-            bytes += record.valueCount - (over?.valueCount ?? -record.keyCount)
-            leases.move(from: over, to: record)
+        case .put(let record, let replaced):
+            bytes += record.valueCount - (replaced?.valueCount ?? -record.keyCount)
+            leases.updateIndexes(from: replaced, to: record)
         case .delete(let record), .expire(let record):
             bytes -= record.keyCount + record.valueCount
-            leases.move(from: record, to: nil)
+            leases.updateIndexes(from: record, to: nil)
         }
     }
 
-    private mutating func admit(_ bytes: Int) throws(Failure) {
+    private mutating func addAnswerBytes(_ bytes: Int) throws(AbortReason) {
         answerBytes += bytes
         guard answerBytes <= answerBytesMax else { throw .answerTooLarge }
     }
 
-    /// The result, if the answer has room for it.
-    private mutating func admitted(
+    /// Refuses a record that is too large for the response, before its escapes are counted.
+    private func checkAnswer(has record: Record) throws(AbortReason) {
+        guard answerBytes + record.keyCount + record.valueCount <= answerBytesMax else {
+            throw .answerTooLarge
+        }
+    }
+
+    /// Returns the result, if the response can hold it.
+    private mutating func fitting(
         _ result: TransactionReply.Result
-    ) throws(Failure) -> TransactionReply.Result {
-        try admit(result.bytes(now: now))
+    ) throws(AbortReason) -> TransactionReply.Result {
+        try addAnswerBytes(result.bytes(now: now))
         return result
     }
 
-    /// Takes everything back, the last change first.
+    /// Undoes all changes, the last one first.
     mutating func undo() {
         for change in changes.reversed() {
             switch change {
-            case .put(let record, let over?):
-                tree.put(over)
-                leases.move(from: record, to: over)
+            case .put(let record, let replaced?):
+                tree.put(replaced)
+                leases.updateIndexes(from: record, to: replaced)
             case .put(let record, nil):
                 record.withKey { _ = tree.remove($0) }
-                leases.move(from: record, to: nil)
+                leases.updateIndexes(from: record, to: nil)
             case .delete(let record), .expire(let record):
                 tree.put(record)
-                leases.move(from: nil, to: record)
+                leases.updateIndexes(from: nil, to: record)
             }
         }
         changes.removeAll()

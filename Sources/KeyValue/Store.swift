@@ -1,12 +1,12 @@
-// The replicated state machine: what every node makes of the same log, entry by entry (rules 20 to 25).
+// The replicated state machine. Every node applies the same log to it, entry by entry (rules 20 to 25).
 
-/// The store: keys in byte order and what was counted while they were written.
+/// The store: keys in byte order, leases, events, and replies under idempotency keys.
 ///
-/// A value: `let frozen = store` takes a retain or two, may be read on another thread, and keeps its content
-/// while writes to `store` go on. `apply` reads only the command and the store, so all nodes come to the
-/// same.
+/// It has value semantics. `let frozen = store` takes a few retains. The copy can be read on another thread,
+/// and later writes to `store` do not change it. `apply` depends only on the command and the store, so all
+/// nodes get the same result.
 public struct Store: Sendable {
-    /// The store's revision: 1 while empty, one more for each command that changed a key.
+    /// The store's revision: 1 while empty, plus one for each command that changes a key.
     public internal(set) var revision: Revision = .empty
     /// The latest stamp of an applied command.
     public internal(set) var clusterTime: ClusterTime = .zero
@@ -15,64 +15,67 @@ public struct Store: Sendable {
     /// The bytes of all keys and values.
     public internal(set) var bytes = 0
 
-    /// What happened to keys lately.
-    public internal(set) var history = History(after: .empty)
+    /// The effort of all transactions, range deletes and expiries that this copy has applied, where a put has
+    /// the effort 1. It does not belong to the state.
+    public internal(set) var effort = 0
+
+    /// The latest events.
+    public internal(set) var history = EventHistory(after: .empty)
 
     var tree = Tree()
     var leases = Leases()
-    var answers = Answers()
-    var chain = StateHash()
-    /// Where texts are unescaped and decoded while a command is applied; empty between two.
+    var storedReplies = IdempotencyTable()
+    var stateHash = StateHash()
+    /// A buffer for decoded strings while a command is applied. It is empty otherwise.
     var scratch: [UInt8] = []
 
     /// An empty store.
     public init() {}
 
-    /// How many keys there are.
+    /// The number of keys.
     public var count: Int { tree.count }
 
-    /// A chain over each applied entry's index and effects: equal stores have equal hashes (rule 25).
-    public var hash: UInt64 { chain.value }
+    /// A hash of the effects of all applied entries. Equal stores have equal hashes (rule 25).
+    public var hash: UInt64 { stateHash.value }
 
-    /// How many leases there are.
+    /// The number of leases.
     public var leaseCount: Int { leases.count }
 
-    /// How many answers are kept under idempotency keys.
-    public var answerCount: Int { answers.count }
+    /// The number of replies stored under idempotency keys.
+    public var storedReplyCount: Int { storedReplies.count }
 
     /// A lease, if it exists. O(log n).
     public func lease(_ id: UInt64) -> Lease? { leases.lease(id) }
 
-    /// The keys that a lease holds, in byte order.
+    /// The keys attached to a lease, in byte order.
     public func keys(of lease: UInt64) -> [[UInt8]] { leases.keys(of: lease) }
 
-    /// Hands the leases to `body` in the order of their ids, from the one after `id` on, until it answers
-    /// false.
+    /// Calls `body` with the leases after `id`, in the order of their ids, until it returns false.
     public func forEachLease(after id: UInt64 = 0, _ body: (Lease) -> Bool) {
         leases.forEach(after: id, body)
     }
 
-    /// Hands the answers that are kept to `body`, in the order in which they were given, from the one after
-    /// that of entry `index` on, until it answers false.
-    public func forEachAnswer(after index: UInt64 = 0, _ body: (_ key: [UInt8], KeptAnswer) -> Bool) {
-        answers.forEach(after: index, body)
+    /// Calls `body` with the replies that are stored under idempotency keys, in the order of their entries,
+    /// until it returns false. It begins after entry `index`.
+    public func forEachStoredReply(after index: UInt64 = 0, _ body: (_ key: [UInt8], StoredReply) -> Bool) {
+        storedReplies.forEach(after: index, body)
     }
 
-    /// The earliest moment at which a key ends that has one; nil if none has.
-    public var firstEnd: ClusterTime? { leases.firstEnd }
+    /// The earliest expiry time of a key with a TTL; nil if there is none.
+    public var nextExpiry: ClusterTime? { leases.nextExpiry }
 
-    /// The same content under another hash, as a state that went wrong would have; for tests and simulations.
-    public var misremembered: Store {
+    /// A copy with another state hash, like a store that has diverged; for tests and simulations.
+    public var withOtherHash: Store {
         var other = self
-        other.chain = StateHash(hash ^ 1)
+        other.stateHash = StateHash(hash ^ 1)
         return other
     }
 
     /// The record of a key, if it exists. O(log n).
     public func record(_ key: Span<UInt8>) -> Record? { tree.record(key) }
 
-    /// Hands the records of a range to `body` in byte order, or from the last to the first, until it answers
-    /// false or `limit` were given. O(log n) and what is handed over.
+    /// Calls `body` with the records of a range, until it returns false or has received `limit` records. They
+    /// come in byte order, or in reverse. O(log n), plus the records delivered.
     public func forEach<E: Error>(
         in range: KeyRange, reversed: Bool = false, limit: Int = .max,
         _ body: (Record) throws(E) -> Bool

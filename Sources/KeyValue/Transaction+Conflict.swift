@@ -1,25 +1,28 @@
-// Which operation of a branch writes what another before it writes too (Interface §2, `duplicate_key`).
+// Finds operations of a transaction that write the same key (Interface §2, `duplicate_key`).
 
 extension Transaction {
-    /// The place of the first put, in a branch, of a key that another operation before it puts or deletes, or
-    /// the first delete of a key that is put before it; nil: there is none. O(n log n) comparisons of keys.
+    /// The index of the first operation that conflicts with an earlier one; nil if there is none. O(n log n)
+    /// comparisons of keys.
+    ///
+    /// A put conflicts with an earlier put or deletion of its key. A deletion conflicts with an earlier put
+    /// of one of its keys.
     public static func conflict(in steps: [Step]) -> Int? {
-        var puts: [(key: [UInt8], place: Int)] = []
-        for (place, step) in steps.enumerated() {
-            if case .put(let key, _, _, _) = step { puts.append((key, place)) }
+        var puts: [(key: [UInt8], index: Int)] = []
+        for (index, step) in steps.enumerated() {
+            if case .put(let key, _, _, _) = step { puts.append((key, index)) }
         }
         if puts.isEmpty { return nil }
         puts.sort { one, other in
-            let order = compare(one.key, other.key)
-            return order == 0 ? one.place < other.place : order < 0
+            let order = compareBytes(one.key.span, other.key.span)
+            return order == 0 ? one.index < other.index : order < 0
         }
         var first: Int?
         func note(_ one: Int, _ other: Int) { first = min(first ?? .max, max(one, other)) }
         for at in puts.indices.dropFirst() where puts[at].key == puts[at - 1].key {
-            note(puts[at].place, puts[at - 1].place)
+            note(puts[at].index, puts[at - 1].index)
         }
-        let places = Minima(puts.map(\.place))
-        for (place, step) in steps.enumerated() {
+        let minima = SparseTable(puts.map(\.index))
+        for (index, step) in steps.enumerated() {
             let range: KeyRange
             switch step {
             case .delete(let key): range = KeyRange(start: key, end: key + [0])
@@ -28,37 +31,27 @@ extension Transaction {
             }
             let low = count(of: puts, before: range.start)
             let high = range.end.map { count(of: puts, before: $0) } ?? puts.count
-            // Of several puts that one delete covers, the first place counts.
-            if let put = places.smallest(in: low..<max(low, high)) { note(place, put) }
+            // A deletion may cover several puts. The first of them decides.
+            if let put = minima.smallest(in: low..<max(low, high)) { note(index, put) }
         }
         return first
     }
 
-    /// How many of the keys lie before `key`; they are sorted.
-    private static func count(of puts: [(key: [UInt8], place: Int)], before key: [UInt8]) -> Int {
+    /// How many of the sorted keys are less than `key`.
+    private static func count(of puts: [(key: [UInt8], index: Int)], before key: [UInt8]) -> Int {
         var (low, high) = (0, puts.count)
         while low < high {
             let middle = (low + high) / 2
-            if compare(puts[middle].key, key) < 0 { low = middle + 1 } else { high = middle }
+            let other = puts[middle].key
+            if compareBytes(other.span, key.span) < 0 { low = middle + 1 } else { high = middle }
         }
         return low
     }
-
-    /// Negative, zero or positive, as the first lies before the second, is it, or lies after it.
-    private static func compare(_ one: [UInt8], _ other: [UInt8]) -> Int {
-        unsafe one.span.withUnsafeBytes { a in
-            unsafe other.span.withUnsafeBytes { b in
-                guard let first = a.baseAddress, let second = b.baseAddress else { return a.count - b.count }
-                let key = unsafe KeyBytes(start: first, count: a.count)
-                return unsafe key.compare(KeyBytes(start: second, count: b.count))
-            }
-        }
-    }
 }
 
-/// The smallest of any run of numbers, in two looks.
-private struct Minima {
-    /// Of level k, the number at i is the smallest of 2^k from i on.
+/// Finds the minimum of any range of numbers in constant time, with a sparse table.
+private struct SparseTable {
+    /// `levels[k][i]` is the minimum of the 2^k numbers from index `i` on.
     private var levels: [[Int]]
 
     init(_ numbers: [Int]) {

@@ -1,21 +1,21 @@
-// Transactions: comparisons, and what is done where they all hold, or where one does not (Interface §2).
+// Transactions: comparisons, and two branches of operations (Interface §2).
 
-/// Conditions and operations that take effect together, at one revision, or not at all.
+/// Comparisons and operations that take effect together, at one revision, or not at all.
 public struct Transaction: Equatable, Sendable {
-    /// The most operations that both branches have together, and the most comparisons.
+    /// The maximum number of operations in both branches together, and of comparisons.
     public static let operationsMax = 1_000
-    /// The most bytes that the answer takes, as JSON.
+    /// The maximum size of the response, in bytes of JSON.
     public static let answerBytesMax = 16 << 20
-    /// The most keys that one revision changes (rule 23).
+    /// The maximum number of keys that one revision changes (rule 23).
     public static let changesMax = 10_000
-    /// The most entries that one operation lists.
+    /// The maximum number of entries that one operation lists.
     public static let listMax = 10_000
 
-    /// All must hold; none at all do.
+    /// The conditions of `then`. An empty list is true.
     public var comparisons: [Comparison]
-    /// What is done where all hold.
+    /// The operations if all comparisons are true.
     public var then: [Step]
-    /// What is done where one does not.
+    /// The operations if a comparison is false.
     public var otherwise: [Step]
 
     public init(comparisons: [Comparison] = [], then: [Step] = [], otherwise: [Step] = []) {
@@ -36,29 +36,29 @@ public struct Transaction: Equatable, Sendable {
         case deleteAll(prefix: [UInt8])
     }
 
-    /// Where an operation stands that could not be done.
-    public struct Place: Hashable, Sendable {
-        /// What an operation does.
-        public enum Kind: Hashable, Sendable { case put, get, list, delete, deleteAll }
+    /// The position of an operation that failed.
+    public struct OperationPosition: Hashable, Sendable {
+        /// The kind of an operation.
+        public enum Kind: Hashable, CaseIterable, Sendable { case put, get, list, delete, deleteAll }
 
-        /// Whether it is one of those that are done where all comparisons hold.
+        /// Whether the operation is in the branch `then`, not in `otherwise`.
         public let isThen: Bool
         public let kind: Kind
-        private let place: UInt32
+        private let index: UInt32
 
         public init(isThen: Bool, number: Int, _ kind: Kind) {
             self.isThen = isThen
             self.kind = kind
-            place = UInt32(truncatingIfNeeded: number)
+            index = UInt32(truncatingIfNeeded: number)
         }
 
-        /// How many operations of its branch stand before it.
-        public var number: Int { Int(place) }
+        /// The operation's index in its branch.
+        public var number: Int { Int(index) }
     }
 }
 
 extension Transaction.Step {
-    var kind: Transaction.Place.Kind {
+    var kind: Transaction.OperationPosition.Kind {
         switch self {
         case .put: .put
         case .get: .get
@@ -69,30 +69,30 @@ extension Transaction.Step {
     }
 }
 
-/// What one key must be like.
+/// A condition on one key.
 public struct Comparison: Equatable, Sendable {
-    /// What of the key is compared.
+    /// The compared property of the key, and its bounds.
     public enum Subject: Equatable, Sendable {
         case exists(Bool)
-        /// All bounds must hold; an absent key has the number 0.
-        case number(Number, [Bound<UInt64>])
-        /// All bounds must hold; an absent key has no value, and nothing holds of it.
+        /// All bounds must hold. An absent key has the number 0.
+        case number(Property, [Bound<UInt64>])
+        /// All bounds must hold. For an absent key, none does.
         case value([Bound<[UInt8]>])
     }
 
-    /// The numbers of a key.
-    public enum Number: String, CaseIterable, Sendable {
+    /// The numeric properties of a key.
+    public enum Property: String, CaseIterable, Sendable {
         case revision, createdRevision, version
-        /// Equal or not is all that can be asked of it.
+        /// It can only be compared with `eq` and `ne`.
         case lease
     }
 
-    /// How two are compared; the raw values are the names in JSON.
+    /// A comparison operator. The raw values are the names in JSON.
     public enum Relation: String, CaseIterable, Sendable {
         case eq, ne, gt, ge, lt, le
     }
 
-    /// A relation, and what stands on its right.
+    /// An operator, and its right operand.
     public struct Bound<Operand: Equatable & Sendable>: Equatable, Sendable {
         public var relation: Relation
         public var operand: Operand
@@ -110,7 +110,7 @@ public struct Comparison: Equatable, Sendable {
         self.subject = subject
     }
 
-    /// Whether it holds of the key's record.
+    /// Whether the comparison is true for the key's record.
     func holds(_ record: Record?) -> Bool {
         switch subject {
         case .exists(let exists): return (record != nil) == exists
@@ -120,25 +120,14 @@ public struct Comparison: Equatable, Sendable {
         case .value(let bounds):
             guard let record else { return false }
             return bounds.allSatisfy { bound in
-                let order = record.withValue { value in
-                    unsafe value.withUnsafeBytes { own in
-                        unsafe bound.operand.span.withUnsafeBytes { unsafe Comparison.order(own, $0) }
-                    }
-                }
+                let order = record.withValue { compareBytes($0, bound.operand.span) }
                 return bound.relation.holds(order < 0, order == 0)
             }
         }
     }
-
-    private static func order(_ a: UnsafeRawBufferPointer, _ b: UnsafeRawBufferPointer) -> Int {
-        guard let one = a.baseAddress, let other = b.baseAddress else { return a.count - b.count }
-        let key = unsafe KeyBytes(start: one, count: a.count)
-        let second = unsafe KeyBytes(start: other, count: b.count)
-        return unsafe key.compare(second)
-    }
 }
 
-extension Comparison.Number {
+extension Comparison.Property {
     func of(_ record: Record) -> UInt64 {
         switch self {
         case .revision: record.revision.rawValue
@@ -150,7 +139,7 @@ extension Comparison.Number {
 }
 
 extension Comparison.Relation {
-    /// Whether it holds between two of which the first is less than the second, or equal to it.
+    /// The operator's result for two operands, from whether the first is less than the second or equal to it.
     func holds(_ isLess: Bool, _ isEqual: Bool) -> Bool {
         switch self {
         case .eq: isEqual

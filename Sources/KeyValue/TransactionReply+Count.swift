@@ -1,30 +1,37 @@
-// What a transaction's answer takes as JSON: known while it is applied, so that one which would be too large
-// is never begun, and one that is asked for again can be kept (Interface §2, §6).
+// Computes the size of a transaction's response before it takes effect (Interface §2, §6).
 
 extension TransactionReply {
-    /// The bytes that stand around the results, for a revision of so many digits or fewer.
+    /// The size of a response without its results. The revision's digits are an upper bound.
     static func frameBytes(_ revision: Revision) -> Int {
         count("{\"succeeded\":false,\"revision\":,\"results\":[]}\n") + digits(revision.rawValue)
     }
 
-    /// So many bytes more than the answer, at most, has what is kept of it: its frame has one name more, and
-    /// nothing else is longer.
-    static let keptBytesMore = count("{\"transacted\":}")
+    /// The maximum number of bytes by which a stored reply is larger than the response. Its frame has one
+    /// more name.
+    static let storedBytesMore = count("{\"transacted\":}")
 
-    /// The bytes of a list that has no entry yet, and at most `limit` in the end.
+    /// The size of an empty list, which will have at most `limit` entries.
     static func listBytes(limit: Int) -> Int {
         count("{\"list\":{\"count\":,\"entries\":[],\"more\":false}},") + digits(UInt64(limit))
     }
 
-    /// The bytes of a record and what parts it from the next, its life told from `now`; one more than that
-    /// where the value is UTF-8.
+    /// The size of a record and its separator, with the remaining TTL at `now`. If the value is UTF-8, it is
+    /// one byte too large.
     static func bytes(of record: Record, now: ClusterTime) -> Int {
-        count("{\"key\":,\"value\":,\"encoding\":\"base64\",\"contentType\":,")
-            + record.withKey { Command.jsonCount($0) } + record.withValue { Command.jsonCount($0) }
-            + (record.contentTypeCount == 0
-                ? count("\"application/octet-stream\"")
-                : record.withContentType { Command.jsonCount($0) })
-            + numbersBytes(of: record) + holdBytes(of: record, now: now) + count("},")
+        count("{\"key\":,\"value\":,\"encoding\":\"base64\",\"contentType\":,") + textBytes(of: record)
+            + numbersBytes(of: record) + expiryBytes(of: record, now: now) + count("},")
+    }
+
+    /// The size of the key, the value and the content type as JSON strings.
+    private static func textBytes(of record: Record) -> Int {
+        let typeDefault = record.contentTypeCount == 0 ? count("\"application/octet-stream\"") : 0
+        // Most records need no escapes, which one look at all their bytes shows.
+        if record.withBytes(from: 0, count: record.byteCount, { isPlainASCII($0) }) {
+            return typeDefault + record.byteCount + count("\"\"\"\"") + (typeDefault > 0 ? 0 : count("\"\""))
+        }
+        return typeDefault + record.withKey { Command.jsonCount($0) }
+            + record.withValue { Command.jsonCount($0) }
+            + (typeDefault > 0 ? 0 : record.withContentType { Command.jsonCount($0) })
     }
 
     private static func numbersBytes(of record: Record) -> Int {
@@ -32,9 +39,9 @@ extension TransactionReply {
             + digits(record.createdRevision.rawValue) + digits(record.version)
     }
 
-    private static func holdBytes(of record: Record, now: ClusterTime) -> Int {
+    private static func expiryBytes(of record: Record, now: ClusterTime) -> Int {
         if record.lease != 0 { return count(",\"lease\":\"\"") + digits(record.lease) }
-        guard let end = record.hold.end else { return 0 }
+        guard let end = record.expiry.end else { return 0 }
         return count(",\"ttl\":") + digits(end.seconds(from: now))
     }
 
@@ -46,18 +53,50 @@ extension TransactionReply {
     fileprivate static func count(_ literal: StaticString) -> Int { literal.utf8CodeUnitCount }
 
     fileprivate static func digits(_ number: UInt64) -> Int {
-        var (count, rest) = (1, number / 10)
-        while rest > 0 {
+        var (count, bound) = (1, UInt64(10))
+        while number >= bound {
             count += 1
-            rest /= 10
+            // 10^19 is the last power of ten that fits.
+            if count == 20 { break }
+            bound *= 10
         }
         return count
     }
 }
 
+/// Whether all bytes are ASCII that JSON strings have without escapes. Looks at eight bytes at a time.
+private func isPlainASCII(_ bytes: Span<UInt8>) -> Bool {
+    unsafe bytes.withUnsafeBytes { buffer in
+        guard let start = buffer.baseAddress else { return true }
+        var offset = 0
+        while offset &+ 8 <= buffer.count {
+            let word = unsafe start.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+            if hasEscapeOrNonASCII(word) { return false }
+            offset &+= 8
+        }
+        while offset < buffer.count {
+            let byte = unsafe start.load(fromByteOffset: offset, as: UInt8.self)
+            if byte < 0x20 || byte == 0x22 || byte == 0x5C || byte >= 0x80 { return false }
+            offset &+= 1
+        }
+        return true
+    }
+}
+
+/// Whether one of these eight bytes is a quote, a backslash, a control character or not ASCII.
+@inline(__always)
+private func hasEscapeOrNonASCII(_ word: UInt64) -> Bool {
+    let ones: UInt64 = 0x0101_0101_0101_0101
+    let quote = word ^ 0x2222_2222_2222_2222
+    let backslash = word ^ 0x5C5C_5C5C_5C5C_5C5C
+    // Without a high bit in the word, each difference borrows only from a byte that is found itself.
+    let found = (quote &- ones) | (backslash &- ones) | (word &- 0x2020_2020_2020_2020) | word
+    return found & 0x8080_8080_8080_8080 != 0
+}
+
 extension TransactionReply.Result {
-    /// The bytes of the result and what parts it from the next, the life of keys told from `now`; at most a
-    /// byte more for each record.
+    /// The size of a result and its separator, with the remaining TTLs at `now`. It is at most one byte too
+    /// large for each record.
     func bytes(now: ClusterTime) -> Int {
         typealias Reply = TransactionReply
         switch self {
@@ -65,9 +104,9 @@ extension TransactionReply.Result {
         case .got(let record?): return Reply.count("{\"get\":},") + Reply.bytes(of: record, now: now)
         case .got(nil): return Reply.count("{\"get\":null},")
         case .listed(let records, _):
-            return records.reduce(Reply.listBytes(limit: records.count)) {
-                $0 + Reply.bytes(of: $1, now: now)
-            }
+            var bytes = Reply.listBytes(limit: records.count)
+            records.visit { bytes += Reply.bytes(of: $0, now: now) }
+            return bytes
         case .deleted(let count):
             return Reply.count("{\"delete\":{\"deleted\":}},") + Reply.digits(UInt64(count))
         }

@@ -1,27 +1,28 @@
-// What must hold of a tree after every change, and what two trees share: for tests and the simulator.
+// Consistency checks and statistics of the tree, for tests and the simulator.
 
 extension Tree {
-    /// Walks the whole tree and stops the program where an invariant is broken. O(n).
+    /// Checks the whole tree, and stops the process if an invariant is broken. O(n).
     public func checkInvariants() {
         guard let root else {
-            precondition(count == 0, "a tree without a root holds nothing")
+            precondition(count == 0 && memoryBytes == 0, "a tree without a root holds nothing")
             return
         }
         precondition(root.count > 0, "a root holds a record")
         var last: Record?
-        var total = 0
+        var total = TreeNode.Growth()
         let depth = depthOfLeftEdge()
         root.checkInvariants(depth: depth, isRightEdge: true, isRoot: true, last: &last, total: &total)
-        precondition(total == count, "count is the number of records")
+        precondition(total.count == count, "count is the number of records")
+        precondition(total.memoryBytes == memoryBytes, "memoryBytes is the sum over the records")
     }
 
-    /// How many nodes there are. O(n).
+    /// The number of nodes. O(n).
     public var nodeCount: Int { root?.subtreeCount ?? 0 }
 
-    /// How many nodes a way from the root to a leaf has.
+    /// The number of levels.
     public var depth: Int { root == nil ? 0 : depthOfLeftEdge() }
 
-    /// How many nodes of this tree are not nodes of another one: what it costs beside that. O(n).
+    /// The number of nodes that this tree does not share with another one. O(n).
     public func nodeCount(notSharedWith other: Tree) -> Int {
         guard let root else { return 0 }
         var theirs = Set<ObjectIdentifier>()
@@ -40,12 +41,12 @@ extension Tree {
     }
 }
 
-extension Node {
+extension TreeNode {
     fileprivate func checkInvariants(
-        depth: Int, isRightEdge: Bool, isRoot: Bool, last: inout Record?, total: inout Int
+        depth: Int, isRightEdge: Bool, isRoot: Bool, last: inout Record?, total: inout Growth
     ) {
-        precondition(count <= Node.capacity, "a node holds at most its capacity")
-        precondition(isRightEdge || count >= Node.countMin, "a node inside the tree is half full")
+        precondition(count <= TreeNode.capacity, "a node holds at most its capacity")
+        precondition(isRightEdge || count >= TreeNode.countMin, "a node inside the tree is half full")
         precondition(isLeaf == (depth == 1), "all leaves stand at one depth")
         precondition(isRoot || count > 0, "no node is empty")
         for i in 0...count {
@@ -63,7 +64,8 @@ extension Node {
             unsafe precondition(
                 heads[i] == record.keyBytes.head(at: prefixCount), "a head is its record's")
             last = record
-            total += 1
+            total.count += 1
+            total.memoryBytes += record.memoryBytes + MemoryUse.nodeBytesPerRecord
         }
     }
 

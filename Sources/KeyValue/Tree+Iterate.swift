@@ -1,8 +1,8 @@
-// The tree's records in order: forward and backward, from a bound, as many as wanted.
+// Iteration over ranges of the tree, forwards and backwards.
 
 extension Tree {
-    /// Hands the records of a range to `body` in byte order, or from the last to the first, until it answers
-    /// false or `limit` were given. O(log n) and what is handed over.
+    /// Calls `body` with the records of a range, until it returns false or has received `limit` records. They
+    /// come in byte order, or in reverse. O(log n), plus the records delivered.
     public func forEach<E: Error>(
         in range: KeyRange, reversed: Bool = false, limit: Int = .max,
         _ body: (Record) throws(E) -> Bool
@@ -26,7 +26,7 @@ extension Tree {
         if let failure { throw failure }
     }
 
-    /// How many records lie in a range: a look at each node of it, none at a record. O(n / 47).
+    /// The number of records in a range. It reads the nodes of the range, but no record. O(n / 47).
     public func count(in range: KeyRange) -> Int {
         guard let root else { return 0 }
         if let end = range.end, !range.start.lexicographicallyPrecedes(end) { return 0 }
@@ -34,12 +34,12 @@ extension Tree {
     }
 }
 
-/// The part of a range that a subtree must still look at: a bound is none where the parent has seen to it.
+/// The bounds that a subtree must check. A bound is nil if the parent has already checked it.
 @unsafe struct Bounds {
     var start: KeyBytes?
     var end: KeyBytes?
 
-    /// Lends the bounds of a range.
+    /// Calls `body` with the bounds of a range.
     static func of<R>(_ range: KeyRange, _ body: (Bounds) -> R) -> R {
         let end = range.end ?? []
         return unsafe range.start.span.withUnsafeBytes { start in
@@ -51,66 +51,66 @@ extension Tree {
         }
     }
 
-    /// The bytes of a bound; an empty one lies before every key, and is none.
+    /// The bytes of a bound. An empty bound is before every key, so it is nil.
     static func key(_ bytes: UnsafeRawBufferPointer) -> KeyBytes? {
         guard let start = bytes.baseAddress, bytes.count > 0 else { return nil }
         return unsafe KeyBytes(start: start, count: bytes.count)
     }
 }
 
-extension Node {
-    /// Visits the records within the bounds in order; false as soon as `visit` answers false.
+extension TreeNode {
+    /// Visits the records within the bounds in order. Returns false as soon as `visit` does.
     fileprivate func visitForward(_ bounds: Bounds, _ visit: (Record) -> Bool) -> Bool {
-        let places = unsafe self.places(bounds)
+        let indexes = unsafe self.indexes(bounds)
         if isLeaf {
-            for i in places where unsafe !visit(records[i]) { return false }
+            for i in indexes where unsafe !visit(records[i]) { return false }
             return true
         }
-        for i in places.lowerBound...places.upperBound {
-            let below = unsafe childBounds(bounds, i, places)
+        for i in indexes.lowerBound...indexes.upperBound {
+            let below = unsafe childBounds(bounds, i, indexes)
             if unsafe !children[i].visitForward(below, visit) { return false }
-            if unsafe i < places.upperBound && !visit(records[i]) { return false }
+            if unsafe i < indexes.upperBound && !visit(records[i]) { return false }
         }
         return true
     }
 
-    /// Visits the records within the bounds from the last to the first; false as soon as `visit` answers so.
+    /// Visits the records within the bounds in reverse order. Returns false as soon as `visit` does.
     fileprivate func visitBackward(_ bounds: Bounds, _ visit: (Record) -> Bool) -> Bool {
-        let places = unsafe self.places(bounds)
+        let indexes = unsafe self.indexes(bounds)
         if isLeaf {
-            for i in places.reversed() where unsafe !visit(records[i]) { return false }
+            for i in indexes.reversed() where unsafe !visit(records[i]) { return false }
             return true
         }
-        for i in (places.lowerBound...places.upperBound).reversed() {
-            if unsafe i < places.upperBound && !visit(records[i]) { return false }
-            let below = unsafe childBounds(bounds, i, places)
+        for i in (indexes.lowerBound...indexes.upperBound).reversed() {
+            if unsafe i < indexes.upperBound && !visit(records[i]) { return false }
+            let below = unsafe childBounds(bounds, i, indexes)
             if unsafe !children[i].visitBackward(below, visit) { return false }
         }
         return true
     }
 
-    /// How many records lie within the bounds.
+    /// The number of records within the bounds.
     fileprivate func count(within bounds: Bounds) -> Int {
-        let places = unsafe self.places(bounds)
-        if isLeaf { return places.count }
-        var count = places.count
-        for i in places.lowerBound...places.upperBound {
-            count += unsafe children[i].count(within: childBounds(bounds, i, places))
+        let indexes = unsafe self.indexes(bounds)
+        if isLeaf { return indexes.count }
+        var count = indexes.count
+        for i in indexes.lowerBound...indexes.upperBound {
+            count += unsafe children[i].count(within: childBounds(bounds, i, indexes))
         }
         return count
     }
 
-    /// Which of this node's own records lie within the bounds.
-    private func places(_ bounds: Bounds) -> Range<Int> {
-        let low = if let start = unsafe bounds.start { unsafe search(start).place } else { 0 }
-        let high = if let end = unsafe bounds.end { unsafe search(end).place } else { count }
+    /// The indexes of this node's own records within the bounds.
+    private func indexes(_ bounds: Bounds) -> Range<Int> {
+        let low = if let start = unsafe bounds.start { unsafe search(start).index } else { 0 }
+        let high = if let end = unsafe bounds.end { unsafe search(end).index } else { count }
         return low..<max(low, high)
     }
 
-    /// Only the first and the last child visited can hold keys outside.
-    private func childBounds(_ bounds: Bounds, _ place: Int, _ places: Range<Int>) -> Bounds {
+    /// Only the first and the last visited child can have keys outside the bounds.
+    private func childBounds(_ bounds: Bounds, _ index: Int, _ indexes: Range<Int>) -> Bounds {
         unsafe Bounds(
-            start: place == places.lowerBound ? bounds.start : nil,
-            end: place == places.upperBound ? bounds.end : nil)
+            start: index == indexes.lowerBound ? bounds.start : nil,
+            end: index == indexes.upperBound ? bounds.end : nil)
     }
 }

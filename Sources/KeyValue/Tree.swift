@@ -1,23 +1,26 @@
-// The ordered map of the store: a B-tree with value semantics whose copies share what they have in common.
+// The store's ordered map: a B-tree with value semantics, whose copies share nodes.
 
 /// Records in the byte order of their keys.
 ///
-/// Copying is one retain. A write copies only those nodes on its path that another copy of the tree holds too
-/// (about three of 1 KiB), so a frozen copy costs what is written while it lives.
+/// A copy takes one retain. A write copies only the nodes on its path that another tree also holds, about
+/// three of 1 KiB. So a copy costs only as much as is written while it exists.
 ///
-/// Unchecked because nodes are classes: a node that more than one tree holds is never written again, and one
-/// that a single tree holds is reached by that tree's mutating functions only.
+/// The conformance is unchecked because nodes are classes. A node that several trees hold is never modified.
+/// A node of a single tree can only be reached through that tree's mutating functions.
 public struct Tree: @unchecked Sendable {
-    var root: Node?
-    /// How many records there are.
+    var root: TreeNode?
+    /// The number of records.
     public private(set) var count = 0
+    /// The memory of records and nodes, in bytes.
+    private(set) var memoryBytes = 0
 
     public init() {}
 
     /// A tree of these nodes.
-    init(root: Node?, count: Int) {
+    init(root: TreeNode?, count: Int, memoryBytes: Int) {
         self.root = root
         self.count = count
+        self.memoryBytes = memoryBytes
     }
 
     /// The record of a key. O(log n).
@@ -28,15 +31,15 @@ public struct Tree: @unchecked Sendable {
             let key = unsafe KeyBytes(start: start, count: bytes.count)
             var node = root
             while true {
-                let (place, found) = unsafe node.search(key)
-                if found { return unsafe node.records[place] }
+                let (index, found) = unsafe node.search(key)
+                if found { return unsafe node.records[index] }
                 if node.isLeaf { return nil }
-                node = unsafe node.children[place]
+                node = unsafe node.children[index]
             }
         }
     }
 
-    /// Stores a record, and gives back the one that had the same key. O(log n).
+    /// Stores a record, and returns the one that it replaces. O(log n).
     @discardableResult
     public mutating func put(_ record: Record) -> Record? {
         var replaced: Record?
@@ -49,42 +52,44 @@ public struct Tree: @unchecked Sendable {
         return replaced
     }
 
-    /// Stores what `make` makes of a key's present record, or of none; it must be a record of that key. One
-    /// search does both. O(log n).
+    /// Stores the record that `make` returns for the key's present record, or for nil. It must have the same
+    /// key. This needs only one search. O(log n).
     public mutating func put(_ key: Span<UInt8>, _ make: (Record?) -> Record) {
-        let top = ownRoot()
-        var isNew = false
-        let split = unsafe key.withUnsafeBytes { bytes -> Node.Split? in
+        let top = uniqueRoot()
+        var growth = TreeNode.Growth()
+        let split = unsafe key.withUnsafeBytes { bytes -> TreeNode.Split? in
             guard let start = bytes.baseAddress else { return nil }
             let key = unsafe KeyBytes(start: start, count: bytes.count)
-            return unsafe top.put(key, isRightEdge: true, isNew: &isNew, make: make)
+            return unsafe top.put(key, isRightEdge: true, growth: &growth, make: make)
         }
         if let split {
-            let higher = Node.make(isLeaf: false)
+            let higher = TreeNode.make(isLeaf: false)
             higher.insertChild(top, at: 0, children: 0)
-            higher.take(split, at: 0)
+            higher.insertSplit(split, at: 0)
             root = higher
         }
-        if isNew { count += 1 }
+        count += growth.count
+        memoryBytes += growth.memoryBytes
     }
 
-    /// Removes a key, and gives back its record if it was there. O(log n); nothing is copied if it was not.
+    /// Removes a key, and returns its record. O(log n). If the key is absent, nothing is copied.
     @discardableResult
     public mutating func remove(_ key: Span<UInt8>) -> Record? {
         guard let present = record(key) else { return nil }
-        let top = ownRoot()
+        let top = uniqueRoot()
         _ = unsafe top.remove(present.keyBytes)
         count -= 1
+        memoryBytes -= present.memoryBytes + MemoryUse.nodeBytesPerRecord
         if top.count == 0 {
             root = top.isLeaf ? nil : unsafe top.children[0]
         }
         return present
     }
 
-    /// The root, made this tree's own first if it is shared or missing.
-    private mutating func ownRoot() -> Node {
+    /// The root, created if it is missing, and replaced by a copy if another tree shares it.
+    private mutating func uniqueRoot() -> TreeNode {
         if isKnownUniquelyReferenced(&root), let root { return root }
-        let own = root?.copy() ?? Node.make(isLeaf: true)
+        let own = root?.copy() ?? TreeNode.make(isLeaf: true)
         root = own
         return own
     }

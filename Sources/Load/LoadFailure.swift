@@ -1,21 +1,21 @@
-// Why there was nothing to measure, in one line with what to do.
-internal import Client
+// Errors that prevent a load run, with advice for the user.
+public import Client
 internal import Network
 
-/// What keeps a run from being made.
+/// Why a load run could not start or finish.
 public enum LoadFailure: Error, Sendable, CustomStringConvertible {
-    /// No node answered: each with its reason.
+    /// No node responded. Has a reason for each.
     case unreachable([String])
-    /// Nodes answered, and none leads.
-    case noLeader(seconds: Double)
-    /// The keys could not be written: how many were, and what went wrong most often.
-    case notPreloaded(written: Int, of: Int, foremost: Trouble?)
-    /// The system refuses something.
+    /// Nodes responded, but none leads. Has the reason of one of them.
+    case noLeader(NodeFailure?, timeoutNanoseconds: UInt64)
+    /// Not all keys could be written. Has the most frequent error.
+    case notPreloaded(written: Int, of: Int, mostFrequentError: RequestError?)
+    /// A system call failed.
     case refusedBySystem(String)
 
     static func system(_ error: SystemError) -> LoadFailure { .refusedBySystem(error.description) }
 
-    /// What a command exits with (Interface §12).
+    /// The exit status of the command (Interface §12).
     public var exitStatus: Int32 {
         switch self {
         case .unreachable, .noLeader: 3
@@ -30,11 +30,12 @@ public enum LoadFailure: Error, Sendable, CustomStringConvertible {
         case .unreachable(let reasons):
             return "no node answers (\(reasons.joined(separator: "; "))): start one, or name others with "
                 + "--endpoints or RAST_ENDPOINTS."
-        case .noLeader(let seconds):
-            return "no leader within \(seconds) s: a majority of the members must run and reach each other; "
-                + "`rast status` shows them."
-        case .notPreloaded(let written, let count, let trouble):
-            let why = trouble.map { " (\($0.sentence))" } ?? ""
+        case .noLeader(let reason?, let timeout):
+            return ClientError.noLeader(reason, isWrite: false, timeoutNanoseconds: timeout).description
+        case .noLeader(nil, let timeout):
+            return "no leader within \(Double(timeout) / 1e9) s: see `rast status`, and try again."
+        case .notPreloaded(let written, let count, let error):
+            let why = error.map { " (\($0.sentence))" } ?? ""
             return
                 "only \(written) of \(count) keys could be written\(why): see `rast status`, and try again."
         case .refusedBySystem(let text): return "\(text): try fewer --connections or --threads."
@@ -42,8 +43,8 @@ public enum LoadFailure: Error, Sendable, CustomStringConvertible {
     }
 }
 
-extension Trouble {
-    /// For people, within a sentence.
+extension RequestError {
+    /// Text for the user, as part of a sentence.
     public var sentence: String {
         let detail = detail.map { ": \($0)" } ?? ""
         return "\(status.map { "\($0) " } ?? "")\(printable(Array((code + detail).utf8), charactersMax: 80))"

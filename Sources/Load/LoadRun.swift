@@ -1,30 +1,30 @@
-// A whole run: finds the cluster, has its keys written, and lets the threads loose.
+// A load run: finds the leader, writes the keys, and starts the threads.
 public import Client
 internal import Network
 internal import Synchronization
 
-/// How far a run is.
+/// The progress of a load run.
 public struct LoadProgress: Sendable {
-    /// False: connections are being made, or it warms up.
+    /// False while connections open and during the warm-up.
     public internal(set) var isMeasuring = false
-    /// How long it is measured by now.
+    /// The time since the measurement started.
     public internal(set) var nanoseconds: UInt64 = 0
-    /// How many were answered as was hoped for.
+    /// The number of successful requests.
     public internal(set) var answered: UInt64 = 0
-    /// How many came to nothing.
+    /// The number of failed requests.
     public internal(set) var failed: UInt64 = 0
-    /// Answers a second, of the last moment.
+    /// Successful requests per second since the last update.
     public internal(set) var rate = 0.0
-    /// In nanoseconds, of all answers so far.
+    /// The median latency so far, in nanoseconds.
     public internal(set) var p50: UInt64 = 0
-    /// As ``p50``.
+    /// The 99th percentile so far, in nanoseconds.
     public internal(set) var p99: UInt64 = 0
-    /// How many requests are due by the rate and have not been sent.
-    public internal(set) var behind: UInt64 = 0
-    /// Who leads, as far as is known.
+    /// Requests that were due by the rate, but are not sent yet.
+    public internal(set) var overdue: UInt64 = 0
+    /// The last known leader.
     public internal(set) var leader = ""
 
-    /// Takes in what another thread has done meanwhile; of percentiles the worse one.
+    /// Adds the progress of another thread. Percentiles become the larger of the two.
     mutating func merge(_ other: LoadProgress) {
         isMeasuring = isMeasuring || other.isMeasuring
         nanoseconds = max(nanoseconds, other.nanoseconds)
@@ -33,199 +33,212 @@ public struct LoadProgress: Sendable {
         rate += other.rate
         p50 = max(p50, other.p50)
         p99 = max(p99, other.p99)
-        behind += other.behind
+        overdue += other.overdue
         if !other.leader.isEmpty { leader = other.leader }
     }
 }
 
-/// What one thread shares with those who watch it.
-final class Controls: Sendable {
-    let wake: Wake
+/// State shared between one load thread and the main thread.
+final class ThreadControl: Sendable {
+    let wake: LoopWaker
     let isEnding = Atomic(false)
     let progress = Mutex(LoadProgress())
 
-    init() throws(SystemError) { wake = try Wake() }
+    init() throws(SystemError) { wake = try LoopWaker() }
 }
 
-/// What all threads of a run share.
-struct Setting: Sendable {
-    let scout: Scout
-    let controls: [Controls]
-    let readers: [Target]
-    let values: Values
+/// State shared between all load threads of a run.
+struct RunContext: Sendable {
+    let leaderFinder: LeaderFinder
+    let controls: [ThreadControl]
+    let readTargets: [ResolvedNode]
+    let values: ValuePool
 }
 
-/// A load that is ready to be put on a cluster.
+/// A load run whose cluster has been found.
 public struct LoadRun {
-    /// Called several times a second with how far it is; false: it is to end early, and need not be said
-    /// again.
-    public typealias Watcher = (LoadProgress) -> Bool
+    /// Called several times a second. Returns false to end the run early.
+    public typealias ProgressObserver = (LoadProgress) -> Bool
 
     private let plan: LoadPlan
-    private let leader: Target
-    private let readers: [Target]
+    private let leader: ResolvedNode
+    private let readTargets: [ResolvedNode]
     private let members: [Endpoint]
 
-    private static let lookNanoseconds: UInt64 = 1_000_000_000
-    private static let watchNanoseconds: UInt64 = 100_000_000
+    private static let statusTimeoutNanoseconds: UInt64 = 1_000_000_000
+    private static let pollNanoseconds: UInt64 = 100_000_000
 
-    /// Finds out who leads, within the plan's time-out.
+    /// Finds the leader within the plan's timeout.
     ///
-    /// - Throws: `LoadFailure` where no node answers or none leads.
+    /// - Throws: `LoadFailure` if no node responds or none leads.
     public init(_ plan: LoadPlan, endpoints: [Endpoint]) throws(LoadFailure) {
         self.plan = plan
         let start = monotonicNanoseconds()
         let pauses = Mailbox<Int>()
+        var search = LeaderSearch()
         while true {
-            let view = ClusterView(of: endpoints, timeoutNanoseconds: Self.lookNanoseconds)
-            if let status = view.leader, let leader = Target(of: status) {
+            let view = ClusterView(
+                of: endpoints, timeoutNanoseconds: Self.statusTimeoutNanoseconds, needsReports: false)
+            if let leader = search.node(in: view) {
                 self.leader = leader
                 let members = view.members
-                self.members = members + endpoints.filter { !members.contains($0) }
-                readers = Self.readers(plan, members: members, endpoints: endpoints)
+                self.members = endpoints + members.filter { !endpoints.contains($0) }
+                readTargets = Self.readTargets(plan, view, endpoints: endpoints)
                 return
             }
             guard monotonicNanoseconds() - start < plan.timeoutNanoseconds else {
                 if view.rows.contains(where: { $0.status != nil }) {
-                    throw .noLeader(seconds: Double(plan.timeoutNanoseconds) / 1e9)
+                    throw .noLeader(
+                        view.reasonForNoLeader(timeoutNanoseconds: Self.statusTimeoutNanoseconds),
+                        timeoutNanoseconds: plan.timeoutNanoseconds)
                 }
-                throw .unreachable(view.rows.map { "\($0.url): \($0.trouble ?? "not asked")" })
+                throw .unreachable(view.rows.map { "\($0.url): \($0.errorText ?? "not asked")" })
             }
             var nothing: [Int] = []
-            _ = pauses.take(into: &nothing, until: monotonicNanoseconds() + Self.watchNanoseconds)
+            _ = pauses.take(into: &nothing, until: monotonicNanoseconds() + Self.pollNanoseconds)
         }
     }
 
-    /// Who leads, or led when it was looked.
-    public var leaderURL: String { leader.endpoint.description }
-    /// How many nodes reads go to.
-    public var readersCount: Int { max(1, readers.count) }
+    /// The leader at the start of the run.
+    public var leaderURL: String { leader.leaderURL }
+    /// The node that forwards requests to the leader, if this client cannot reach the leader.
+    public var forwarderURL: String? { leader.forwardsTo == nil ? nil : leader.endpoint.description }
 
-    private static func readers(
-        _ plan: LoadPlan, members: [Endpoint], endpoints: [Endpoint]
-    ) -> [Target] {
-        switch plan.readers {
+    /// A member that responded is used at the endpoint where it did, because its own URL may be unknown here.
+    private static func readTargets(
+        _ plan: LoadPlan, _ view: ClusterView, endpoints: [Endpoint]
+    ) -> [ResolvedNode] {
+        switch plan.readTargets {
         case .leader: []
-        case .all: members.compactMap { Target($0) }
-        case .endpoints: endpoints.compactMap { Target($0) }
+        case .all:
+            view.rows.compactMap { row in
+                guard row.id != nil else { return nil }
+                return (row.status == nil ? try? Endpoint(row.url) : row.endpoint).flatMap {
+                    ResolvedNode($0)
+                }
+            }
+        case .endpoints: endpoints.compactMap { ResolvedNode($0) }
         }
     }
 
-    /// Writes each key once. Without an error all are there, or it was ended early.
-    public func preload(watching: Watcher) throws(LoadFailure) -> Tally {
-        let tally = try run(plan.preloading(), .eachKey, watching).tally
+    /// Writes each key once. Returns when all are written, or when `observer` ends the run.
+    public func preload(observer: ProgressObserver) throws(LoadFailure) -> LoadStatistics {
+        let statistics = try run(plan.preloading(), .preload, observer).statistics
         waitForReaders()
-        return tally
+        return statistics
     }
 
-    /// Waits until those who answer by their own state have the keys, but not for ever: a node
-    /// that is behind would know none of them, which is no failure of the load.
+    /// Waits up to 2 s until the nodes that serve local reads have all keys. A node that lags would respond
+    /// that a key is absent.
     private func waitForReaders() {
-        guard plan.isLocal, plan.reads > 0, !readers.isEmpty else { return }
-        let view = ClusterView(of: members, timeoutNanoseconds: Self.lookNanoseconds)
+        guard plan.isLocal, plan.reads > 0, !readTargets.isEmpty else { return }
+        let view = ClusterView(of: members, timeoutNanoseconds: Self.statusTimeoutNanoseconds)
         guard let revision = view.leader?.revision else { return }
-        var call = Call(.get, path: keyPath(plan.name(0)))
-        appendParameter("consistency", Array("local".utf8), to: &call.query)
-        appendParameter("min-revision", Array("\(revision)".utf8), to: &call.query)
-        call.tellsTimeout = true
-        _ = Cluster.ask(
-            call, each: readers.map(\.endpoint),
-            timeoutNanoseconds: min(plan.timeoutNanoseconds, 2 * Self.lookNanoseconds))
+        var request = ClientRequest(.get, path: keyPath(plan.key(0)))
+        appendParameter("consistency", Array("local".utf8), to: &request.query)
+        appendParameter("min-revision", Array("\(revision)".utf8), to: &request.query)
+        request.sendsTimeout = true
+        _ = ClusterClient.send(
+            request, toEach: readTargets.map(\.endpoint),
+            timeoutNanoseconds: min(plan.timeoutNanoseconds, 2 * Self.statusTimeoutNanoseconds))
     }
 
-    /// Asks until the plan's time is over.
-    public func measure(watching: Watcher) throws(LoadFailure) -> Tally {
-        try run(plan, .chance, watching).tally
+    /// Runs the measurement.
+    public func measure(observer: ProgressObserver) throws(LoadFailure) -> LoadStatistics {
+        try run(plan, .measurement, observer).statistics
     }
 
-    private struct Outcome {
-        var tally = Tally()
+    private struct RunResult {
+        var statistics = LoadStatistics()
         var isEnded = false
     }
 
-    private func run(_ plan: LoadPlan, _ work: Work, _ watching: Watcher) throws(LoadFailure) -> Outcome {
-        let results = Mailbox<Result<Tally, LoadFailure>>()
+    private func run(
+        _ plan: LoadPlan, _ phase: LoadPhase, _ observer: ProgressObserver
+    ) throws(LoadFailure) -> RunResult {
+        let results = Mailbox<Result<LoadStatistics, LoadFailure>>()
         let controls = try makeControls(plan.threads)
-        let scout = try makeScout(controls)
-        defer { scout.end() }
-        let setting = Setting(
-            scout: scout, controls: controls, readers: plan.reads > 0 ? readers : [],
-            values: Values(bytes: plan.valueBytes, seed: plan.seed))
+        let leaderFinder = try makeScout(controls)
+        defer { leaderFinder.end() }
+        let context = RunContext(
+            leaderFinder: leaderFinder, controls: controls, readTargets: plan.reads > 0 ? readTargets : [],
+            values: ValuePool(bytes: plan.valueBytes, seed: plan.seed))
         var started = 0
-        for share in 0..<plan.threads {
-            if Self.start(setting, plan, work, share: share, results) { started += 1 }
+        for threadIndex in 0..<plan.threads {
+            if Self.start(context, plan, phase, threadIndex: threadIndex, results) { started += 1 }
         }
-        var outcome = Outcome()
+        var total = RunResult()
         var failure: LoadFailure?
         var left = started
         if started < plan.threads {
-            failure = .refusedBySystem("No thread is to be had")
+            failure = .refusedBySystem("No thread could be started")
             Self.end(controls)
         }
-        var taken: [Result<Tally, LoadFailure>] = []
+        var taken: [Result<LoadStatistics, LoadFailure>] = []
         while left > 0 {
-            _ = results.take(into: &taken, until: monotonicNanoseconds() + Self.watchNanoseconds)
+            _ = results.take(into: &taken, until: monotonicNanoseconds() + Self.pollNanoseconds)
             for result in taken {
                 left -= 1
                 switch result {
-                case .success(let tally): outcome.tally.merge(tally)
+                case .success(let statistics): total.statistics.merge(statistics)
                 case .failure(let error): failure = error
                 }
             }
             if !taken.isEmpty && failure != nil { Self.end(controls) }
             taken.removeAll(keepingCapacity: true)
-            let progress = controls.reduce(into: LoadProgress()) { sum, one in
-                sum.merge(one.progress.withLock { $0 })
+            let progress = controls.reduce(into: LoadProgress()) { sum, thread in
+                sum.merge(thread.progress.withLock { $0 })
             }
-            // It is asked on while a run comes to its end: another signal may end the program.
-            if left > 0, !watching(progress), !outcome.isEnded {
-                outcome.isEnded = true
+            // The observer is called until the end, because a second signal may end the program at once.
+            if left > 0, !observer(progress), !total.isEnded {
+                total.isEnded = true
                 Self.end(controls)
             }
         }
         if let failure { throw failure }
-        if work == .eachKey, !outcome.isEnded, outcome.tally.answered < UInt64(plan.keys) {
+        if phase == .preload, !total.isEnded, total.statistics.answered < UInt64(plan.keys) {
             throw LoadFailure.notPreloaded(
-                written: Int(outcome.tally.answered), of: plan.keys, foremost: outcome.tally.foremost)
+                written: Int(total.statistics.answered), of: plan.keys,
+                mostFrequentError: total.statistics.mostFrequentError)
         }
-        return outcome
+        return total
     }
 
-    private func makeControls(_ count: Int) throws(LoadFailure) -> [Controls] {
-        var controls: [Controls] = []
+    private func makeControls(_ count: Int) throws(LoadFailure) -> [ThreadControl] {
+        var controls: [ThreadControl] = []
         do throws(SystemError) {
-            for _ in 0..<count { controls.append(try Controls()) }
+            for _ in 0..<count { controls.append(try ThreadControl()) }
         } catch {
             throw .system(error)
         }
         return controls
     }
 
-    private func makeScout(_ controls: [Controls]) throws(LoadFailure) -> Scout {
+    private func makeScout(_ controls: [ThreadControl]) throws(LoadFailure) -> LeaderFinder {
         do throws(SystemError) {
-            return try Scout(leader: leader, members: members, bells: controls.map(\.wake))
+            return try LeaderFinder(leader: leader, members: members, wakes: controls.map(\.wake))
         } catch {
             throw .system(error)
         }
     }
 
-    private static func end(_ controls: [Controls]) {
-        for one in controls {
-            one.isEnding.store(true, ordering: .relaxed)
-            one.wake.ring()
+    private static func end(_ controls: [ThreadControl]) {
+        for thread in controls {
+            thread.isEnding.store(true, ordering: .relaxed)
+            thread.wake.notify()
         }
     }
 
-    /// False: there is no thread to be had.
+    /// Starts a load thread. Returns false if the system refuses it.
     private static func start(
-        _ setting: Setting, _ plan: LoadPlan, _ work: Work, share: Int,
-        _ results: Mailbox<Result<Tally, LoadFailure>>
+        _ context: RunContext, _ plan: LoadPlan, _ phase: LoadPhase, threadIndex: Int,
+        _ results: Mailbox<Result<LoadStatistics, LoadFailure>>
     ) -> Bool {
         do throws(SystemError) {
-            try Thread(named: "load \(share)") {
-                Thread.wakePromptly()
+            try Thread(named: "load \(threadIndex)") {
+                Thread.reduceTimerSlack()
                 do throws(LoadFailure) {
-                    results.put(.success(try generate(setting, plan, work, share)))
+                    results.put(.success(try generate(context, plan, phase, threadIndex)))
                 } catch {
                     results.put(.failure(error))
                 }
@@ -237,11 +250,11 @@ public struct LoadRun {
     }
 
     private static func generate(
-        _ setting: Setting, _ plan: LoadPlan, _ work: Work, _ share: Int
-    ) throws(LoadFailure) -> Tally {
-        var generator: Generator
+        _ context: RunContext, _ plan: LoadPlan, _ phase: LoadPhase, _ threadIndex: Int
+    ) throws(LoadFailure) -> LoadStatistics {
+        var generator: LoadGenerator
         do throws(SystemError) {
-            generator = try Generator(setting, plan, work, share: share)
+            generator = try LoadGenerator(context, plan, phase, threadIndex: threadIndex)
         } catch {
             throw .system(error)
         }

@@ -1,45 +1,44 @@
-// Answers as they come in pieces: the status, where each ends, and of a refusal its code (RFC 9112 §4, §6).
+// A fast response parser for benchmarks: finds status, end and error code (RFC 9112 §4, §6).
 internal import Glibc
 internal import HTTP
 
-/// Finds the ends of one connection's answers, and looks at little else.
+/// Splits the bytes of one connection into responses.
 ///
-/// A head that came whole is read where it lies; only one that is cut is kept, and the beginning of a
-/// refusal's content, for its code.
+/// It copies only incomplete heads, and the first KiB of an error's body, which has the error code.
 public struct ResponseScanner: Sendable {
-    /// What the bytes came to.
-    public enum Step: Equatable, Sendable {
-        /// All are used up.
+    /// The result of scanning.
+    public enum ScanResult: Equatable, Sendable {
+        /// All bytes are consumed.
         case needMore
-        /// An answer is whole. Of one that is no success ``refusal`` tells the code.
+        /// A complete response. ``errorCode`` has the code of an error.
         case answer(status: Int)
-        /// It is not HTTP, or larger than any answer.
+        /// Not HTTP, or larger than any response of a node.
         case malformed
     }
 
-    private enum Stage {
+    private enum ScannerState {
         case head
         case content(left: Int)
-        case chunks(ContentDecoder)
+        case chunks(BodyDecoder)
     }
 
-    private var stage = Stage.head
+    private var state = ScannerState.head
     private var status = 0
-    /// The beginning of a head that is cut, or of a refusal's content.
-    private var kept: [UInt8] = []
-    /// Whether the connection is of use after the last answer.
+    /// The first part of an incomplete head, or of an error's body.
+    private var saved: [UInt8] = []
+    /// Whether the connection stays open after the last response.
     public private(set) var keepsAlive = true
 
     private static let headBytesMax = 64 << 10
     private static let refusalBytesMax = 1 << 10
-    private static let contentBytesMax = 1 << 40
+    private static let bodyBytesMax = 1 << 40
 
     public init() {}
 
-    /// Goes on at `offset`, and moves it behind what is used.
-    public mutating func next(_ bytes: UnsafeRawBufferPointer, at offset: inout Int) -> Step {
+    /// Scans from `offset`, and advances it past the consumed bytes.
+    public mutating func next(_ bytes: UnsafeRawBufferPointer, at offset: inout Int) -> ScanResult {
         while true {
-            switch stage {
+            switch state {
             case .head:
                 if let step = takeHead(bytes, at: &offset) { return step }
             case .content(let left):
@@ -47,37 +46,37 @@ public struct ResponseScanner: Sendable {
                 keep(bytes, offset..<offset + count)
                 offset += count
                 if count < left {
-                    stage = .content(left: left - count)
+                    state = .content(left: left - count)
                     return .needMore
                 }
-                stage = .head
+                state = .head
                 return .answer(status: status)
             case .chunks(var decoder):
                 let step = takeChunks(&decoder, bytes, at: &offset)
-                stage = step == .needMore ? .chunks(decoder) : .head
+                state = step == .needMore ? .chunks(decoder) : .head
                 return step
             }
         }
     }
 
-    /// The `code` of the last answer's problem; empty where it has none.
-    public var refusal: [UInt8] {
+    /// The `code` in the problem details of the last response; empty if there is none.
+    public var errorCode: [UInt8] {
         let name = Array("\"code\":\"".utf8)
-        guard status >= 300, kept.count > name.count else { return [] }
-        for start in 0...(kept.count - name.count) where kept[start...].starts(with: name) {
-            return Array(kept[(start + name.count)...].prefix { $0 != UInt8(ascii: "\"") })
+        guard status >= 300, saved.count > name.count else { return [] }
+        for start in 0...(saved.count - name.count) where saved[start...].starts(with: name) {
+            return Array(saved[(start + name.count)...].prefix { $0 != UInt8(ascii: "\"") })
         }
         return []
     }
 
     private mutating func keep(_ bytes: UnsafeRawBufferPointer, _ range: Range<Int>) {
-        guard status >= 300, kept.count < Self.refusalBytesMax else { return }
-        kept.append(contentsOf: bytes[range].prefix(Self.refusalBytesMax - kept.count))
+        guard status >= 300, saved.count < Self.refusalBytesMax else { return }
+        saved.append(contentsOf: bytes[range].prefix(Self.refusalBytesMax - saved.count))
     }
 
     private mutating func takeChunks(
-        _ decoder: inout ContentDecoder, _ bytes: UnsafeRawBufferPointer, at offset: inout Int
-    ) -> Step {
+        _ decoder: inout BodyDecoder, _ bytes: UnsafeRawBufferPointer, at offset: inout Int
+    ) -> ScanResult {
         let span = Array(bytes[offset...])
         var used = 0
         defer { offset += used }
@@ -96,12 +95,12 @@ public struct ResponseScanner: Sendable {
 
     // Heads -----------------------------------------------------------------------------------------------
 
-    /// Takes a head; nil where content follows or another head.
-    private mutating func takeHead(_ bytes: UnsafeRawBufferPointer, at offset: inout Int) -> Step? {
+    /// Scans a head. Nil if a body or another head follows.
+    private mutating func takeHead(_ bytes: UnsafeRawBufferPointer, at offset: inout Int) -> ScanResult? {
         guard offset < bytes.count else { return .needMore }
-        if status != 0 || kept.isEmpty {
-            // A new answer: what was kept was the last one's.
-            kept.removeAll(keepingCapacity: true)
+        if status != 0 || saved.isEmpty {
+            // A new response starts, so discard the saved part of the last one.
+            saved.removeAll(keepingCapacity: true)
             status = 0
             let rest = UnsafeRawBufferPointer(rebasing: bytes[offset...])
             var used = 0
@@ -109,34 +108,36 @@ public struct ResponseScanner: Sendable {
                 offset += used
                 return step == .needMore ? nil : step
             }
-            kept.append(contentsOf: rest)
+            saved.append(contentsOf: rest)
             offset = bytes.count
-            return kept.count > Self.headBytesMax ? .malformed : .needMore
+            return saved.count > Self.headBytesMax ? .malformed : .needMore
         }
-        return takeCutHead(bytes, at: &offset)
+        return takePartialHead(bytes, at: &offset)
     }
 
-    /// The rest of a head that began before; of what comes with it no more is copied than may belong to it.
-    private mutating func takeCutHead(_ bytes: UnsafeRawBufferPointer, at offset: inout Int) -> Step? {
-        let before = kept.count
-        kept.append(contentsOf: bytes[offset...].prefix(Self.headBytesMax))
-        let head = kept
+    /// Completes a head that arrived in parts. Copies at most the maximum size of a head.
+    private mutating func takePartialHead(
+        _ bytes: UnsafeRawBufferPointer, at offset: inout Int
+    ) -> ScanResult? {
+        let before = saved.count
+        saved.append(contentsOf: bytes[offset...].prefix(Self.headBytesMax))
+        let head = saved
         var used = 0
         guard let step = head.withUnsafeBytes({ readHead($0, &used) }) else {
             offset = min(bytes.count, offset + Self.headBytesMax)
-            return kept.count > Self.headBytesMax ? .malformed : .needMore
+            return saved.count > Self.headBytesMax ? .malformed : .needMore
         }
         offset += used - before
-        kept.removeAll(keepingCapacity: true)
+        saved.removeAll(keepingCapacity: true)
         return step == .needMore ? nil : step
     }
 
-    /// Reads a head that is whole, and sets the stage for what follows it; nil where it is not whole.
+    /// Parses a head, and prepares the state for its body. Nil if the head is incomplete.
     ///
-    /// `.needMore` stands for: go on behind it.
-    private mutating func readHead(_ bytes: UnsafeRawBufferPointer, _ used: inout Int) -> Step? {
+    /// `.needMore` means that the body or another head follows.
+    private mutating func readHead(_ bytes: UnsafeRawBufferPointer, _ used: inout Int) -> ScanResult? {
         guard let base = bytes.baseAddress else { return nil }
-        var found = Head()
+        var found = ScannedHead()
         var start = 0
         while true {
             guard let end = memchr(base + start, 0x0A, bytes.count - start) else { return nil }
@@ -156,25 +157,25 @@ public struct ResponseScanner: Sendable {
         }
     }
 
-    private mutating func settle(_ head: Head) -> Step {
+    private mutating func settle(_ head: ScannedHead) -> ScanResult {
         if head.status < 200 { return .needMore }
         status = head.status
         keepsAlive = !head.isLast
         if head.isChunked {
-            stage = .chunks(ContentDecoder(.chunked, contentBytesMax: Self.contentBytesMax))
+            state = .chunks(BodyDecoder(.chunked, bodyBytesMax: Self.bodyBytesMax))
             return .needMore
         }
         if head.status == 204 || head.status == 304 { return .answer(status: status) }
-        // Content that ends with its connection tells nobody whether it is whole.
+        // A body that ends with the connection could be incomplete without notice.
         guard let length = head.length else { return .malformed }
         if length == 0 { return .answer(status: status) }
-        stage = .content(left: length)
+        state = .content(left: length)
         return .needMore
     }
 }
 
-/// What counts of a head.
-private struct Head {
+/// The parts of a head that matter here.
+private struct ScannedHead {
     var status = 0
     var length: Int?
     var isChunked = false
@@ -183,8 +184,8 @@ private struct Head {
     /// `HTTP/1.1 200 OK`
     mutating func readStatus(_ line: UnsafeRawPointer, _ count: Int) -> Bool {
         guard count >= 12, memcmp(line, "HTTP/1.", 7) == 0, byte(line, 8) == 0x20 else { return false }
-        for place in 9..<12 {
-            let digit = byte(line, place) &- 0x30
+        for index in 9..<12 {
+            let digit = byte(line, index) &- 0x30
             guard digit < 10 else { return false }
             status = status * 10 + Int(digit)
         }
@@ -193,7 +194,7 @@ private struct Head {
     }
 
     mutating func readField(_ line: UnsafeRawPointer, _ count: Int) -> Bool {
-        // Three fields count, and their first letters tell all others apart.
+        // The first letter excludes most other fields.
         switch byte(line, 0) | 0x20 {
         case UInt8(ascii: "c"):
             if let value = value(line, count, after: "content-length:", 15) { return readLength(value) }
@@ -213,7 +214,7 @@ private struct Head {
         let count: Int
     }
 
-    /// The field's value without spaces around it, where this is that field.
+    /// The trimmed value, if the line has this field.
     private func value(
         _ line: UnsafeRawPointer, _ count: Int, after name: StaticString, _ length: Int
     ) -> Value? {
@@ -229,8 +230,8 @@ private struct Head {
     private mutating func readLength(_ value: Value) -> Bool {
         guard value.count > 0, value.count <= 12 else { return false }
         var number = 0
-        for place in 0..<value.count {
-            let digit = UInt8(bitPattern: value.base[place]) &- 0x30
+        for index in 0..<value.count {
+            let digit = UInt8(bitPattern: value.base[index]) &- 0x30
             guard digit < 10 else { return false }
             number = number * 10 + Int(digit)
         }
@@ -238,7 +239,7 @@ private struct Head {
         return true
     }
 
-    private func byte(_ line: UnsafeRawPointer, _ place: Int) -> UInt8 {
-        line.load(fromByteOffset: place, as: UInt8.self)
+    private func byte(_ line: UnsafeRawPointer, _ index: Int) -> UInt8 {
+        line.load(fromByteOffset: index, as: UInt8.self)
     }
 }

@@ -1,23 +1,30 @@
-// The machine's monotonic clock, in nanoseconds: the only one that anything but a Date header looks at.
+// The clocks: monotonic time for deadlines, CPU time, and wall-clock time for `Date` headers and logs.
 internal import Glibc
 
-/// Nanoseconds of the monotonic clock, from an arbitrary start; never goes back.
+/// Nanoseconds of the monotonic clock, which never goes back.
 public func monotonicNanoseconds() -> UInt64 {
     var time = timespec()
     clock_gettime(CLOCK_MONOTONIC, &time)
     return UInt64(time.tv_sec) &* 1_000_000_000 &+ UInt64(time.tv_nsec)
 }
 
-/// Nanoseconds of processor time that the calling thread has taken. (A system call, unlike the other clocks.)
+/// CPU time of the calling thread in nanoseconds. Unlike the other clocks, this needs a system call.
 public func threadNanoseconds() -> UInt64 {
     var time = timespec()
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
     return UInt64(time.tv_sec) &* 1_000_000_000 &+ UInt64(time.tv_nsec)
 }
 
-/// Seconds since 1970 by the wall clock, for `Date` headers and log lines alone.
+/// Seconds since 1970. Only for `Date` headers and metrics, because the wall clock can jump.
 public func wallClockSeconds() -> UInt64 {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME_COARSE, &time)
     return UInt64(max(0, time.tv_sec))
+}
+
+/// Milliseconds since 1970, for log lines.
+public func wallClockMilliseconds() -> UInt64 {
+    var time = timespec()
+    clock_gettime(CLOCK_REALTIME, &time)
+    return UInt64(max(0, time.tv_sec)) * 1_000 + UInt64(time.tv_nsec) / 1_000_000
 }

@@ -1,42 +1,42 @@
-// Waiting for many descriptors at once: epoll(7).
+// Waits for events on many descriptors with epoll(7).
 internal import CLinux
 internal import Glibc
 
-/// What the kernel says about one registered descriptor.
-public struct Readiness: Sendable {
-    public let token: Token
+/// An event on a registered descriptor.
+public struct PollerEvent: Sendable {
+    public let token: SlotToken
     let bits: UInt32
 
-    /// There is something to read, an end of the stream or an error included.
+    /// Whether a read would return data, the end of the stream or an error.
     public var isReadable: Bool {
         bits & (linux_readable | linux_peer_closed | linux_hung_up) != 0
     }
-    /// A write may go on, or would say what is wrong.
+    /// Whether a write would succeed or return an error.
     public var isWritable: Bool { bits & (linux_writable | linux_hung_up) != 0 }
-    /// The other end has said that it sends no more.
+    /// Whether the peer has closed its sending side.
     public var isEnding: Bool { bits & (linux_peer_closed | linux_hung_up) != 0 }
-    /// Both directions are over.
+    /// Whether both directions are closed.
     public var isHungUp: Bool { bits & linux_hung_up != 0 }
 }
 
-/// How a descriptor is watched.
+/// How the poller reports a descriptor.
 public enum Interest: Sendable {
-    /// Reported as long as there is something to read.
+    /// Level-triggered: reported as long as data can be read.
     case reading
-    /// Both directions, reported once a change. Who got such a report reads or writes until there is no more,
-    /// or remembers that there may be.
+    /// Edge-triggered, for both directions: reported once for each change. After an event, read or write
+    /// until the call would block, or remember that more is possible.
     case changes
 }
 
-/// An epoll instance and the events of its last wait.
+/// An epoll instance with the events of its last wait.
 ///
-/// A registration carries a ``Token``, so an event that was already waiting when its descriptor was closed
-/// and the number given to another is recognised by its generation.
+/// Each registration has a ``SlotToken``. Its generation identifies late events of a descriptor that was
+/// closed and whose number was reused.
 public struct Poller: ~Copyable {
     private let descriptor: Descriptor
     private let events: UnsafeMutablePointer<linux_event>
     private static let eventsMax: Int32 = 512
-    /// The last wait gave as many events as it may: others that were ready may have had no place.
+    /// Whether the last wait returned the maximum number of events, so that more may be ready.
     public private(set) var isFull = false
 
     public init() throws(SystemError) {
@@ -46,9 +46,9 @@ public struct Poller: ~Copyable {
 
     deinit { events.deallocate() }
 
-    /// Watches a descriptor from now on. Closing it ends the watch.
+    /// Registers a descriptor. Closing it ends the registration.
     public func add(
-        _ watched: borrowing Descriptor, as token: Token, for interest: Interest
+        _ watched: borrowing Descriptor, as token: SlotToken, for interest: Interest
     ) throws(SystemError) {
         let bits: UInt32 =
             switch interest {
@@ -64,8 +64,9 @@ public struct Poller: ~Copyable {
         try Descriptor.check(linux_epoll_remove(descriptor.raw, watched.raw), "epoll_ctl del")
     }
 
-    /// Waits until something is ready, or until the moment `deadline` of the monotonic clock (nil: for ever;
-    /// one that is past: not at all). Answers how many events there are; each is read by ``subscript(_:)``.
+    /// Waits for events, at most until `deadline` on the monotonic clock. Nil waits forever.
+    ///
+    /// Returns the number of events; ``subscript(_:)`` has each of them.
     public mutating func wait(until deadline: UInt64?) throws(SystemError) -> Int {
         var milliseconds: Int32 = -1
         if let deadline {
@@ -78,7 +79,7 @@ public struct Poller: ~Copyable {
         return Int(try Descriptor.check(count, "epoll_wait"))
     }
 
-    /// The same for what must happen at its moment: to the microsecond, where the kernel can.
+    /// As ``wait(until:)``, with microsecond precision if the kernel supports it.
     public mutating func wait(preciselyUntil deadline: UInt64) throws(SystemError) -> Int {
         let now = monotonicNanoseconds()
         let count = linux_epoll_wait_precisely(
@@ -87,7 +88,7 @@ public struct Poller: ~Copyable {
         return Int(try Descriptor.check(count, "epoll_pwait2"))
     }
 
-    public subscript(index: Int) -> Readiness {
-        Readiness(token: Token(rawValue: events[index].data), bits: events[index].readiness)
+    public subscript(index: Int) -> PollerEvent {
+        PollerEvent(token: SlotToken(rawValue: events[index].data), bits: events[index].readiness)
     }
 }

@@ -1,62 +1,62 @@
-// Names to addresses, on threads of their own: getaddrinfo(3) may block for many seconds.
+// Resolves host names on separate threads, because getaddrinfo(3) can block for many seconds.
 internal import Glibc
 internal import Synchronization
 
-/// Looks names up, afresh each time: in a cluster of containers an address changes with each restart.
+/// Resolves host names without caching, because a container's address changes with each restart.
 ///
-/// Each host has a thread of its own: that nobody knows a name can take ten seconds to be told, and the way
-/// to the other nodes must not wait for it. What is asked of one host meanwhile shares one look-up.
+/// Each host has its own thread. A failed lookup can take 10 s, and must not delay connections to other
+/// nodes. Requests for the same host and port share a lookup if they wait at the same time.
 public final class Resolver: Sendable {
-    /// Who asked, and the addresses found: none if there are none, or the name is not known.
-    public typealias Answer = @Sendable (_ name: UInt64, _ addresses: [Address]) -> Void
-    public typealias LookUp = @Sendable (HostPort) -> [Address]
+    /// Receives the id of a request and the addresses. The array is empty if the name is unknown.
+    public typealias Callback = @Sendable (_ id: UInt64, _ addresses: [SocketAddress]) -> Void
+    public typealias LookUp = @Sendable (HostPort) -> [SocketAddress]
 
-    private struct Question: Sendable {
-        let name: UInt64
-        let place: HostPort
+    private struct LookupRequest: Sendable {
+        let id: UInt64
+        let hostPort: HostPort
     }
-    private typealias Questions = Mailbox<Question>
+    private typealias LookupQueue = Mailbox<LookupRequest>
 
-    /// A cluster has nine members at most, and these are replaced now and then.
+    /// Limits the number of threads. A cluster has at most nine members, which are replaced occasionally.
     private static let hostsMax = 64
-    private let hosts = Mutex<[String: Questions]>([:])
+    private let hosts = Mutex<[String: LookupQueue]>([:])
     private let lookUp: LookUp
-    private let answer: Answer
+    private let callback: Callback
 
-    /// `answer` is called on a thread of the host that was asked for.
-    public init(lookUp: @escaping LookUp = Resolver.lookUp, answer: @escaping Answer) {
+    /// `callback` runs on the thread of the host.
+    public init(lookUp: @escaping LookUp = Resolver.lookUp, callback: @escaping Callback) {
         self.lookUp = lookUp
-        self.answer = answer
+        self.callback = callback
     }
 
     deinit {
         hosts.withLock { hosts in
-            for questions in hosts.values { questions.close() }
+            for queue in hosts.values { queue.close() }
         }
     }
 
-    /// Asks for the addresses of `place`; the answer goes to `answer` with `name`. False: too many questions
-    /// wait, or there is no thread to be had.
-    public func ask(_ place: HostPort, for name: UInt64) -> Bool {
-        questions(of: place.host)?.put(Question(name: name, place: place)) ?? false
+    /// Requests the addresses of `hostPort`, which `callback` receives with `id`. Returns false if too many
+    /// requests wait, or if no thread can be started.
+    public func ask(_ hostPort: HostPort, for id: UInt64) -> Bool {
+        queue(of: hostPort.host)?.put(LookupRequest(id: id, hostPort: hostPort)) ?? false
     }
 
-    private func questions(of host: String) -> Questions? {
+    private func queue(of host: String) -> LookupQueue? {
         hosts.withLock { hosts in
             if let known = hosts[host] { return known }
-            // Hosts that are not asked for any more have threads that sleep; rather these than no bound.
+            // Threads of former hosts stay asleep, so their number must be limited.
             guard hosts.count < Self.hostsMax else { return nil }
-            let questions = Questions(capacity: 1_024)
-            let (lookUp, answer) = (lookUp, answer)
+            let queue = LookupQueue(capacity: 1_024)
+            let (lookUp, callback) = (lookUp, callback)
             do throws(SystemError) {
                 try Thread(named: "names") {
-                    var taken: [Question] = []
-                    while questions.take(into: &taken) {
-                        var found: [HostPort: [Address]] = [:]
-                        for question in taken {
-                            let addresses = found[question.place] ?? lookUp(question.place)
-                            found[question.place] = addresses
-                            answer(question.name, addresses)
+                    var taken: [LookupRequest] = []
+                    while queue.take(into: &taken) {
+                        var found: [HostPort: [SocketAddress]] = [:]
+                        for request in taken {
+                            let addresses = found[request.hostPort] ?? lookUp(request.hostPort)
+                            found[request.hostPort] = addresses
+                            callback(request.id, addresses)
                         }
                         taken.removeAll(keepingCapacity: true)
                     }
@@ -64,23 +64,23 @@ public final class Resolver: Sendable {
             } catch {
                 return nil
             }
-            hosts[host] = questions
-            return questions
+            hosts[host] = queue
+            return queue
         }
     }
 
-    /// Blocks until the name is looked up.
-    public static func lookUp(_ place: HostPort) -> [Address] {
-        if let literal = place.literal { return [literal] }
+    /// Resolves a name, and blocks meanwhile.
+    public static func lookUp(_ hostPort: HostPort) -> [SocketAddress] {
+        if let literal = hostPort.literal { return [literal] }
         var hints = addrinfo()
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var list: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo(place.host, String(place.port), &hints, &list) == 0 else { return [] }
+        guard getaddrinfo(hostPort.host, String(hostPort.port), &hints, &list) == 0 else { return [] }
         defer { freeaddrinfo(list) }
-        var addresses: [Address] = []
+        var addresses: [SocketAddress] = []
         var next = list
         while let row = next {
-            if let pointer = row.pointee.ai_addr, let address = Address(pointer) {
+            if let pointer = row.pointee.ai_addr, let address = SocketAddress(pointer) {
                 addresses.append(address)
             }
             next = row.pointee.ai_next

@@ -1,12 +1,12 @@
-// Threads of our own, and the bounded queue that feeds one: pthread(7).
+// Threads, and a bounded queue between them (pthreads(7)).
 internal import CLinux
 internal import Glibc
 
-/// A started thread, to be joined once.
+/// A running thread. Call ``join()`` or ``detach()`` exactly once.
 public struct Thread: ~Copyable, Sendable {
     private let id: pthread_t
 
-    private final class Start: Sendable {
+    private final class ThreadStart: Sendable {
         let name: String
         let body: @Sendable () -> Void
         init(name: String, body: @escaping @Sendable () -> Void) {
@@ -15,15 +15,15 @@ public struct Thread: ~Copyable, Sendable {
         }
     }
 
-    /// Starts a thread. `name`: at most 15 bytes, for debuggers.
+    /// Starts a thread. The name appears in debuggers, and has at most 15 bytes.
     public init(named name: String, _ body: @escaping @Sendable () -> Void) throws(SystemError) {
         var id = pthread_t()
-        let start = Unmanaged.passRetained(Start(name: name, body: body))
+        let start = Unmanaged.passRetained(ThreadStart(name: name, body: body))
         let code = pthread_create(
             &id, nil,
             { argument in
                 guard let argument else { return nil }
-                let start = Unmanaged<Start>.fromOpaque(argument).takeRetainedValue()
+                let start = Unmanaged<ThreadStart>.fromOpaque(argument).takeRetainedValue()
                 linux_name_thread(start.name)
                 start.body()
                 return nil
@@ -35,18 +35,18 @@ public struct Thread: ~Copyable, Sendable {
         self.id = id
     }
 
-    /// Has the calling thread woken close to the moments that it waits for, rather than some 50 µs later.
-    public static func wakePromptly() { linux_set_timer_slack(1) }
+    /// Reduces the timer slack of the calling thread, so that waits end on time instead of up to 50 µs late.
+    public static func reduceTimerSlack() { linux_set_timer_slack(1) }
 
-    /// Waits for the thread's end.
+    /// Waits until the thread ends.
     public consuming func join() { pthread_join(id, nil) }
-    /// Lets the thread end by itself.
+    /// Lets the thread run without being joined.
     public consuming func detach() { pthread_detach(id) }
 }
 
-/// A queue from many threads to one that sleeps while it is empty.
+/// A queue from many threads to one, which sleeps while the queue is empty.
 public final class Mailbox<Element: Sendable>: @unchecked Sendable {
-    // Every field is touched under `lock` alone.
+    // All fields are protected by `lock`.
     private let lock: UnsafeMutablePointer<pthread_mutex_t>
     private let filled: UnsafeMutablePointer<pthread_cond_t>
     private var elements: [Element] = []
@@ -54,13 +54,13 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
     private var isWaiting = false
     private let capacity: Int
 
-    /// `capacity`: how many elements may wait; what comes beyond is refused.
+    /// `capacity`: the maximum number of waiting elements. Further ones are refused.
     public init(capacity: Int = .max) {
         self.capacity = capacity
         lock = .allocate(capacity: 1)
         filled = .allocate(capacity: 1)
         pthread_mutex_init(lock, nil)
-        // Deadlines are by the monotonic clock, like all others here.
+        // Deadlines use the monotonic clock.
         var attributes = pthread_condattr_t()
         pthread_condattr_init(&attributes)
         pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
@@ -75,7 +75,7 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
         lock.deallocate()
     }
 
-    /// Puts one in. False if it was refused: full, or closed.
+    /// Appends an element. Returns false if the mailbox is full or closed.
     @discardableResult
     public func put(_ element: Element) -> Bool {
         pthread_mutex_lock(lock)
@@ -86,7 +86,7 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
         return true
     }
 
-    /// Puts several in with one wake-up, and empties `batch`, whose capacity is kept.
+    /// Appends several elements with one wake-up. Empties `batch`, but keeps its capacity.
     public func put(all batch: inout [Element]) {
         if batch.isEmpty { return }
         pthread_mutex_lock(lock)
@@ -96,8 +96,8 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
         if isWaiting { pthread_cond_signal(filled) }
     }
 
-    /// Swaps all that waits with the empty `taken`; sleeps while there is nothing, until `deadline` at most.
-    /// False: the mailbox is closed and empty.
+    /// Moves all elements to `taken`, which must be empty. Sleeps while there are none, at most until
+    /// `deadline`. Returns false if the mailbox is closed and empty.
     public func take(into taken: inout [Element], until deadline: UInt64? = nil) -> Bool {
         precondition(taken.isEmpty)
         pthread_mutex_lock(lock)
@@ -118,7 +118,8 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
         return !(taken.isEmpty && isClosed)
     }
 
-    /// Swaps what waits with the empty `taken`, without sleeping. False: the mailbox is closed and empty.
+    /// Moves all elements to `taken`, which must be empty, without sleeping. Returns false if the mailbox is
+    /// closed and empty.
     @discardableResult
     public func takeNow(into taken: inout [Element]) -> Bool {
         precondition(taken.isEmpty)
@@ -128,7 +129,7 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
         return !(taken.isEmpty && isClosed)
     }
 
-    /// Refuses all that comes from now on; what waits is still taken.
+    /// Refuses new elements. Waiting ones can still be taken.
     public func close() {
         pthread_mutex_lock(lock)
         defer { pthread_mutex_unlock(lock) }

@@ -1,49 +1,50 @@
-// What is due when: a heap of moments, each with the name of who asked.
+// A heap of timers.
 
-/// Moments to be woken at, soonest first.
+/// Timers, ordered by time.
 ///
-/// Nothing is ever cancelled: who is woken looks at their own deadline and asks again if it has moved. So a
-/// deadline that moves on with each request costs one store, and the heap holds about one row a connection.
+/// Timers are never cancelled. When one fires, its owner checks its current deadline and sets a new timer if
+/// that has moved. So extending a deadline with each request costs one store, and the heap has about one
+/// timer for each connection.
 public struct Timers: Sendable {
-    private struct Row: Sendable {
-        let moment: UInt64
-        let name: UInt64
+    private struct Timer: Sendable {
+        let time: UInt64
+        let id: UInt64
     }
-    private var rows: [Row] = []
+    private var timers: [Timer] = []
 
     public init() {}
 
-    public var count: Int { rows.count }
-    /// The soonest moment, in nanoseconds of the monotonic clock.
-    public var next: UInt64? { rows.first?.moment }
+    public var count: Int { timers.count }
+    /// The time of the next timer, in nanoseconds of the monotonic clock.
+    public var next: UInt64? { timers.first?.time }
 
-    /// Asks for `name` to be returned by ``due(at:)`` once `moment` has come. Complexity: O(log n).
-    public mutating func set(_ moment: UInt64, for name: UInt64) {
-        rows.append(Row(moment: moment, name: name))
-        var child = rows.count - 1
+    /// Sets a timer: ``due(at:)`` returns `id` once `time` has come. Complexity: O(log n).
+    public mutating func set(_ time: UInt64, for id: UInt64) {
+        timers.append(Timer(time: time, id: id))
+        var child = timers.count - 1
         while child > 0 {
             let parent = (child - 1) / 2
-            if rows[parent].moment <= rows[child].moment { break }
-            rows.swapAt(parent, child)
+            if timers[parent].time <= timers[child].time { break }
+            timers.swapAt(parent, child)
             child = parent
         }
     }
 
-    /// Takes out the soonest row, if its moment has come: its name.
+    /// Removes the next timer and returns its id, if it is due.
     public mutating func due(at now: UInt64) -> UInt64? {
-        guard let first = rows.first, first.moment <= now else { return nil }
-        rows.swapAt(0, rows.count - 1)
-        rows.removeLast()
+        guard let first = timers.first, first.time <= now else { return nil }
+        timers.swapAt(0, timers.count - 1)
+        timers.removeLast()
         var parent = 0
         while true {
             var least = parent
-            for child in 2 * parent + 1..<min(2 * parent + 3, max(rows.count, 2 * parent + 1)) {
-                if rows[child].moment < rows[least].moment { least = child }
+            for child in 2 * parent + 1..<min(2 * parent + 3, max(timers.count, 2 * parent + 1)) {
+                if timers[child].time < timers[least].time { least = child }
             }
             if least == parent { break }
-            rows.swapAt(parent, least)
+            timers.swapAt(parent, least)
             parent = least
         }
-        return first.name
+        return first.id
     }
 }

@@ -1,33 +1,34 @@
-// What one member asks of its shell: effects, in the order in which they were decided.
+// Effects: the actions that a member requests from its shell, in order.
 public import Consensus
 public import KeyValue
 public import Wire
 
-/// The name of one waiting client: the shell's own number, with a generation in it, so that an answer never
-/// reaches another client on a reused descriptor.
+/// Identifies a waiting client. The shell's number includes a generation, so a response never reaches another
+/// client on a reused descriptor.
 public struct Ticket: Hashable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
     @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
     public var description: String { "t\(rawValue)" }
 }
 
-/// Which of a peer's connections a request takes: heartbeats and rounds never queue behind entries or a disk.
-public enum Lane: UInt8, Hashable, Sendable, CaseIterable {
+/// The connection to a peer that a message takes. Heartbeats and read rounds never wait behind entries or a
+/// disk.
+public enum PeerChannel: UInt8, Hashable, Sendable, CaseIterable {
     case appends, votes, quick
-    /// Pieces of snapshots: large, and in no hurry.
+    /// Chunks of snapshots, which are large and not urgent.
     case snapshots
 }
 
-/// A request to a peer: its route and its body, which is `head` and then `body`.
-public struct Parcel: Sendable {
+/// A request to a peer. `head` and `body` together are the HTTP body.
+public struct PeerRequest: Sendable {
     public let to: NodeID
-    public let lane: Lane
+    public let channel: PeerChannel
     public let route: PeerRoute
     public let head: [UInt8]
-    public let body: [Piece]
-    public init(to: NodeID, lane: Lane, route: PeerRoute, head: [UInt8], body: [Piece] = []) {
+    public let body: [ByteSlice]
+    public init(to: NodeID, channel: PeerChannel, route: PeerRoute, head: [UInt8], body: [ByteSlice] = []) {
         self.to = to
-        self.lane = lane
+        self.channel = channel
         self.route = route
         self.head = head
         self.body = body
@@ -35,146 +36,171 @@ public struct Parcel: Sendable {
     public var count: Int { body.reduce(head.count) { $0 + $1.count } }
 }
 
-/// Whether a write that got no answer may still take effect.
-public enum Outcome: Hashable, Sendable { case unknown, notApplied }
+/// Whether a write without a response may still take effect.
+public enum TimeoutOutcome: Hashable, Sendable { case unknown, notApplied }
 
-/// Why there is nobody to take a request.
-public enum Absence: Hashable, Sendable {
-    /// An election is under way.
+/// The reason why no leader can accept a request.
+public enum Unavailability: Hashable, Sendable {
+    /// An election is in progress.
     case election
-    /// No majority has been heard for an election timeout.
+    /// No majority has answered for an election timeout.
     case noQuorum
     /// The first start: these nodes have not answered yet.
     case starting(waitingFor: [NodeID])
-    /// This node's disk is empty while its peers have a history: it must not vote.
-    case wiped
-    /// This node's log is damaged, and not repaired yet.
-    case damaged
-    /// This node's state is not what a majority of the members made of the same log (rule 25).
-    case wrongState
+    /// This node lost its data, or is new. It must not vote yet.
+    case lostData
+    /// This node's log is corrupted, and not repaired yet.
+    case corrupted
+    /// This node's state differs from the majority's after the same entries (rule 25).
+    case divergedState
     /// On the leader: no majority of the members has the same state.
-    case statesSplit
-    /// A sync has failed: this process writes nothing more.
+    case noStateMajority
+    /// Named peers hold data of another cluster.
+    case otherCluster
+    /// A write or sync has failed. This process no longer writes.
     case diskFailed
     /// This node is shutting down.
     case closing
 }
 
-/// Why a request got no answer from the store.
-public enum Failure: Error, Hashable, Sendable {
-    /// Somebody else leads; certainly not applied.
+/// The reason why a request failed. Except for `timedOut(.unknown)`, a write was certainly not applied.
+public enum RequestFailure: Error, Hashable, Sendable {
+    /// Another node leads.
     case notLeader(NodeID)
-    /// Nobody is known to lead; certainly not applied.
-    case noLeader(Absence)
-    /// The deadline passed.
-    case timedOut(Outcome)
-    /// Too much is under way; certainly not applied.
+    /// No leader is known.
+    case noLeader(Unavailability)
+    /// The deadline has passed.
+    case timedOut(TimeoutOutcome)
+    /// Too many requests are in progress.
     case overloaded
-    /// There is no room for it, here or on too many others; certainly not applied.
+    /// The disk of this node or of a majority is full.
     case diskFull
-    /// A snapshot could not be written.
+    /// The store would exceed its memory limit.
+    case storeFull(bytes: Int, bytesMax: Int)
+    /// The store is full, and so is the memory for idempotency keys.
+    case idempotencyFull
+    /// The snapshot could not be written.
     case snapshotFailed
 }
 
-/// Why a peer's request is refused without a protocol answer.
+/// The reason why a peer's request gets an HTTP error instead of a protocol response.
 public enum PeerRefusal: Hashable, Sendable {
-    /// `400`: the body is not what the route takes, and where.
+    /// `400`: the body is invalid. The text says where.
     case malformed(String)
-    /// `409` `wrong_cluster`: meant for another cluster or another receiver.
+    /// `409` `wrong_cluster`: the request is for another cluster or another node.
     case wrongCluster(String)
-    /// `503` `not_ready`: this node cannot answer yet (it has no identity, or must stay mute).
+    /// `503` `not_ready`: this node cannot answer yet, because it has no cluster id or lost its data.
     case notReady(String)
 }
 
 public enum Effect: Sendable {
-    /// A write was applied; `revision` is the store's after it.
+    /// A write was applied. `revision` is the store's revision after it.
     case replied(Ticket, Reply, revision: Revision)
-    /// The store may now be read for this client, linearizably, while this turn's effects are carried out.
+    /// The client's linearizable read may use the store now, while the shell carries out the effects of this
+    /// iteration.
     case readable(Ticket)
-    case failed(Ticket, Failure)
-    /// A request to a peer. Its answer comes back through `answered(by:route:body:)`, and a broken connection
-    /// through `lost(_:_:)`.
-    case send(Parcel)
-    /// The answer (`200`) to a peer's request.
+    case failed(Ticket, RequestFailure)
+    /// A request to a peer. The shell reports the response by `receivedResponse(from:route:body:)`,
+    /// and a broken connection by `connectionLost(_:_:)`.
+    case send(PeerRequest)
+    /// The response to a peer's request, with status 200.
     case answer(Exchange, [UInt8])
     case refuse(Exchange, PeerRefusal)
-    /// Entries for the journal: `pieces` are the lines of `first` to `last`.
-    case persist(WriteID, [Piece], first: LogIndex, last: EntryID)
+    /// Writes the lines of entries `first` to `last` to the journal.
+    case persist(WriteID, [ByteSlice], first: LogIndex, last: EntryID)
     case storeVote(HardState)
     case storeIdentity(ClusterID)
-    /// This node was wiped, and is about to be let in: it must not be forgotten before it counts again.
-    case storeWiped
-    case clearDamage
-    /// A peer told where clients reach it.
+    /// Records durably that this node lost its data, before it is readmitted. A restart must not forget this.
+    case storeDataLoss
+    case clearCorruption
+    /// A peer has reported the URL at which clients reach it.
     case learnURL(NodeID, [UInt8])
-    /// Lines after `after` up to `through` are wanted from disk, for a peer; answered by `loaded` or
-    /// `damaged`.
+    /// Reads the lines after `after` up to `through` from disk, for a peer. Answered by `loaded`, `notLoaded`
+    /// or `foundCorruption`.
     case load(after: LogIndex, through: LogIndex, for: NodeID)
-    /// Write a snapshot of this frozen store, on a thread of its own; answered by `snapshotTaken` or
+    /// Writes a snapshot of this frozen store on a separate thread. Answered by `snapshotTaken` or
     /// `snapshotFailed`.
     ///
-    /// (Indirect, as the other one with a store: effects are copied often, and these are rare and large.)
-    indirect case takeSnapshot(SnapshotHead, Store)
-    /// The snapshot that a client asked for is durable.
+    /// (The cases with a store are indirect: effects are copied often, and these are rare and large.)
+    indirect case takeSnapshot(SnapshotMetadata, Store)
+    /// The snapshot that a client requested is durable.
     case snapshotted(Ticket, StoredSnapshot)
-    /// What is older than this durable snapshot may go; answered by `compacted(through:)`.
+    /// Removes snapshots and log segments that this durable snapshot replaces. Answered by
+    /// `compacted(through:)`.
     case compact(EntryID)
-    /// Bytes of a durable snapshot are wanted, for a peer; answered by `loadedPiece`.
-    case loadPiece(EntryID, offset: UInt64, count: Int, for: NodeID)
-    /// Bytes of a snapshot that is being received, for the journal; answered by `received(upTo:)`.
-    case receivePiece([UInt8], offset: UInt64, isLast: Bool)
-    /// What was received is to be read back and verified, on a thread of its own; answered by `opened`.
+    /// Reads bytes of a durable snapshot for a peer. Answered by `loadedChunk`.
+    case loadChunk(EntryID, offset: UInt64, count: Int, for: NodeID)
+    /// Writes received bytes of a snapshot to the journal. Answered by `received(upTo:)` or `notReceived`.
+    case receiveChunk([UInt8], offset: UInt64, isLast: Bool)
+    /// Reads and verifies the received snapshot on a separate thread. Answered by `opened`.
     case openSnapshot(EntryID)
-    /// The received snapshot is this node's state from now on: for the journal, as the write named.
+    /// The received snapshot is now this node's state. The journal stores that as the given write.
     case installSnapshot(EntryID, discardsLog: Bool, WriteID)
-    /// A store that is no longer needed: freeing a large one takes a while.
+    /// Frees a store that is no longer needed. This may take long for a large one.
     indirect case release(Store)
-    /// This node was wiped, and has been let in anew: what it votes from now on counts.
+    /// This node was readmitted after it lost its data. From now on its votes count.
     case rejoined(HardState)
-    /// Something people should read in the log.
-    case notice(Notice)
+    /// This node's data contradicts the cluster's. The shell renames the data directory, and the node starts
+    /// without data.
+    case setDataAside
+    /// Logs an event for the operator.
+    case report(OperatorEvent)
 }
 
-/// What a member tells its operator.
-public enum Notice: Hashable, Sendable {
+/// An event that a member reports to its operator.
+public enum OperatorEvent: Hashable, Sendable {
     case became(Role, Term, leader: NodeID?)
     case waitingFor([NodeID])
     case joinedCluster(ClusterID)
-    /// A peer answered from another cluster than this node's.
+    /// A peer belongs to another cluster.
     case otherCluster(NodeID, ClusterID)
-    /// This node's disk is empty while a peer has a history, or its term and vote are lost.
-    case wiped
-    /// This node leads, and its disk has finished nothing for a while: it hands over.
+    /// These named peers hold data of other clusters, and this node's cluster has no majority of the named
+    /// nodes.
+    case conflictingClusters([NodeID])
+    /// The named peers no longer hold data of other clusters.
+    case clustersMatch
+    /// On the leader: a member started from an older state of its disk, and becomes a learner.
+    case readmitsRolledBack(NodeID)
+    /// The majority's leader lacks entries that this node has committed, up to `commit`.
+    case setsDataAside(leader: NodeID, commit: LogIndex)
+    /// This node has no data while a peer has a history, or it lost its term and vote.
+    case lostData
+    /// On the leader: the disk has completed no write for a while, so leadership is transferred.
     case diskStalls
-    /// On the leader: whether a majority of the members has no room any more, where this node has.
-    case othersLackRoom(Bool)
-    /// A hand-over of leadership is over: whether another node took it.
+    /// On the leader: whether the disks of a majority are full, while this node's is not.
+    case majorityDiskFull(Bool)
+    /// The store has reached the next warning level of its memory limit.
+    case storeNearsLimit(bytes: Int, bytesMax: Int)
+    /// On the leader: the store is full, and writes are refused from now on. `storeBelowLimit` ends this.
+    case storeFull(bytes: Int, bytesMax: Int)
+    case storeBelowLimit
+    /// A leadership transfer has ended. The value says whether it succeeded.
     case transferred(Bool)
-    case whole
-    /// A peer's message was not understood, or not meant for this node.
+    case recovered
+    /// A peer's message was invalid, or not for this node.
     case refusedPeer(NodeID?, String)
-    /// A damaged entry was met while it was read for a peer.
-    case damagedEntry(LogIndex)
-    /// This node's state after that entry is not what a majority has.
-    case wrongState(at: LogIndex)
-    /// It is again, and so is what is on its disk.
-    case rightState
-    /// A peer says that its state is not what a majority has.
-    case wrongPeer(NodeID)
-    /// No majority has the same state after that entry.
-    case statesSplit(at: LogIndex)
+    /// A corrupted entry was found while it was read for a peer.
+    case corruptedEntry(LogIndex)
+    /// This node's state after that entry differs from the majority's.
+    case divergedState(at: LogIndex)
+    /// This node's state matches the majority's again, and is durable.
+    case stateRepaired
+    /// A peer reports that its state differs from the majority's.
+    case divergedPeer(NodeID)
+    /// No majority of the members has the same state after that entry.
+    case noStateMajority(at: LogIndex)
     case snapshotTaken(EntryID, bytes: UInt64)
-    /// A peer lacks what the log no longer has.
+    /// A peer needs entries that the log no longer has.
     case sendsSnapshot(EntryID, to: NodeID)
     case receivesSnapshot(EntryID, from: NodeID, bytes: UInt64)
     case installedSnapshot(EntryID, bytes: UInt64)
-    /// What was received is not the snapshot that was announced.
-    case badSnapshot(EntryID)
-    /// A node without data has asked to be let in: a member that lost its disk, or one that is only named.
+    /// The received snapshot differs from the announced one.
+    case invalidSnapshot(EntryID)
+    /// The leader readmits a member that lost its data, or admits a new node that `--peers` names.
     case admits(NodeID, isMember: Bool)
-    /// This node was wiped, and follows from now on; it votes once it has caught up and was promoted.
+    /// This node was readmitted as a learner. It votes again after it has caught up and was promoted.
     case admitted
-    /// It has come as far as where it was let in.
+    /// This node durably holds the entry that readmitted it.
     case rejoined
     case membership(Membership, isCommitted: Bool)
 }

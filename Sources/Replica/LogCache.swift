@@ -1,142 +1,170 @@
-// Who holds the bytes: the entries lately appended, encoded, shared with the journal and the peer links.
+// The encoded entries at the end of the log, shared with the journal and the connections to peers.
 internal import Consensus
 internal import DequeModule
 internal import Wire
 
-/// The end of the log in memory, as blocks in order of index, without a gap.
+/// The end of the log in memory: consecutive blocks without a gap.
 ///
-/// A block that has been handed on never changes; only the last one may still be open for a leader's
-/// own entries. Bounded, but never less than what is not yet durable or not yet applied.
+/// A closed block never changes. Only the last one may be open, for a leader's own entries. The size is
+/// limited, but entries that are not durable or not applied always stay.
 struct LogCache: Sendable {
-    private var blocks: Deque<Block> = []
-    /// Whether the last block may still grow.
-    private var isOpen = false
-    private(set) var bytes = 0
-    /// How large a block grew lately: a new one starts with room for as much.
-    private var usualBytes = 1024
+    /// A block and the allocated capacity of its bytes.
+    private struct CachedBlock: Sendable {
+        var block: EntryBlock
+        var capacityBytes: Int
 
-    init(_ tail: [Block] = []) {
+        /// The memory of the block: its bytes, the offsets of its lines, and the overhead of two arrays.
+        var memoryBytes: Int { capacityBytes + 8 * block.count + 2 * 48 + MemoryLayout<CachedBlock>.size }
+    }
+
+    private var blocks: Deque<CachedBlock> = []
+    /// Whether entries may be appended to the last block.
+    private var isOpen = false
+    /// The bytes of all lines.
+    private(set) var bytes = 0
+    /// The memory of all closed blocks. It is computed from requested capacities, not from the allocator's
+    /// sizes, so that simulations are reproducible.
+    private var memoryBytes = 0
+    /// The capacity of a new block: 1.25 times the size of the last one, at most 256 KiB.
+    private var expectedBytes = 256
+
+    init(_ tail: [EntryBlock] = []) {
         for block in tail where block.count > 0 { append(block) }
     }
 
     var isEmpty: Bool { blocks.isEmpty }
-    /// The first index it holds, if any.
-    var first: LogIndex? { blocks.first?.first }
+    /// The index of the first cached entry.
+    var first: LogIndex? { blocks.first?.block.first }
 
-    /// Takes entries that follow its last.
-    mutating func append(_ block: Block) {
-        isOpen = false
-        blocks.append(block)
+    /// Appends a block of entries that follow the last one.
+    mutating func append(_ block: EntryBlock) {
+        close()
+        blocks.append(CachedBlock(block: block, capacityBytes: block.bytes.count))
         bytes += block.bytes.count
+        memoryBytes += blocks[blocks.count - 1].memoryBytes
     }
 
-    /// Encodes one more entry at the end: `command` appends its command's bytes.
+    /// Encodes an entry at the end. `command` appends the bytes of its command.
     @inline(__always)
     mutating func append(index: LogIndex, term: Term, command: (inout [UInt8]) -> Void) {
         if !isOpen {
-            var block = Block(first: index)
-            block.bytes.reserveCapacity(usualBytes)
-            blocks.append(block)
+            var block = EntryBlock(first: index)
+            block.bytes.reserveCapacity(expectedBytes)
+            blocks.append(CachedBlock(block: block, capacityBytes: expectedBytes))
             isOpen = true
         }
         let last = blocks.count - 1
-        let before = blocks[last].bytes.count
-        blocks[last].begin(index: index, term: term)
-        command(&blocks[last].bytes)
-        blocks[last].end()
-        bytes += blocks[last].bytes.count - before
+        let before = blocks[last].block.bytes.count
+        blocks[last].block.begin(index: index, term: term)
+        command(&blocks[last].block.bytes)
+        blocks[last].block.end()
+        bytes += blocks[last].block.bytes.count - before
     }
 
-    /// What has been appended so far is handed on: it changes no more.
+    /// Closes the last block. It may now be shared, and no longer changes.
     mutating func close() {
-        guard isOpen, let last = blocks.last else { return }
+        guard isOpen else { return }
         isOpen = false
-        usualBytes = max(1024, min(last.bytes.count + last.bytes.count / 4, 1 << 18))
+        let last = blocks.count - 1
+        let count = blocks[last].block.bytes.count
+        if count < blocks[last].capacityBytes / 2 {
+            // A small block after large ones has too much capacity, so it is copied into an exact one.
+            var exact: [UInt8] = []
+            exact.reserveCapacity(count)
+            exact.append(contentsOf: blocks[last].block.bytes)
+            blocks[last].block.bytes = exact
+            blocks[last].capacityBytes = count
+        }
+        // An array that had to grow may have up to twice the capacity of its bytes.
+        if blocks[last].capacityBytes < count { blocks[last].capacityBytes = count + count / 2 }
+        memoryBytes += blocks[last].memoryBytes
+        expectedBytes = min(count + count / 4, 1 << 18)
     }
 
     mutating func truncate(after index: LogIndex) {
-        isOpen = false
-        while let last = blocks.last, last.last > index {
+        close()
+        while let last = blocks.last, last.block.last > index {
             blocks.removeLast()
-            bytes -= last.bytes.count
-            guard last.first <= index else { continue }
-            let kept = last.part(from: last.first, through: index)
-            blocks.append(kept)
-            bytes += kept.bytes.count
+            bytes -= last.block.bytes.count
+            memoryBytes -= last.memoryBytes
+            if last.block.first <= index { append(last.block.part(from: last.block.first, through: index)) }
         }
     }
 
-    /// Drops the oldest blocks beyond `bytesMax`, but nothing after `needed`.
-    mutating func trim(to bytesMax: Int, keepingAfter needed: LogIndex) {
-        while bytes > bytesMax, blocks.count > 1, let first = blocks.first, first.last <= needed {
+    /// Removes the oldest blocks while the cache exceeds `memoryMax`, but no entry after `needed`.
+    mutating func trim(to memoryMax: Int, keepingAfter needed: LogIndex) {
+        while memoryBytes > memoryMax, blocks.count > 1, let first = blocks.first, first.block.last <= needed
+        {
             blocks.removeFirst()
-            bytes -= first.bytes.count
+            bytes -= first.block.bytes.count
+            memoryBytes -= first.memoryBytes
         }
     }
 
-    /// Where the block is that holds `index`.
+    /// The position of the block that contains `index`.
     private func position(of index: LogIndex) -> Int? {
-        guard let first = blocks.first, index >= first.first else { return nil }
+        guard let first = blocks.first, index >= first.block.first else { return nil }
         var low = 0
         var high = blocks.count
-        // What is asked for is nearly always in the last few blocks.
-        if high > 4, blocks[high - 4].first <= index { low = high - 4 }
+        // Most requests are for one of the last blocks.
+        if high > 4, blocks[high - 4].block.first <= index { low = high - 4 }
         while low + 1 < high {
             let middle = (low + high) / 2
-            if blocks[middle].first <= index { low = middle } else { high = middle }
+            if blocks[middle].block.first <= index { low = middle } else { high = middle }
         }
-        return index <= blocks[low].last ? low : nil
+        return index <= blocks[low].block.last ? low : nil
     }
 
-    /// The lines after `after` up to `through`, as many as fit in `bytesMax`, but at least one; nil if the
-    /// first of them is not here.
-    func pieces(after: LogIndex, through: LogIndex, bytesMax: Int) -> (pieces: [Piece], through: LogIndex)? {
+    /// The lines after `after` up to `through`, as many as fit in `bytesMax`, but at least one. Nil if the
+    /// first one is not cached.
+    func lines(after: LogIndex, through: LogIndex, bytesMax: Int) -> (slices: [ByteSlice], through: LogIndex)?
+    {
         guard var at = position(of: after.next) else { return nil }
-        var pieces: [Piece] = []
+        var slices: [ByteSlice] = []
         var taken = after
         var bytes = 0
         while taken < through, at < blocks.count {
-            let block = blocks[at]
+            let block = blocks[at].block
             let end = block.fit(from: taken.next, through: min(through, block.last), in: bytesMax - bytes)
             let last = taken == after ? max(end, after.next) : end
             guard last > taken else { break }
             let range = block.range(from: taken.next, through: last)
-            pieces.append(Piece(block.bytes, range))
+            slices.append(ByteSlice(block.bytes, range))
             bytes += range.count
             taken = last
             guard last == block.last else { break }
             at += 1
         }
-        return (pieces, taken)
+        return (slices, taken)
     }
 
-    /// Shows the command of the entry at `index`; false if it is not here.
+    /// Passes the command of the entry at `index` to `body`. Returns false if the entry is not cached.
     @inline(__always)
     func withCommand(at index: LogIndex, _ body: (Span<UInt8>) -> Void) -> Bool {
         guard let at = position(of: index) else { return false }
-        blocks[at].withCommand(at: index, body)
+        blocks[at].block.withCommand(at: index, body)
         return true
     }
 
-    /// The length of the line at `index`; 0 if it is not here.
+    /// The length of the line at `index`, or 0 if it is not cached.
     func lineBytes(at index: LogIndex) -> Int {
         guard let at = position(of: index) else { return 0 }
-        return blocks[at].range(from: index, through: index).count
+        return blocks[at].block.range(from: index, through: index).count
     }
 }
 
-extension Block {
-    /// A copy of a part of it.
-    func part(from first: LogIndex, through last: LogIndex) -> Block {
+extension EntryBlock {
+    /// A copy of the entries from `first` to `last`.
+    func part(from first: LogIndex, through last: LogIndex) -> EntryBlock {
         let range = range(from: first, through: last)
         let lower = Int(first - self.first)
         let upper = Int(last - self.first)
         let starts = self.starts[lower...upper].map { $0 - UInt32(range.lowerBound) }
-        return Block(first: first, bytes: Array(bytes[range]), starts: starts)
+        return EntryBlock(first: first, bytes: Array(bytes[range]), starts: starts)
     }
 
-    /// The last index, from `first` on, whose line still ends within `limit` bytes of where `first` begins;
-    /// `first.previous` if not even that one does.
+    /// The last index whose line ends within `limit` bytes of the start of `first`, or `first.previous` if
+    /// not even that line fits.
     func fit(from first: LogIndex, through last: LogIndex, in limit: Int) -> LogIndex {
         let start = Int(starts[Int(first - self.first)])
         if range(from: first, through: last).count <= limit { return last }

@@ -1,49 +1,49 @@
-// What a start makes of its disk: the snapshot's store, then every committed entry after it (rule 11).
+// Recovery of the applied state: the snapshot's store, and then every committed entry after it (rule 11).
 internal import Consensus
 public import KeyValue
 public import Wire
 
-/// The applied state while a start reads it back.
+/// The applied state during recovery.
 public struct Replay: Sendable {
     public private(set) var store: Store
-    /// The memberships that the entries hold, in order.
-    private(set) var configurations: [Configuration] = []
-    /// The entries' lines, in bytes.
+    /// The memberships in the applied entries, in order.
+    private(set) var configurations: [ClusterConfiguration] = []
+    /// The bytes of the applied entries' lines.
     private(set) var bytes = 0
-    private(set) var marks: StateMarks
+    private(set) var checkpoints: StateHashCheckpoints
 
-    /// States are compared at every so manieth entry.
-    public static let markInterval: UInt64 = 1_024
+    /// The number of entries between state-hash checkpoints.
+    public static let checkpointInterval: UInt64 = 1_024
 
     /// - Parameters:
-    ///   - store: the snapshot's; an empty one where there is none.
-    ///   - interval: as ``Replica/Settings/markInterval``.
-    public init(_ store: Store = Store(), marksEvery interval: UInt64 = markInterval) {
+    ///   - store: the store of the snapshot, or an empty one.
+    ///   - interval: see ``Replica/Settings/checkpointInterval``.
+    public init(_ store: Store = Store(), checkpointsEvery interval: UInt64 = checkpointInterval) {
         self.store = store
-        marks = StateMarks(every: interval)
+        checkpoints = StateHashCheckpoints(every: interval)
     }
 
-    /// Applies the committed entry whose line stands in `bytes`; each once, in order.
+    /// Applies the committed entry at `line` in `bytes`. Every entry must be applied once, in order.
     public mutating func apply(_ bytes: Span<UInt8>, _ line: EntryLine) {
         let command = bytes.extracting(line.command)
         _ = store.apply(command, index: line.id.index.rawValue)
         self.bytes += line.line.count
-        if marks.isMark(line.id.index) { marks.note(line.id.index, store.hash) }
+        if checkpoints.isCheckpoint(line.id.index) { checkpoints.add(line.id.index, store.hash) }
         if let membership = MembershipCommand.membership(in: command) {
-            configurations.append(Configuration(index: line.id.index, membership: membership))
+            configurations.append(ClusterConfiguration(index: line.id.index, membership: membership))
         }
     }
 }
 
-extension Block {
-    /// The memberships among its entries.
-    var configurations: [Configuration] {
-        var found: [Configuration] = []
+extension EntryBlock {
+    /// The configurations in this block.
+    var configurations: [ClusterConfiguration] {
+        var found: [ClusterConfiguration] = []
         for place in starts.indices {
             let index = first + UInt64(place)
             withCommand(at: index) { command in
                 guard let membership = MembershipCommand.membership(in: command) else { return }
-                found.append(Configuration(index: index, membership: membership))
+                found.append(ClusterConfiguration(index: index, membership: membership))
             }
         }
         return found
@@ -51,17 +51,18 @@ extension Block {
 }
 
 extension MembershipCommand {
-    /// The membership that a command holds. One that is not in the form that this version writes is none, on
-    /// every node alike.
+    /// The membership in a command, or nil. An entry in a form that this version does not write contains
+    /// none, on all nodes alike.
     static func membership(in command: Span<UInt8>) -> Membership? { (try? read(command)) ?? nil }
 }
 
 extension Message {
-    /// The same append, and the memberships that are among its entries.
-    func naming(_ configurations: [Configuration], in append: Append) -> Message {
+    /// The same append with the configurations among its entries.
+    func naming(_ configurations: [ClusterConfiguration], in append: Append) -> Message {
         let named = Append(
-            after: append.after, runs: append.runs, commit: append.commit, whole: append.whole,
-            wholeFor: append.wholeFor, configurations: configurations)
-        return Message(from: from, to: to, boot: boot, term: term, body: .append(named))
+            after: append.after, runs: append.runs, commit: append.commit,
+            recoveryIndex: append.recoveryIndex,
+            recoveryIncarnation: append.recoveryIncarnation, configurations: configurations)
+        return Message(from: from, to: to, incarnation: incarnation, term: term, body: .append(named))
     }
 }

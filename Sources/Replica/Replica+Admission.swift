@@ -1,63 +1,79 @@
-// A node without data is let in: as a learner first, by an entry that counted nothing of it (rule 1).
+// Nodes without data join as learners, by an entry that does not count them (rule 1).
 internal import Consensus
 internal import Wire
 
-/// A wiped node that has said hello to this leader.
+/// A node without data that has sent this leader a `Hello`.
 struct Admission: Sendable {
     let node: NodeID
-    /// The start that said it: the next loss is another one.
-    let boot: Boot
-    /// The entry that was proposed for it.
+    /// The incarnation that sent it. Another loss of data needs another admission.
+    let incarnation: Incarnation
+    /// The entry proposed for this node.
     var entry: LogIndex?
-    /// The committed entry that makes it a learner.
+    /// The committed entry that makes the node a learner.
     var index: LogIndex?
 }
 
 extension Replica {
-    /// A wiped node asks to be let in: where it may begin, or zero as long as that is not decided.
+    /// Admits a node that lost its data. Returns the entry that admits it, or zero while this is not decided.
     ///
-    /// Only an entry of this leader's own, proposed after it heard of this very start, can tell: it is
-    /// committed by a majority that this node's lost votes and acknowledgements are no part of.
-    mutating func admission(of node: NodeID, boot: Boot) -> EntryID {
+    /// Only an entry that this leader proposed after it heard from this incarnation is valid. Its majority
+    /// does not include the node's lost votes and acknowledgements.
+    mutating func admission(of node: NodeID, incarnation: Incarnation) -> EntryID {
         let isMember = raft.membership.contains(node)
-        // Whom --peers names here and the log does not, its operator wants in: so a restored cluster grows.
-        guard isRunning, raft.role == .leader, isMember || settings.peers.contains(node) else { return .zero }
-        // What a life said that is over may come late, when a later one has been let in and answers: that
-        // would be heard no more. Who really begins anew asks again, and soon nobody else answers for it.
-        let peer = raft.leadership?.peers.first { $0.id == node }
-        if let peer, let known = peer.boot, known != boot, now - peer.lastHeard <= settings.electionTimeout {
+        // A node that `--peers` names is admitted even if the log does not name it, so that a restored
+        // cluster can grow. While the named nodes belong to several clusters, an empty node must not decide
+        // between them.
+        guard isRunning, raft.role == .leader, clusterIdentity == .consistent,
+            isMember || settings.peers.contains(node)
+        else {
             return .zero
         }
-        admissions.removeAll { $0.node == node && $0.boot != boot }
+        // A late `Hello` of an earlier incarnation must not replace a later one that is already active. A
+        // node that really restarted sends it again, and soon no other incarnation answers.
+        let peer = raft.leadership?.peers.first { $0.id == node }
+        if let peer, let known = peer.incarnation, known != incarnation,
+            now - peer.lastHeard <= settings.electionTimeout
+        {
+            return .zero
+        }
+        admissions.removeAll { $0.node == node && $0.incarnation != incarnation }
         if let known = admissions.first(where: { $0.node == node }) {
             if let index = known.index { return EntryID(term: raft.term, index: index) }
         } else {
-            admissions.append(Admission(node: node, boot: boot))
-            effects.append(.notice(.admits(node, isMember: isMember)))
+            admissions.append(Admission(node: node, incarnation: incarnation))
+            effects.append(.report(.admits(node, isMember: isMember)))
         }
         if admissions.contains(where: { $0.node == node && $0.entry == nil }) {
-            // Refused while another change is under way: the node asks again.
-            let change = isMember ? Change.readmit(node, boot: boot) : .admit(node, boot: boot)
-            proposing = change
-            step(.change(change))
+            // Consensus refuses this while another change is in progress. The node asks again.
+            let change =
+                isMember
+                ? MembershipChange.readmit(node, incarnation: incarnation)
+                : .admit(node, incarnation: incarnation)
+            proposedChange = change
+            step(.changeMembership(change))
         }
         return .zero
     }
 
-    /// The change that was asked for is entry `index` of the log now, and not yet committed.
-    mutating func noteChange(_ change: Change, at index: LogIndex) {
-        let (node, boot): (NodeID, Boot)
+    /// The requested change is now entry `index` of the log, and not committed yet.
+    mutating func noteChange(_ change: MembershipChange, at index: LogIndex) {
+        let (node, incarnation): (NodeID, Incarnation)
         switch change {
-        case .readmit(let id, let told), .admit(let id, let told): (node, boot) = (id, told)
+        case .readmit(let id, let told), .admit(let id, let told): (node, incarnation) = (id, told)
         case .learner, .promote, .demote, .remove: return
         }
-        for at in admissions.indices where admissions[at].node == node && admissions[at].boot == boot {
+        if rolledBackPeers.contains(where: { $0.node == node && $0.incarnation == incarnation }) {
+            rolledBackPeers.removeAll { $0.node == node }
+            effects.append(.report(.readmitsRolledBack(node)))
+        }
+        for at in admissions.indices
+        where admissions[at].node == node && admissions[at].incarnation == incarnation {
             admissions[at].entry = index
         }
     }
 
-    /// A membership is committed: whom it makes a learner may begin there.
-    mutating func admit(under configuration: Configuration) {
+    /// A configuration is committed. Nodes that it makes learners may join.
+    mutating func admit(under configuration: ClusterConfiguration) {
         for at in admissions.indices where admissions[at].index == nil {
             guard let entry = admissions[at].entry, entry <= configuration.index,
                 !configuration.membership.isVoter(admissions[at].node)

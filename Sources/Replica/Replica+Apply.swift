@@ -1,37 +1,64 @@
-// Committed entries change the store, in order, each once; and those who waited for them are answered.
+// Applies committed entries to the store, each once and in order, and answers the waiting clients.
 internal import Consensus
 internal import KeyValue
 internal import Wire
 
+/// How far committed entries are applied, and the effort that this iteration still has for them.
+///
+/// Large transactions that are committed together would hold the loop for long. The effort depends only on
+/// the entries, not on a clock, so a simulation stops at the same ones.
+public struct ApplyProgress: Sendable {
+    /// The shell's clock in nanoseconds, only for measurements and never for decisions. Nil in a simulation.
+    public var stopwatch: (@Sendable () -> UInt64)?
+    /// The duration of each application of committed entries, since this array was last emptied.
+    public var nanoseconds: [UInt64] = []
+    var committed = LogIndex.zero
+    var effortLeft = Self.effortMax
+
+    /// This many puts take 10 to 20 ms. The entry that exceeds it is still applied.
+    static let effortMax = 20_000
+    /// An entry has the effort of one more put for each of these.
+    static let bytesPerEffort = 1_024
+}
+
 extension Replica {
+    /// Whether committed entries wait for the next iteration.
+    public var hasUnappliedEntries: Bool { applied < progress.committed }
+
+    /// Entries up to `index` are committed.
     mutating func apply(through index: LogIndex) {
-        let began = stopwatch?()
+        progress.committed = max(progress.committed, index)
+        applyCommitted()
+    }
+
+    /// Applies committed entries until the iteration's effort is spent. The next iteration continues.
+    mutating func applyCommitted() {
+        let began = progress.stopwatch?()
         defer {
-            if let began, let ended = stopwatch?() { applyNanoseconds.append(ended &- began) }
+            if let began, let ended = progress.stopwatch?() { progress.nanoseconds.append(ended &- began) }
         }
-        while applied < index {
+        let index = progress.committed
+        while applied < index, progress.effortLeft > 0 {
+            let effort = store.effort
             let next = applied.next
             var reply = Reply.none
-            #if PlantedFaults
-                if Planted.is(.skipEntryAtSnapshot) { plantedStore = store }
-                if let reply = applyPlanted(next) {
-                    answerWaiting(for: next, reply)
-                    continue
-                }
-            #endif
-            let isHere = cache.withCommand(at: next) { reply = store.apply($0, index: next.rawValue) }
-            guard isHere else { preconditionFailure("what is not applied is in the cache") }
+            let isAwaited = waiting.hasWrites
+            let isHere = cache.withCommand(at: next) {
+                reply = store.apply($0, index: next.rawValue, isAwaited: isAwaited)
+            }
+            guard isHere else { preconditionFailure("entries that are not applied are in the cache") }
             applied = next
-            if marks.isMark(next) { marks.note(next, store.hash) }
+            if checkpoints.isCheckpoint(next) { checkpoints.add(next, store.hash) }
             let bytes = cache.lineBytes(at: next)
+            progress.effortLeft -= 1 + bytes / ApplyProgress.bytesPerEffort + store.effort - effort
             proposalBytes = max(0, proposalBytes - bytes)
             bytesSinceSnapshot += bytes
-            if leaseClock != nil { noteLease(reply) }
-            if !waiting.hasWrites { continue }
+            if leaseClock != nil { noteLease(reply, at: next) }
+            if !isAwaited { continue }
             answerWaiting(for: next, reply)
         }
-        stamp.follow(store.clusterTime, at: now, leads: raft.role == .leader)
-        followLeases()
+        clusterClock.follow(store.clusterTime, at: now, leads: raft.role == .leader)
+        updateLeases()
     }
 
     private mutating func answerWaiting(for index: LogIndex, _ reply: Reply) {
@@ -44,22 +71,23 @@ extension Replica {
     }
 }
 
-/// Cluster time as this node would stamp it (rule 21): the last applied stamp and what its own clock has
-/// advanced since. On a leader it never goes back; on others it is an estimate, for people.
-struct Stamp: Sendable {
+/// Cluster time (rule 21): the last applied time stamp, plus the time measured by this node's clock since
+/// then. On a leader it never goes back. On other nodes it is an estimate for display.
+struct ClusterClock: Sendable {
     private var base: ClusterTime
-    /// Nil: nothing was applied since the start, so nobody knows how long ago `base` was.
+    /// Nil if no entry was applied since the start. Then the age of `base` is unknown.
     private var since: Instant?
 
     init(_ applied: ClusterTime) { base = applied }
 
-    /// This node leads from now on.
+    /// This node becomes the leader.
     mutating func begin(at now: Instant, from applied: ClusterTime) {
         base = applied
         since = now
     }
 
-    /// Entries were applied. A leader goes on by its own clock, but not behind what earlier leaders stamped.
+    /// Entries were applied. A leader continues with its own clock, but never behind the time stamps of
+    /// earlier leaders.
     mutating func follow(_ applied: ClusterTime, at now: Instant, leads: Bool) {
         if leads, applied <= time(at: now) { return }
         base = applied
@@ -68,11 +96,6 @@ struct Stamp: Sendable {
 
     func time(at now: Instant) -> ClusterTime {
         guard let since else { return base }
-        #if PlantedFaults
-            if Planted.is(.timeRunsFast) {
-                return ClusterTime(milliseconds: base.milliseconds + 2 * (now - since).milliseconds)
-            }
-        #endif
         return ClusterTime(milliseconds: base.milliseconds + (now - since).milliseconds)
     }
 }

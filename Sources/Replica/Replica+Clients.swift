@@ -1,86 +1,102 @@
-// Requests of clients: writes are proposed, reads wait for a round; or why not.
+// Client requests: writes are proposed, and reads wait for a read round.
 public import Consensus
 public import KeyValue
 internal import Wire
 
 extension Replica {
-    /// A write of one key; answered by `.replied`, or by `.failed`.
+    /// Writes one key. Answered by `.replied` or `.failed`.
     public mutating func put(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
-        precondition: borrowing Precondition, lifetime: Lifetime = .unbounded, once: Once? = nil,
+        precondition: borrowing Precondition, lifetime: Lifetime = .unbounded,
+        idempotencyKey: IdempotencyKey? = nil,
         for ticket: Ticket, until deadline: Instant
     ) {
-        guard let place = propose(for: ticket, until: deadline) else { return }
+        let growth = StoreGrowth(
+            keyCount: key.count, contentTypeCount: contentType.count, valueCount: value.count,
+            lifetime: lifetime, idempotencyKey: idempotencyKey)
+        guard let place = propose(growth, replacing: key, idempotencyKey, for: ticket, until: deadline) else {
+            return
+        }
         let time = clusterTime
-        #if PlantedFaults
-            if Planted.is(.proposeTwice) {
-                proposeTwice(key, value, at: place)
-                return
-            }
-        #endif
         let before = cache.bytes
         cache.append(index: place.index, term: place.term) {
             Command.appendPut(
                 key: key, value: value, contentType: contentType, precondition: precondition,
-                lifetime: lifetime, once: once, at: time, to: &$0)
+                lifetime: lifetime, idempotencyKey: idempotencyKey, at: time, to: &$0)
         }
         proposalBytes += cache.bytes - before
     }
 
     public mutating func delete(
-        key: Span<UInt8>, precondition: borrowing Precondition, once: Once? = nil, for ticket: Ticket,
+        key: Span<UInt8>, precondition: borrowing Precondition, idempotencyKey: IdempotencyKey? = nil,
+        for ticket: Ticket,
         until deadline: Instant
     ) {
-        guard let place = propose(for: ticket, until: deadline) else { return }
+        guard
+            let place = propose(
+                StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline)
+        else { return }
         let time = clusterTime
         let before = cache.bytes
         cache.append(index: place.index, term: place.term) {
-            Command.appendDelete(key: key, precondition: precondition, once: once, at: time, to: &$0)
+            Command.appendDelete(
+                key: key, precondition: precondition, idempotencyKey: idempotencyKey, at: time, to: &$0)
         }
         proposalBytes += cache.bytes - before
     }
 
-    /// A write of many keys at one revision; answered by `.replied`, or by `.failed`.
+    /// Runs a transaction at one revision. Answered by `.replied` or `.failed`.
     public mutating func transact(
-        _ transaction: Transaction, once: Once? = nil, for ticket: Ticket, until deadline: Instant
-    ) {
-        propose(for: ticket, until: deadline) { Command.append(transaction, once: once, at: $0, to: &$1) }
-    }
-
-    /// A range of keys is to be deleted at one revision; answered by `.replied`, or by `.failed`.
-    public mutating func delete(
-        _ range: KeyRange, once: Once? = nil, for ticket: Ticket, until deadline: Instant
-    ) {
-        propose(for: ticket, until: deadline) {
-            Command.appendDelete(range: range, once: once, at: $0, to: &$1)
-        }
-    }
-
-    /// A lease is to be granted, under this id or, without one, under any; answered by `.replied`, or by
-    /// `.failed`.
-    public mutating func grant(
-        _ lease: UInt64?, ttlMilliseconds: UInt64, once: Once? = nil, for ticket: Ticket,
+        _ transaction: Transaction, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
         until deadline: Instant
     ) {
-        propose(for: ticket, until: deadline) {
-            Command.appendGrant(lease, ttlMilliseconds: ttlMilliseconds, once: once, at: $0, to: &$1)
+        propose(
+            StoreGrowth(transaction, idempotencyKey: idempotencyKey), idempotencyKey, for: ticket,
+            until: deadline
+        ) {
+            Command.append(transaction, idempotencyKey: idempotencyKey, at: $0, to: &$1)
         }
     }
 
-    /// A lease and its keys are to end at one revision; answered by `.replied`, or by `.failed`.
-    public mutating func revoke(
-        _ lease: UInt64, once: Once? = nil, for ticket: Ticket, until deadline: Instant
+    /// Deletes a range of keys at one revision. Answered by `.replied` or `.failed`.
+    public mutating func delete(
+        _ range: KeyRange, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket, until deadline: Instant
     ) {
-        propose(for: ticket, until: deadline) { Command.appendRevoke(lease, once: once, at: $0, to: &$1) }
+        propose(StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline) {
+            Command.appendDelete(range: range, idempotencyKey: idempotencyKey, at: $0, to: &$1)
+        }
     }
 
-    /// A linearizable read: `.readable` once the store may be read for it.
+    /// Grants a lease with this id, or with a new one if it is nil. Answered by `.replied` or `.failed`.
+    public mutating func grant(
+        _ lease: UInt64?, ttlMilliseconds: UInt64, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
+        until deadline: Instant
+    ) {
+        propose(.lease(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline) {
+            Command.appendGrant(
+                lease, ttlMilliseconds: ttlMilliseconds, idempotencyKey: idempotencyKey, at: $0, to: &$1)
+        }
+    }
+
+    /// Ends a lease and deletes its keys at one revision. Answered by `.replied` or `.failed`.
+    public mutating func revoke(
+        _ lease: UInt64, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket, until deadline: Instant
+    ) {
+        guard
+            let place = propose(
+                StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline)
+        else { return }
+        proposedLeaseEnds.addRevocation(of: lease, at: place.index)
+        append(at: place) { Command.appendRevoke(lease, idempotencyKey: idempotencyKey, at: $0, to: &$1) }
+    }
+
+    /// Starts a linearizable read. `.readable` follows when the store may be read for it.
     ///
-    /// A follower fails it with the leader's name, or, with `byAsking`, asks the leader for a read index and
-    /// serves it from its own store once that is applied (thesis §6.4).
-    public mutating func read(for ticket: Ticket, until deadline: Instant, byAsking: Bool = false) {
-        guard isServing, raft.leadership != nil || byAsking && knownLeader != nil else {
-            effects.append(.failed(ticket, absence))
+    /// By default, a follower fails the read and names the leader. With `onFollower`, it requests a read
+    /// index from the leader, and reads its own store when that index is applied (thesis §6.4).
+    public mutating func read(for ticket: Ticket, until deadline: Instant, onFollower: Bool = false) {
+        guard isServing, raft.leadership != nil || onFollower && knownLeader != nil else {
+            effects.append(.failed(ticket, unavailableFailure))
             return
         }
         guard waiting.readsCount < settings.readsMax else {
@@ -88,32 +104,32 @@ extension Replica {
             return
         }
         let read = waiting.addRead(for: ticket, until: deadline)
-        step(raft.leadership != nil ? .read(read) : .ask(read))
+        step(raft.leadership != nil ? .read(read) : .requestReadIndex(read))
     }
 
-    /// A local read of a state that has `revision` at least: `.readable` once that is applied here.
+    /// Starts a local read of a state that has at least `revision`. `.readable` follows when that is applied.
     public mutating func read(atLeast revision: Revision, for ticket: Ticket, until deadline: Instant) {
-        if trust != .trusted {
-            effects.append(.failed(ticket, absence))
+        if stateIntegrity != .trusted {
+            effects.append(.failed(ticket, unavailableFailure))
         } else if store.revision >= revision {
             effects.append(.readable(ticket))
         } else if waiting.readsCount < settings.readsMax {
-            waiting.add(Waiting.Local(ticket: ticket, deadline: deadline, aim: .revision(revision)))
+            waiting.add(Waiting.LocalRead(ticket: ticket, deadline: deadline, threshold: .revision(revision)))
         } else {
             effects.append(.failed(ticket, .overloaded))
         }
     }
 
-    /// Proposes what `append` makes of a stamp, if this node leads and has room; otherwise the client is
-    /// told.
+    /// Proposes the command that `append` encodes, if this node may propose. Otherwise the request fails.
     private mutating func propose(
-        for ticket: Ticket, until deadline: Instant, _ append: (ClusterTime, inout [UInt8]) -> Void
+        _ growth: StoreGrowth, _ idempotencyKey: IdempotencyKey?, for ticket: Ticket, until deadline: Instant,
+        _ append: (ClusterTime, inout [UInt8]) -> Void
     ) {
-        guard let place = propose(for: ticket, until: deadline) else { return }
+        guard let place = propose(growth, idempotencyKey, for: ticket, until: deadline) else { return }
         self.append(at: place, append)
     }
 
-    /// Gives a proposed entry its command.
+    /// Encodes the command of a proposed entry.
     mutating func append(at place: EntryID, _ append: (ClusterTime, inout [UInt8]) -> Void) {
         let time = clusterTime
         let before = cache.bytes
@@ -121,22 +137,42 @@ extension Replica {
         proposalBytes += cache.bytes - before
     }
 
-    /// The next entry's name, if this node leads and has room; otherwise the client is told.
-    private mutating func propose(for ticket: Ticket, until deadline: Instant) -> EntryID? {
+    /// Proposes an entry. If this node may not propose, the request fails.
+    ///
+    /// - Parameters:
+    ///   - growth: the memory that the write adds to the store.
+    ///   - key: the key that a put replaces; otherwise empty.
+    ///   - idempotencyKey: the client's idempotency key.
+    ///   - ticket: the client.
+    ///   - deadline: the end of the client's time limit.
+    /// - Returns: the entry's id; nil if the request failed.
+    private mutating func propose(
+        _ growth: StoreGrowth, replacing key: Span<UInt8> = Span(), _ idempotencyKey: IdempotencyKey?,
+        for ticket: Ticket,
+        until deadline: Instant
+    ) -> EntryID? {
         guard isServing, raft.leadership != nil else {
-            effects.append(.failed(ticket, absence))
+            effects.append(.failed(ticket, unavailableFailure))
             return nil
         }
         guard waiting.writesCount < settings.proposalsMax, proposalBytes < settings.proposalBytesMax else {
             effects.append(.failed(ticket, .overloaded))
             return nil
         }
-        guard !raft.lacksRoom else {
+        guard !raft.lacksDiskSpace else {
             effects.append(.failed(ticket, .diskFull))
             return nil
         }
-        guard !areStatesSplit else {
-            effects.append(.failed(ticket, .noLeader(.statesSplit)))
+        if let failure = checkMemory(for: growth, replacing: key, idempotencyKey) {
+            effects.append(.failed(ticket, failure))
+            return nil
+        }
+        guard !hasNoStateMajority else {
+            effects.append(.failed(ticket, .noLeader(.noStateMajority)))
+            return nil
+        }
+        if let unavailability = clusterConflict {
+            effects.append(.failed(ticket, .noLeader(unavailability)))
             return nil
         }
         guard let place = proposeEntry() else {
@@ -144,20 +180,31 @@ extension Replica {
             return nil
         }
         waiting.add(
-            Waiting.Write(index: place.index, term: place.term, ticket: ticket, deadline: deadline))
+            Waiting.Write(
+                index: place.index, term: place.term, ticket: ticket, deadline: deadline,
+                growthBytes: growth.bytes + growth.answerBytes))
         return place
     }
 
-    /// The next entry's name, if this node may propose one now.
+    /// Proposes an entry and returns its id, or nil if consensus refuses.
     mutating func proposeEntry() -> EntryID? {
         raft.step(.propose(count: 1), into: &outputs)
         guard case .appended(let index, _, let term) = outputs.removeLast() else { return nil }
         return EntryID(term: term, index: index)
     }
 
-    var isServing: Bool { isRunning && !isClosing && !hasDiskFailed && trust == .trusted }
+    var isServing: Bool { isRunning && !isClosing && !hasDiskFailed && stateIntegrity == .trusted }
 
-    /// The leader, if it is this node or was heard within the election timeout.
+    /// The reason why this node accepts no writes beside the named peers.
+    var clusterConflict: Unavailability? {
+        switch clusterIdentity {
+        case .consistent: nil
+        case .checking(let peers): .starting(waitingFor: peers)
+        case .conflicting: .otherCluster
+        }
+    }
+
+    /// The leader, if it is this node or was active within the election timeout.
     var knownLeader: NodeID? {
         guard isRunning, let leader = raft.leader else { return nil }
         if leader == settings.node { return leader }
@@ -165,19 +212,20 @@ extension Replica {
         return leader
     }
 
-    /// Why this node does not serve a request that needs the leader.
-    var absence: Failure {
+    /// The failure of a request that needs the leader, while this node does not serve it.
+    var unavailableFailure: RequestFailure {
         if let leader = knownLeader, leader != settings.node { return .notLeader(leader) }
-        return .noLeader(absenceReason)
+        return .noLeader(unavailability)
     }
 
-    var absenceReason: Absence {
+    var unavailability: Unavailability {
         if hasDiskFailed { return .diskFailed }
-        if start.isWiped, !start.isOver { return .wiped }
+        if bootstrap.hasLostData, !bootstrap.isComplete { return .lostData }
         if isClosing { return .closing }
-        guard isRunning else { return .starting(waitingFor: start.missing) }
-        if raft.standing == .damaged { return .damaged }
-        if trust != .trusted { return .wrongState }
+        guard isRunning else { return .starting(waitingFor: bootstrap.missingPeers) }
+        if raft.votingStatus == .corrupted { return .corrupted }
+        if stateIntegrity != .trusted { return .divergedState }
+        if case .conflicting = clusterIdentity { return .otherCluster }
         guard let since = leaderlessSince else { return .election }
         let isLong = (now - since).nanoseconds > 2 * settings.electionTimeout.nanoseconds
         return isLong ? .noQuorum : .election

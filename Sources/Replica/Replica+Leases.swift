@@ -1,57 +1,58 @@
-// The leader keeps the leases' time: it proposes their end, and that of keys whose moment has come (rule 22).
+// Expiry of leases and keys: the leader measures their time, and proposes entries that end them (rule 22).
 public import Consensus
 public import KeyValue
 
-/// What became of a keepalive.
-public enum KeepAlive: Hashable, Sendable {
-    /// The lease lives for its whole time from the keepalive's arrival on.
+/// The result of a keepalive.
+public enum KeepAliveResult: Hashable, Sendable {
+    /// The lease is extended by its full time, from the arrival of the keepalive.
     case alive(Lease)
     /// There is no such lease.
     case absent
-    /// Its end is proposed: `.readable` comes again once that is decided.
+    /// An entry that ends the lease is proposed. `.readable` follows again when it is applied.
     case held
-    /// This node does not lead any more.
-    case failed(Failure)
+    /// This node no longer leads.
+    case failed(RequestFailure)
 }
 
 extension Replica {
-    /// Cluster time, as this node would stamp it.
-    public var clusterTime: ClusterTime { stamp.time(at: now) }
+    /// The current cluster time, as this node estimates it.
+    public var clusterTime: ClusterTime { clusterClock.time(at: now) }
 
-    /// A client keeps a lease alive. To be called where a read, begun when the request came, is `.readable`.
+    /// Extends a lease. The caller must have started a read when the request arrived, and received its
+    /// `.readable`.
     ///
     /// - Parameters:
-    ///   - lease: the lease's id.
-    ///   - arrival: when the request came: the lease counts from there.
-    ///   - ticket: who asks.
-    ///   - deadline: how long the client waits, if the answer is `.held`.
-    /// - Returns: what became of it.
+    ///   - lease: the id of the lease.
+    ///   - arrival: the arrival of the request, from which the lease's time counts.
+    ///   - ticket: the client.
+    ///   - deadline: the end of the client's time limit, in case the result is `.held`.
+    /// - Returns: the lease, or the reason why it could not be extended.
     public mutating func keepAlive(
         _ lease: UInt64, since arrival: Instant, for ticket: Ticket, until deadline: Instant
-    ) -> KeepAlive {
-        guard raft.role == .leader, leaseClock != nil else { return .failed(absence) }
-        if let expiring, expiring.ids.contains(lease) {
-            waiting.add(Waiting.Local(ticket: ticket, deadline: deadline, aim: .index(expiring.index)))
+    ) -> KeepAliveResult {
+        guard raft.role == .leader, leaseClock != nil else { return .failed(unavailableFailure) }
+        if let expiry = proposedLeaseEnds.expiry, expiry.leases.contains(lease) {
+            waiting.add(
+                Waiting.LocalRead(ticket: ticket, deadline: deadline, threshold: .index(expiry.index)))
             return .held
         }
-        guard let found = store.lease(lease) else { return .absent }
+        // The client's lease may have ended since the arrival, and its id may belong to a new lease.
+        guard let found = store.lease(lease), leaseClock?.wasGranted(lease, by: arrival) == true else {
+            return .absent
+        }
         let end = arrival + .milliseconds(found.ttlMilliseconds)
-        // A later keepalive may have come before.
+        // A later keepalive may have been processed before this one.
         if let known = leaseClock?.deadline(lease), known < end { leaseClock?.set(lease, until: end) }
         return .alive(found)
     }
 
-    /// What was last told of the time.
+    /// The time of the last `tick`.
     public var time: Instant { now }
 
-    /// The leases whose end this leader has proposed, and which are not applied yet.
-    public var expiringLeases: [UInt64] { expiring?.ids ?? [] }
-
-    /// How long a lease lives without a further keepalive; nil where this node does not know it, for it
-    /// does not lead.
+    /// The time until the lease expires without a further keepalive. Nil if this node does not lead.
     public func remaining(_ lease: UInt64) -> Interval? { remainingTimes(lease) }
 
-    /// As ``remaining(_:)``, of any lease, as it is now.
+    /// A function like ``remaining(_:)``, for the current state of all leases.
     public var remainingTimes: (UInt64) -> Interval? {
         let (clock, now) = (leaseClock, now)
         return { lease in
@@ -60,65 +61,74 @@ extension Replica {
         }
     }
 
-    /// The most leases that one entry ends.
+    /// The maximum number of leases in one expiry entry.
     private static let expiredMax = 2_000
-    /// Cluster time is written down so often at least, where keys end by it: a new leader goes on from there.
+    /// The maximum time between cluster time stamps in the log while keys can expire, in milliseconds. A new
+    /// leader continues from the last one.
     private static let stampInterval: UInt64 = 5_000
 
-    /// What has run out is proposed to end: one entry at a time.
-    mutating func expireWhatIsDue() {
-        guard raft.role == .leader, isServing, expiring == nil, !raft.lacksRoom, !areStatesSplit,
-            let clock = leaseClock
+    /// Proposes an entry that ends expired leases and keys. Only one is in progress at a time.
+    mutating func proposeExpiry() {
+        guard raft.role == .leader, isServing, proposedLeaseEnds.expiry == nil, !raft.lacksDiskSpace,
+            !hasNoStateMajority,
+            clusterIdentity == .consistent, let isLeaseDue = leaseClock?.isDue(now)
         else { return }
         let time = clusterTime
-        let firstEnd = store.firstEnd
-        guard clock.isDue(now) || firstEnd.map({ $0 <= time }) ?? false else {
-            if firstEnd != nil, time.milliseconds >= store.clusterTime.milliseconds + Self.stampInterval,
+        let nextExpiry = store.nextExpiry
+        let isKeyDue = nextExpiry.map { $0 <= time } ?? false
+        guard isLeaseDue || isKeyDue else {
+            if nextExpiry != nil, time.milliseconds >= store.clusterTime.milliseconds + Self.stampInterval,
                 applied == raft.log.lastIndex, let place = proposeEntry()
             {
                 append(at: place) { Command.appendNone(at: $0, to: &$1) }
             }
             return
         }
-        let due = leaseClock?.takeDue(now, limit: Self.expiredMax) ?? []
-        guard !due.isEmpty || firstEnd.map({ $0 <= time }) ?? false else { return }
+        let due = isLeaseDue ? takeDueLeases() : []
+        guard !due.isEmpty || isKeyDue else { return }
         guard let place = proposeEntry() else {
             for lease in due { leaseClock?.set(lease, until: now) }
             return
         }
         append(at: place) { Command.appendExpire(due, at: $0, to: &$1) }
-        expiring = Expiring(index: place.index, ids: due)
+        proposedLeaseEnds.expiry = ProposedLeaseEnds.Expiry(index: place.index, leases: due)
     }
 
-    /// A command of a client was applied while this node leads.
-    mutating func noteLease(_ reply: Reply) {
+    /// The expired leases without those that a proposed entry revokes: after that entry, the id may belong to
+    /// a new lease.
+    private mutating func takeDueLeases() -> [UInt64] {
+        leaseClock?.takeDue(now, limit: Self.expiredMax, except: proposedLeaseEnds.revokedLeases) ?? []
+    }
+
+    /// The leader has applied the entry at `index`. Its effect is recorded before the next entry is applied,
+    /// which may grant the same id again.
+    mutating func noteLease(_ reply: Reply, at index: LogIndex) {
         switch reply {
-        case .granted(let lease, let ttl): leaseClock?.set(lease, until: now + .milliseconds(ttl))
+        case .granted(let lease, let ttl): leaseClock?.grant(lease, at: now, until: now + .milliseconds(ttl))
         case .revoked(let lease, _, _): leaseClock?.remove(lease)
+        case .none, .malformed:
+            finishExpiry(through: index)
         case .written, .deleted, .conditionFailed, .transacted, .tooManyKeys, .answerTooLarge, .leaseExists,
-            .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull, .none, .malformed:
+            .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull:
             return
         }
     }
 
-    /// Entries were applied: a new leader's first, or what ends leases.
-    mutating func followLeases() {
-        if let expiring, expiring.index <= applied {
-            self.expiring = nil
-            // Those that had too many keys for one revision.
-            for lease in expiring.ids where store.lease(lease) != nil {
-                leaseClock?.set(lease, until: now)
-            }
-        }
+    /// The expired leases have ended. Leases with too many keys for one revision are still due.
+    private mutating func finishExpiry(through index: LogIndex) {
+        guard let expiry = proposedLeaseEnds.expiry, expiry.index <= index else { return }
+        proposedLeaseEnds.expiry = nil
+        for lease in expiry.leases where store.lease(lease) != nil { leaseClock?.set(lease, until: now) }
+    }
+
+    /// Entries were applied. If the leader's first entry is among them, the leader starts to measure leases.
+    mutating func updateLeases() {
+        proposedLeaseEnds.forgetRevocations(through: applied)
         guard raft.role == .leader, leaseClock == nil, raft.log.term(at: applied) == raft.term else { return }
-        // Nobody knows what was kept alive before: all begin anew.
+        // Keepalives to earlier leaders are not known, so each lease gets its full time.
         var clock = LeaseClock()
         store.forEachLease { lease in
-            var time = lease.ttlMilliseconds
-            #if PlantedFaults
-                if Planted.is(.leaseCutShort) { time /= 4 }
-            #endif
-            clock.set(lease.id, until: now + .milliseconds(time))
+            clock.set(lease.id, until: now + .milliseconds(lease.ttlMilliseconds))
             return true
         }
         leaseClock = clock

@@ -1,13 +1,13 @@
-// What consensus decided becomes effects: names become bytes here, and nowhere else.
+// Translates consensus outputs into effects. Only here, ids of entries are replaced by their bytes.
 internal import Consensus
 internal import KeyValue
 internal import Wire
 
 extension Replica {
-    /// One input to consensus, and everything that follows from it.
-    mutating func step(_ input: Input) {
+    /// Passes one input to consensus, and carries out all resulting outputs.
+    mutating func step(_ input: RaftInput) {
         raft.step(input, into: &outputs)
-        // What an output leads to may append further ones, which follow it.
+        // Carrying out an output may append further ones, which are processed after it.
         guard !outputs.isEmpty, !isCarryingOut else { return }
         isCarryingOut = true
         defer { isCarryingOut = false }
@@ -19,75 +19,78 @@ extension Replica {
         outputs.removeAll(keepingCapacity: true)
     }
 
-    private mutating func carryOut(_ output: Output) {
+    private mutating func carryOut(_ output: RaftOutput) {
         switch output {
         case .appended(let first, _, let term): appendNone(at: first, in: term)
         case .refused: return
         case .truncated(let after): truncate(after: after)
         case .accepted(let first, let last): accept(first, last)
         case .persist(let write, let through): persist(write, through: through)
-        case .persistVote(let hard): effects.append(.storeVote(hard))
+        case .persistVote(let hardState): effects.append(.storeVote(hardState))
         case .replicate(let peer, let after, let through): replicate(to: peer, after: after, through: through)
         case .send(let message): send(message)
         case .answer(let exchange, let message): answer(exchange, message)
         case .commit(let index): apply(through: index)
-        case .readable(let id, let index): allow(id, at: index)
+        case .readable(let id, let index): confirm(id, at: index)
         case .unreadable(let id): refuseRead(id)
         case .became(let role, let term, let leader): became(role, term, leader)
         case .transferred(let isDone):
-            effects.append(.notice(.transferred(isDone)))
-            stepDownIfWrong()
-        case .whole: effects.append(.clearDamage)
-        case .configured(let configuration, let term): appendMembership(configuration, in: term)
-        case .unchanged: proposing = nil
-        case .reconfigured(let configuration, let isCommitted): reconfigured(configuration, isCommitted)
-        case .admitted:
-            start.isWiped = false
-            effects.append(.rejoined(raft.hard))
-            effects.append(.notice(.rejoined))
-        case .needsSnapshot(let peer): beginSending(to: peer)
-        case .piece(let exchange, let message): take(exchange, message)
-        case .pieced(let peer, let id, let next, let isInstalled):
-            pieced(peer, id, next: next, isInstalled: isInstalled)
+            effects.append(.report(.transferred(isDone)))
+            stepDownIfDiverged()
+        case .recovered: effects.append(.clearCorruption)
+        case .configurationAppended(let configuration, let term): appendMembership(configuration, in: term)
+        case .changeRefused: proposedChange = nil
+        case .configurationChanged(let configuration, let isCommitted):
+            configurationChanged(configuration, isCommitted)
+        case .rejoined:
+            bootstrap.hasLostData = false
+            effects.append(.rejoined(raft.hardState))
+            effects.append(.report(.rejoined))
+        case .rolledBack(let peer, let incarnation): noteRollback(by: peer, incarnation: incarnation)
+        case .commitContradicted(let leader, let commit):
+            effects.append(.report(.setsDataAside(leader: leader, commit: commit)))
+            effects.append(.setDataAside)
+        case .needsSnapshot(let peer): beginSnapshot(to: peer)
+        case .chunk(let exchange, let message): receivedChunk(exchange, message)
+        case .chunkReceived(let peer, let id, let next, let isInstalled):
+            chunkReceived(peer, id, next: next, isInstalled: isInstalled)
         case .installed(let write, let id, let discardsLog): install(write, id, discardsLog: discardsLog)
-        case .stale(let id): forgetStale(id)
+        case .staleSnapshot(let id): dropIncomingSnapshot(id)
         }
     }
 
     /// A new leader's first entry, which changes no key (§8).
     private mutating func appendNone(at index: LogIndex, in term: Term) {
-        let time = stamp.time(at: now)
+        let time = clusterClock.time(at: now)
         cache.append(index: index, term: term) { Command.appendNone(at: time, to: &$0) }
         proposalBytes += cache.lineBytes(at: index)
     }
 
-    /// A new leader's first entry where the log names nobody yet, or a change of membership.
-    private mutating func appendMembership(_ configuration: Configuration, in term: Term) {
-        if let proposing { noteChange(proposing, at: configuration.index) }
-        proposing = nil
-        let time = stamp.time(at: now).milliseconds
+    /// The initial membership, as first entry of a new log, or a change of the membership.
+    private mutating func appendMembership(_ configuration: ClusterConfiguration, in term: Term) {
+        if let proposedChange { noteChange(proposedChange, at: configuration.index) }
+        proposedChange = nil
+        let time = clusterClock.time(at: now).milliseconds
         cache.append(index: configuration.index, term: term) {
             MembershipCommand.append(configuration.membership, atMilliseconds: time, to: &$0)
         }
         proposalBytes += cache.lineBytes(at: configuration.index)
     }
 
-    private mutating func reconfigured(_ configuration: Configuration, _ isCommitted: Bool) {
+    private mutating func configurationChanged(_ configuration: ClusterConfiguration, _ isCommitted: Bool) {
         if isCommitted { admit(under: configuration) }
-        // What a majority is has changed: the members are asked for their states anew.
-        asking = nil
-        effects.append(.notice(.membership(configuration.membership, isCommitted: isCommitted)))
+        updateClusterIdentity()
+        // The quorum has changed, so the leader compares the state hashes again.
+        hashRound = nil
+        effects.append(.report(.membership(configuration.membership, isCommitted: isCommitted)))
     }
 
     private mutating func truncate(after index: LogIndex) {
         let before = cache.bytes
         cache.truncate(after: index)
         proposalBytes = max(0, proposalBytes - (before - cache.bytes))
-        handed = min(handed, index)
-        #if PlantedFaults
-            if Planted.is(.cutMeansNotApplied) { refuseWrites(after: index) }
-        #endif
-        waiting.cut(after: index)
+        submitted = min(submitted, index)
+        waiting.truncate(after: index)
     }
 
     private mutating func accept(_ first: LogIndex, _ last: LogIndex) {
@@ -95,21 +98,21 @@ extension Replica {
         incoming = nil
         let kept = first == block.first ? block : block.part(from: first, through: last)
         proposalBytes += kept.bytes.count
-        noteTaken(kept.bytes.count)
+        subtractDiskSpace(kept.bytes.count)
         cache.append(kept)
     }
 
     private mutating func persist(_ write: WriteID, through: EntryID) {
         cache.close()
-        guard let lines = cache.pieces(after: handed, through: through.index, bytesMax: .max) else {
-            preconditionFailure("what is not durable is in the cache")
+        guard let lines = cache.lines(after: submitted, through: through.index, bytesMax: .max) else {
+            preconditionFailure("entries that are not durable are in the cache")
         }
-        effects.append(.persist(write, lines.pieces, first: handed.next, last: through))
-        handed = through.index
+        effects.append(.persist(write, lines.slices, first: submitted.next, last: through))
+        submitted = through.index
     }
 
     private mutating func replicate(to peer: NodeID, after: EntryID, through: LogIndex) {
-        // So many entries cannot be of more terms than one message may name.
+        // An append may describe at most `runsMax` terms. This many entries can never have more.
         let through = min(through, after.index + UInt64(Envelope.runsMax))
         if let lines = lines(for: peer, after: after.index, through: through) {
             raft.step(.sent(to: peer, through: lines.through), into: &outputs)
@@ -119,94 +122,96 @@ extension Replica {
         }
     }
 
-    /// The lines that a peer needs next, from the cache or from what was read for it.
+    /// The next lines for a peer, from the cache or from blocks that were read for it.
     private func lines(
         for peer: NodeID, after: LogIndex, through: LogIndex
-    ) -> (pieces: [Piece], through: LogIndex)? {
+    ) -> (slices: [ByteSlice], through: LogIndex)? {
         let limit = settings.appendBytesMax
-        if let lines = cache.pieces(after: after, through: through, bytesMax: limit) { return lines }
-        for one in fetched where one.peer == peer {
+        if let lines = cache.lines(after: after, through: through, bytesMax: limit) { return lines }
+        for one in loadedBlocks where one.peer == peer {
             let block = one.block
             guard block.first <= after.next, after.next <= block.last else { continue }
             let last = min(block.last, through)
             let end = max(block.fit(from: after.next, through: last, in: limit), after.next)
-            return ([Piece(block.bytes, block.range(from: after.next, through: end))], end)
+            return ([ByteSlice(block.bytes, block.range(from: after.next, through: end))], end)
         }
         return nil
     }
 
-    /// A request to a peer; an append's entries are looked up here, a piece's bytes are given.
-    mutating func send(_ message: Message, _ given: [Piece] = []) {
-        guard let cluster = start.cluster else { return }
+    /// Sends a request to a peer. The entries of an append are looked up here, and the bytes of a chunk are
+    /// passed in.
+    mutating func send(_ message: Message, _ given: [ByteSlice] = []) {
+        guard let cluster = bootstrap.cluster else { return }
         var head: [UInt8] = []
         head.reserveCapacity(192)
-        var accord: Accord?
-        if case .heartbeat = message.body { accord = question(for: message.to) }
-        let envelope = Envelope(cluster: cluster, message: message, accord: accord)
+        var hashExchange: StateHashExchange?
+        if case .heartbeat = message.body { hashExchange = hashRequest(for: message.to) }
+        let envelope = Envelope(cluster: cluster, message: message, hashExchange: hashExchange)
         envelope.encode(into: &head)
         var body = given
         if case .append(let append) = message.body, append.count > 0 {
             let through = append.after.index + append.count
             guard let lines = lines(for: message.to, after: append.after.index, through: through),
                 lines.through == through
-            else { preconditionFailure("what is sent was offered in this turn") }
-            body = lines.pieces
-            fetched.removeAll { $0.peer == message.to && $0.block.last <= through }
+            else { preconditionFailure("entries are sent in the iteration in which they were offered") }
+            body = lines.slices
+            loadedBlocks.removeAll { $0.peer == message.to && $0.block.last <= through }
         }
         effects.append(
             .send(
-                Parcel(
-                    to: message.to, lane: Lane(of: message.body), route: envelope.route, head: head,
+                PeerRequest(
+                    to: message.to, channel: PeerChannel(of: message.body), route: envelope.route, head: head,
                     body: body)))
     }
 
     private mutating func answer(_ exchange: Exchange, _ message: Message) {
-        guard let cluster = start.cluster else { return }
+        guard let cluster = bootstrap.cluster else { return }
         var bytes: [UInt8] = []
         bytes.reserveCapacity(160)
-        var accord: Accord?
-        if case .heard = message.body { accord = accordAnswer }
-        Envelope(cluster: cluster, message: message, accord: accord).encode(into: &bytes)
+        var hashExchange: StateHashExchange?
+        if case .heard = message.body { hashExchange = hashAnswer }
+        Envelope(cluster: cluster, message: message, hashExchange: hashExchange).encode(into: &bytes)
         effects.append(.answer(exchange, bytes))
     }
 
-    private mutating func allow(_ id: ReadID, at index: LogIndex) {
-        guard let ticket = waiting.allow(id, at: index, applied: applied) else { return }
+    private mutating func confirm(_ id: ReadID, at index: LogIndex) {
+        guard let ticket = waiting.confirm(id, at: index, applied: applied) else { return }
         effects.append(.readable(ticket))
     }
 
     private mutating func refuseRead(_ id: ReadID) {
         guard let ticket = waiting.finish(id) else { return }
-        effects.append(.failed(ticket, absence))
+        effects.append(.failed(ticket, unavailableFailure))
     }
 
     private mutating func became(_ role: Role, _ term: Term, _ leader: NodeID?) {
         leaderlessSince = leader == nil ? leaderlessSince ?? now : nil
         lastLeader = leader ?? lastLeader
         if role == .leader {
-            stamp.begin(at: now, from: store.clusterTime)
+            clusterClock.begin(at: now, from: store.clusterTime)
         } else {
             leaseClock = nil
-            expiring = nil
-            fetched.removeAll()
-            sending.removeAll()
+            proposedLeaseEnds = ProposedLeaseEnds()
+            loadedBlocks.removeAll()
+            outgoingSnapshots.removeAll()
             admissions.removeAll()
-            wrongPeers.removeAll()
-            asking = nil
-            areStatesSplit = false
-            stepDownIfWrong()
+            divergedPeers.removeAll()
+            hashRound = nil
+            hasNoStateMajority = false
+            stepDownIfDiverged()
         }
-        effects.append(.notice(.became(role, term, leader: leader)))
+        effects.append(.report(.became(role, term, leader: leader)))
     }
 }
 
-extension Lane {
-    /// Nothing that a disk or a long append can hold up stands before a heartbeat or a round (rule 16).
+extension PeerChannel {
+    /// Messages that may wait for a disk or a long append never precede a heartbeat or a read round (rule
+    /// 16).
     init(of body: Message.Body) {
         switch body {
         case .append, .appended, .full, .rejected: self = .appends
         case .vote, .voted: self = .votes
-        case .piece, .pieced: self = .snapshots
+        case .chunk, .chunkReceived: self = .snapshots
         case .heartbeat, .heard, .preVote, .preVoted, .timeoutNow, .noted, .readIndex, .readIndexed:
             self = .quick
         }

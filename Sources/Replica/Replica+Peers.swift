@@ -1,22 +1,23 @@
-// Requests and answers of peers: decoded, checked for whom they are meant, and given to consensus.
+// Messages of peers: decoded, checked for the right cluster and receiver, and passed to consensus.
 public import Consensus
 internal import KeyValue
 public import Wire
 
 extension Replica {
-    /// A peer's request on one of the `/raft/…` routes; answered by `.answer` or `.refuse`, now or later.
-    public mutating func asked(_ route: PeerRoute, body: Span<UInt8>, exchange: Exchange) {
+    /// Processes a peer's request on one of the `/raft/…` routes. Answered by `.answer` or `.refuse`, now or
+    /// later.
+    public mutating func receivedRequest(_ route: PeerRoute, body: Span<UInt8>, exchange: Exchange) {
         do throws(WireError) {
             if route == .hello {
-                try askedHello(Hello(body), exchange)
+                try receivedHelloRequest(Hello(body), exchange)
                 return
             }
-            guard isRunning, !hasDiskFailed, let cluster = start.cluster else {
-                effects.append(.refuse(exchange, .notReady("this node takes no part yet")))
+            guard isRunning, !hasDiskFailed, let cluster = bootstrap.cluster else {
+                effects.append(.refuse(exchange, .notReady("this node does not take part in consensus yet")))
                 return
             }
-            if raft.standing == .retired, route == .append || route == .snapshot {
-                effects.append(.refuse(exchange, .notReady("this node's log is damaged: start it again")))
+            if raft.votingStatus == .retired, route == .append || route == .snapshot {
+                effects.append(.refuse(exchange, .notReady("this node's log is corrupted: restart the node")))
                 return
             }
             let (envelope, rest) = try Envelope.request(route, body)
@@ -26,61 +27,64 @@ extension Replica {
             }
             var message = envelope.message
             if case .append(let append) = message.body, append.count > 0 {
-                let block = try Block(body, in: rest, after: append.after, runs: append.runs)
+                let block = try EntryBlock(body, in: rest, after: append.after, runs: append.runs)
                 if !block.configurations.isEmpty {
                     message = message.naming(block.configurations, in: append)
                 }
                 incoming = block
-                measure(block)
-            } else if case .piece = message.body {
-                incomingPiece = unsafe body.extracting(rest).withUnsafeBufferPointer { unsafe Array($0) }
+                refuseIfTooLarge(block)
+            } else if case .chunk = message.body {
+                incomingChunk = unsafe body.extracting(rest).withUnsafeBufferPointer { unsafe Array($0) }
             }
-            accordAsked = envelope.accord
+            requestedHash = envelope.hashExchange
             step(.received(message, exchange: exchange))
             incoming = nil
-            incomingPiece = nil
-            accordAsked = nil
-            if let accord = envelope.accord, message.term == raft.term, raft.leader == message.from {
-                told(accord)
+            incomingChunk = nil
+            requestedHash = nil
+            if let hashExchange = envelope.hashExchange, message.term == raft.term,
+                raft.leader == message.from
+            {
+                learnMajorityHash(hashExchange)
             }
         } catch {
             effects.append(.refuse(exchange, .malformed(error.description)))
-            effects.append(.notice(.refusedPeer(nil, error.description)))
+            effects.append(.report(.refusedPeer(nil, error.description)))
         }
     }
 
-    /// A peer's answer (its body, status 200) to a parcel that this boot sent it.
-    public mutating func answered(by peer: NodeID, route: PeerRoute, body: Span<UInt8>) {
+    /// Processes a peer's response with status 200 to a request of this incarnation.
+    public mutating func receivedResponse(from peer: NodeID, route: PeerRoute, body: Span<UInt8>) {
         do throws(WireError) {
             if route == .hello {
-                try answeredHello(by: peer, Hello(body))
+                try receivedHelloResponse(by: peer, Hello(body))
                 return
             }
-            guard isRunning, let cluster = start.cluster else { return }
+            guard isRunning, let cluster = bootstrap.cluster else { return }
             let envelope = try Envelope.answer(route, body)
             guard envelope.message.from == peer, refusal(of: envelope, in: cluster) == nil else {
-                effects.append(.notice(.refusedPeer(peer, "an answer that is meant for another")))
+                effects.append(.report(.refusedPeer(peer, "a response for another node or cluster")))
                 return
             }
             step(.received(envelope.message, exchange: Exchange(0)))
             if case .heard = envelope.message.body, raft.role == .leader, envelope.message.term == raft.term {
-                heard(envelope.accord ?? .nothing, from: peer, in: envelope.message.boot)
+                receivedHash(envelope.hashExchange ?? .nothing, from: peer, in: envelope.message.incarnation)
             }
         } catch {
-            effects.append(.notice(.refusedPeer(peer, error.description)))
+            effects.append(.report(.refusedPeer(peer, error.description)))
             switch route {
-            case .append: lost(peer, .appends)
-            case .snapshot: lost(peer, .snapshots)
+            case .append: connectionLost(peer, .appends)
+            case .snapshot: connectionLost(peer, .snapshots)
             case .hello, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex: return
             }
         }
     }
 
-    /// A lane's connection broke, or a request on it was refused: what was in flight there has no answer.
-    public mutating func lost(_ peer: NodeID, _ lane: Lane) {
-        switch lane {
-        case .appends: if isRunning { step(.lost(to: peer)) }
-        case .snapshots: lostPiece(to: peer)
+    /// A connection to a peer broke, or a request on it was refused. Requests in flight on it get no
+    /// response.
+    public mutating func connectionLost(_ peer: NodeID, _ channel: PeerChannel) {
+        switch channel {
+        case .appends: if isRunning { step(.connectionLost(to: peer)) }
+        case .snapshots: abandonChunk(to: peer)
         case .votes, .quick: return
         }
     }
@@ -88,20 +92,15 @@ extension Replica {
     private func refusal(of envelope: Envelope, in cluster: ClusterID) -> String? {
         let message = envelope.message
         if envelope.cluster != cluster {
-            return "this node belongs to cluster \(cluster), the message to \(envelope.cluster)"
+            return "this node belongs to cluster \(cluster), the message is for cluster \(envelope.cluster)"
         }
         if message.to != settings.node {
             return "this is node \(settings.node), the message is for node \(message.to)"
         }
-        #if PlantedFaults
-            if Planted.is(.unknownLeaderRefused), !raft.membership.contains(message.from) {
-                return "node \(message.from) is no peer of node \(settings.node)"
-            }
-        #endif
-        // A leader may belong to a later configuration than this node's log has come to (thesis §4.1).
+        // The leader may belong to a later configuration than the last one in this node's log (thesis §4.1).
         let isKnown = raft.membership.contains(message.from) || settings.peers.contains(message.from)
         if message.from == settings.node || !isKnown {
-            return "node \(message.from) is no peer of node \(settings.node)"
+            return "node \(message.from) is not a peer of node \(settings.node)"
         }
         return nil
     }

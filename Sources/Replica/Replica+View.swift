@@ -1,49 +1,52 @@
-// What a member shows of itself, for /status, /readyz, /metrics and the command line.
+// A member's observable state, for /status, /readyz, /metrics and the command line.
 public import Consensus
 internal import KeyValue
 public import Wire
 
 extension Replica {
-    /// This member at one moment.
+    /// The observable state of this member at one time.
     public struct View: Hashable, Sendable {
         public let cluster: ClusterID?
-        public let boot: Boot
+        public let incarnation: Incarnation
         public let role: Role
         public let term: Term
-        /// The leader, if it is this node or was heard within the election timeout.
+        /// The leader, if it is this node or was active within the election timeout.
         public let leader: NodeID?
-        /// The last leader ever heard of in this boot.
+        /// The last known leader in this incarnation.
         public let lastLeader: NodeID?
-        /// Time since a leader was heard; zero on the leader, nil if none ever was.
+        /// The time since the last message of a leader; zero on the leader, nil if there was none.
         public let leaderContact: Interval?
         public let commit: LogIndex
         public let applied: LogIndex
         public let firstIndex: LogIndex
         public let lastIndex: LogIndex
-        /// Why no leader is known; meaningful only where `leader` is nil.
-        public let absence: Absence
-        public let standing: Raft.Standing
-        public let trust: Trust
-        /// On the leader: no majority of the members has the same state; writes are refused.
-        public let areStatesSplit: Bool
+        /// The reason why no leader is known. Only valid if `leader` is nil.
+        public let unavailability: Unavailability
+        public let votingStatus: Raft.VotingStatus
+        public let stateIntegrity: StateIntegrity
+        /// On the leader: no majority of the members has the same state, so writes are refused.
+        public let hasNoStateMajority: Bool
+        public let clusterIdentity: ClusterIdentity
         public let isRunning: Bool
-        /// Its disk was lost, and it was not let in yet.
-        public let isWiped: Bool
+        /// This node lost its data, and is not readmitted yet.
+        public let hasLostData: Bool
         public let hasDiskFailed: Bool
-        public let room: Room
-        /// Whether writes are refused here for want of room: this node's, or a majority's.
-        public let lacksRoom: Bool
-        /// Everybody in the cluster, sorted by id.
-        public let members: [Member]
+        public let diskSpace: DiskSpaceLevel
+        /// Whether writes are refused because this node's disk or a majority's is full.
+        public let lacksDiskSpace: Bool
+        /// All members, sorted by id.
+        public let members: [MemberView]
     }
 
-    public struct Member: Hashable, Sendable {
+    public struct MemberView: Hashable, Sendable {
         public let id: NodeID
         public let isVoter: Bool
-        /// On the leader only: how far it is known to hold the log, and whether it was heard lately.
+        /// The last index that the member durably holds. Only the leader knows it, once the member has
+        /// answered.
         public let match: LogIndex?
+        /// Whether the member was recently active. Only known on the leader.
         public let isHealthy: Bool?
-        /// Whether its disk is full, as it last said to the leader; this node's own is always known.
+        /// Whether the member's disk is full, as last reported to the leader. Always known for this node.
         public var isFull: Bool?
     }
 
@@ -51,47 +54,53 @@ extension Replica {
         let leads = raft.role == .leader
         let contact: Interval? = leads ? .milliseconds(0) : raft.lastLeaderContact.map { now - $0 }
         return View(
-            cluster: start.cluster, boot: raft.boot, role: raft.role, term: raft.term, leader: knownLeader,
+            cluster: bootstrap.cluster, incarnation: raft.incarnation, role: raft.role, term: raft.term,
+            leader: knownLeader,
             lastLeader: lastLeader, leaderContact: contact, commit: raft.commit, applied: applied,
-            firstIndex: raft.log.base.index.next, lastIndex: raft.log.lastIndex, absence: absenceReason,
-            standing: raft.standing, trust: trust, areStatesSplit: areStatesSplit, isRunning: isRunning,
-            isWiped: start.isWiped, hasDiskFailed: hasDiskFailed,
-            room: raft.room, lacksRoom: raft.lacksRoom,
+            firstIndex: raft.log.base.index.next, lastIndex: raft.log.lastIndex,
+            unavailability: unavailability,
+            votingStatus: raft.votingStatus, stateIntegrity: stateIntegrity,
+            hasNoStateMajority: hasNoStateMajority, clusterIdentity: clusterIdentity,
+            isRunning: isRunning,
+            hasLostData: bootstrap.hasLostData, hasDiskFailed: hasDiskFailed,
+            diskSpace: raft.diskSpace, lacksDiskSpace: raft.lacksDiskSpace,
             members: raft.membership.all.map { member($0, asLeader: leads) })
     }
 
-    private func member(_ id: NodeID, asLeader leads: Bool) -> Member {
+    private func member(_ id: NodeID, asLeader leads: Bool) -> MemberView {
         let isVoter = raft.membership.isVoter(id)
-        let ownRoom = id == settings.node ? raft.room != .plenty : nil
+        let isOwnDiskFull = id == settings.node ? raft.diskSpace != .plenty : nil
         guard leads else {
-            return Member(id: id, isVoter: isVoter, match: nil, isHealthy: nil, isFull: ownRoom)
+            return MemberView(id: id, isVoter: isVoter, match: nil, isHealthy: nil, isFull: isOwnDiskFull)
         }
         if id == settings.node {
-            return Member(id: id, isVoter: isVoter, match: raft.durable, isHealthy: true, isFull: ownRoom)
+            return MemberView(
+                id: id, isVoter: isVoter, match: raft.durable, isHealthy: true, isFull: isOwnDiskFull)
         }
         for peer in raft.leadership?.peers ?? [] where peer.id == id {
             let isHealthy = now - peer.lastHeard <= settings.electionTimeout
-            return Member(
-                id: id, isVoter: isVoter, match: peer.match, isHealthy: isHealthy, isFull: peer.isFull)
+            return MemberView(
+                id: id, isVoter: isVoter, match: peer.knownMatch, isHealthy: isHealthy, isFull: peer.isFull)
         }
-        return Member(id: id, isVoter: isVoter, match: .zero, isHealthy: false)
+        return MemberView(id: id, isVoter: isVoter, match: nil, isHealthy: false)
     }
 
-    /// Whether this node leads or hears a leader, and has applied nearly all that it knows to be committed.
+    /// Whether this node knows the leader, and has applied almost all committed entries.
     public var isReady: Bool {
         knownLeader != nil && raft.commit.rawValue <= applied.rawValue + 1_000 && !hasDiskFailed
-            && !isClosing && trust == .trusted
+            && !isClosing && stateIntegrity == .trusted && clusterIdentity == .consistent
     }
 
-    /// Whether clients wait for an answer: then time is to be told every 10 ms, otherwise a heartbeat's half.
+    /// Whether clients are waiting. Then `tick` must be called every 10 ms, otherwise every half heartbeat
+    /// interval.
     public var hasWaiting: Bool { !waiting.isEmpty }
 
-    /// What holds between the rooms after every turn; the simulator checks it.
+    /// Checks the invariants between consensus, store and journal after an iteration. The simulator calls it.
     public func checkInvariants() {
         raft.checkInvariants()
-        precondition(applied <= raft.commit, "only what is committed is applied")
-        precondition(applied == LogIndex(store.appliedIndex), "the store has applied what was given to it")
-        precondition(handed <= raft.log.lastIndex, "only what is in the log is handed to the journal")
-        precondition(incoming == nil && outputs.isEmpty, "a turn leaves nothing half done")
+        precondition(applied <= raft.commit, "only committed entries are applied")
+        precondition(applied == LogIndex(store.appliedIndex), "the store has applied the same entries")
+        precondition(submitted <= raft.log.lastIndex, "only entries in the log are submitted to the journal")
+        precondition(incoming == nil && outputs.isEmpty, "no work is pending after an iteration")
     }
 }

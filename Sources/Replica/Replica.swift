@@ -1,44 +1,49 @@
-// One member, whole, without IO: consensus, store, log cache and the table of who waits for what.
+// One complete member of the cluster without input and output: consensus, store, log cache, waiting clients.
 public import Consensus
 public import KeyValue
 public import Wire
 
-/// A member of the cluster as a deterministic machine: events in by its methods, ``Effect``s out.
+/// A member of the cluster as a deterministic state machine. Events come in by its methods, and ``Effect``s
+/// go out.
 ///
-/// The shell calls any number of event methods, then ``turnEnded()``, then carries out what
-/// ``takeEffects(into:)`` gives it, in order. What the simulator runs is exactly this.
+/// The shell calls any number of event methods, then ``iterationEnded()``. Then it carries out the effects of
+/// ``takeEffects(into:)`` in order. The simulator runs this same code.
 public struct Replica: Sendable {
     public struct Settings: Sendable {
         public var node: NodeID
-        /// The members named at the first start, this node among them.
+        /// The initial members, including this node.
         public var peers: [NodeID]
-        /// Where clients reach this node; told to peers, who redirect there.
+        /// The URL at which clients reach this node. Peers redirect clients to it.
         public var url: [UInt8]
-        public var heartbeat: Interval = .milliseconds(100)
-        /// Election timeouts are drawn from this to twice this.
-        public var electionTimeout: Interval = .milliseconds(500)
+        public var heartbeat = Raft.Settings.defaultHeartbeat
+        /// The minimum election timeout. The actual one is random, up to twice as long.
+        public var electionTimeout = Raft.Settings.defaultElectionTimeout
         public var appendBytesMax = 1 << 20
-        public var flightsMax = 8
+        public var appendsInFlightMax = Raft.Settings.defaultAppendsInFlightMax
         public var cacheBytesMax = 64 << 20
         public var proposalsMax = 10_000
         public var proposalBytesMax = 64 << 20
+        /// The store's memory limit while this node leads; see ``Store/memoryBytes``.
+        public var storeBytesMax = Int.max
         public var readsMax = 20_000
-        /// A leader whose disk finishes nothing for so long hands over (rule 13).
+        /// The time without a completed write after which a leader transfers leadership (rule 13).
         public var stallTime: Interval = .milliseconds(2_000)
-        /// A snapshot is taken once so much of the log, or so many entries, were applied since the last one.
+        /// A snapshot is taken when the log has grown by this many bytes or entries since the last one.
         public var snapshotBytes = 256 << 20
         public var snapshotEntries: UInt64 = 1_000_000
-        /// After a snapshot could not be written, it is tried again so much later.
-        public var snapshotRetry: Interval = .milliseconds(30_000)
-        /// The same, where a repaired state waits for it.
-        public var repairRetry: Interval = .milliseconds(5_000)
-        /// States are compared at every so manieth entry: a power of two, and the same on every member.
-        public var markInterval: UInt64 = Replay.markInterval
-        /// What this node, where it leads, has the store's limits be.
-        public var store = Store.Settings.usual
-        /// How much of a snapshot travels at a time, and in a second, to one peer.
-        public var pieceBytes = 1 << 20
-        public var pieceBytesPerSecond: UInt64 = 64 << 20
+        /// The time after which a failed snapshot is tried again.
+        public var snapshotRetryTime: Interval = .milliseconds(30_000)
+        /// The same for the snapshot of a repaired state.
+        public var repairRetryTime: Interval = .milliseconds(5_000)
+        /// The number of entries between state-hash checks. A power of two, equal on all members.
+        public var checkpointInterval: UInt64 = Replay.checkpointInterval
+        /// The limits that this node proposes for the store as leader.
+        public var store = Store.Settings.standard
+        /// The size of a snapshot chunk.
+        public var chunkBytes = 1 << 20
+        /// The maximum rate of a snapshot transfer to one peer. It leaves a disk of 125 MB/s enough bandwidth
+        /// for the syncs of the log.
+        public var snapshotBytesPerSecond: UInt64 = 32 << 20
         public init(node: NodeID, peers: [NodeID], url: [UInt8] = []) {
             self.node = node
             self.peers = peers.sorted()
@@ -46,216 +51,226 @@ public struct Replica: Sendable {
         }
     }
 
-    /// What the disk told at the start.
-    public struct Origin: Sendable {
-        /// This start's number, new and durable by ``Replica/started()``.
-        public var boot: Boot
+    /// The state that recovery found on disk.
+    public struct RecoveredState: Sendable {
+        /// The number of this incarnation. It is new, and durable when ``Replica/started()`` is called.
+        public var incarnation: Incarnation
         public var cluster: ClusterID?
-        /// Term and vote; nil if none was ever given.
-        public var hard: HardState?
-        /// The snapshot that everything else begins with, if there is one.
+        /// Term and vote, or nil if this node never voted.
+        public var hardState: HardState?
+        /// The newest valid snapshot.
         public var snapshot: StoredSnapshot?
-        /// The entry before the first of `runs`; at most where the snapshot ends.
+        /// The entry before the first one of `runs`. It is not after the snapshot's last entry.
         public var base: EntryID
         public var runs: [Message.Run]
-        /// The highest commit index told of; at most the log's last.
+        /// The highest commit index on disk, at most the log's last index.
         public var commit: LogIndex
-        /// Every entry after `commit`.
-        public var tail: [Block]
-        /// What the snapshot and the entries up to `commit` make.
+        /// All entries after `commit`.
+        public var tail: [EntryBlock]
+        /// The state after the snapshot and the entries up to `commit`.
         public var replay: Replay
-        /// The log lacks something that was durable.
-        public var isDamaged: Bool
+        /// The log lacks entries that were durable.
+        public var isCorrupted: Bool
         /// Term and vote are lost.
-        public var isWiped: Bool
+        public var hasLostData: Bool
         public init(
-            boot: Boot, cluster: ClusterID?, hard: HardState?, snapshot: StoredSnapshot? = nil,
-            base: EntryID = .zero, runs: [Message.Run], commit: LogIndex, tail: [Block], replay: Replay,
-            isDamaged: Bool, isWiped: Bool
+            incarnation: Incarnation, cluster: ClusterID?, hardState: HardState?,
+            snapshot: StoredSnapshot? = nil,
+            base: EntryID = .zero, runs: [Message.Run], commit: LogIndex, tail: [EntryBlock], replay: Replay,
+            isCorrupted: Bool, hasLostData: Bool
         ) {
-            self.boot = boot
+            self.incarnation = incarnation
             self.cluster = cluster
-            self.hard = hard
+            self.hardState = hardState
             self.snapshot = snapshot
             self.base = base
             self.runs = runs
             self.commit = commit
             self.tail = tail
             self.replay = replay
-            self.isDamaged = isDamaged
-            self.isWiped = isWiped
+            self.isCorrupted = isCorrupted
+            self.hasLostData = hasLostData
         }
     }
 
     public let settings: Settings
-    /// The applied state. Reading it at any time is a local read; a linearizable one waits for `.readable`.
+    /// The applied state. Local reads may use it at any time, linearizable ones after `.readable`.
     public internal(set) var store: Store
     public internal(set) var applied: LogIndex
     public internal(set) var raft: Raft
     var cache: LogCache
     var waiting = Waiting()
     var effects: [Effect] = []
-    /// Consensus's outputs while they are worked off.
-    var outputs: [Output] = []
+    /// Outputs of consensus that are being carried out.
+    var outputs: [RaftOutput] = []
     var isCarryingOut = false
-    #if PlantedFaults
-        /// ``Planted/skipEntryAtSnapshot``: the state before the last entry.
-        var plantedStore = Store()
-    #endif
-    /// The entries of the append that is being taken in.
-    var incoming: Block?
-    /// The bytes of the snapshot's piece that is being taken in.
-    var incomingPiece: [UInt8]?
-    /// Entries up to here have been given to the journal.
-    var handed: LogIndex
-    /// Lines of entries that are proposed and not applied, in bytes.
+    /// The entries of the append that is being processed.
+    var incoming: EntryBlock?
+    /// The bytes of the snapshot chunk that is being processed.
+    var incomingChunk: [UInt8]?
+    /// All entries up to here were submitted to the journal.
+    var submitted: LogIndex
+    /// The bytes of all entries that are proposed and not applied.
     var proposalBytes = 0
-    /// What was read from disk for a peer, until it is sent.
-    var fetched: [Fetched] = []
-    /// The last snapshot that is durable here, and one that is being written.
+    /// Blocks that were read from disk for a peer, until they are sent.
+    var loadedBlocks: [LoadedBlock] = []
+    /// The last durable snapshot, and the one that is being written.
     public internal(set) var snapshot: StoredSnapshot?
-    var taking: Taking?
-    /// Lines of entries applied since the snapshot, in bytes.
+    var snapshotInProgress: SnapshotInProgress?
+    /// The bytes of the entries applied since the last snapshot.
     var bytesSinceSnapshot: Int
     var nextSnapshotAt = Instant(nanoseconds: 0)
-    /// A snapshot is wanted though the log is short.
+    /// A snapshot is needed even though the log is short.
     var mustTakeSnapshot = false
-    /// There is a newer snapshot than what the disk keeps the log for.
+    /// A newer snapshot allows the disk to remove log entries.
     var mustCompact = false
-    /// Snapshots on their way to peers, and the one on its way here.
-    var sending: [Sending] = []
-    var receiving: Receiving?
-    /// The store of a received snapshot, while consensus looks whether it is still wanted.
+    /// Snapshots that are being sent to peers, and the one that is being received.
+    var outgoingSnapshots: [OutgoingSnapshotTransfer] = []
+    var incomingSnapshot: IncomingSnapshotTransfer?
+    /// The received snapshot, while consensus decides whether to install it.
     var opened: OpenedSnapshot?
-    /// Wiped nodes that ask this leader to be let in.
+    /// The last reports of peers about their data, and whether all belong to one cluster. Silent peers are
+    /// waited for until `identityCheckEnds`.
+    var peerIdentities: [PeerIdentity] = []
+    /// The last requests of named peers. They identify a peer only together with its incarnation, which other
+    /// senders do not know.
+    var peerAnnouncements: [PeerIdentity] = []
+    public internal(set) var clusterIdentity = ClusterIdentity.consistent
+    var identityCheckEnds: Instant?
+    /// On the leader: peers that started from an older state of their disks.
+    var rolledBackPeers: [RolledBackPeer] = []
+    var nextReadmission = Instant(nanoseconds: 0)
+    /// On the leader: nodes without data that asked to be admitted.
     var admissions: [Admission] = []
-    /// The change of membership that is being proposed.
-    var proposing: Change?
-    /// The hashes that this member's state had, and whether it is right.
-    var marks: StateMarks
-    public internal(set) var trust = Trust.trusted
-    /// The right state, while it is brought to where this member stands.
+    /// The membership change that is being proposed.
+    var proposedChange: MembershipChange?
+    /// The state hashes of this member, and whether its state matches the majority's.
+    var checkpoints: StateHashCheckpoints
+    public internal(set) var stateIntegrity = StateIntegrity.trusted
+    /// A correct state, while this member applies its own log to it.
     var repair: Repair?
-    /// On the leader: what it asks, who has said that its state is wrong, and whether no majority is alike.
-    var asking: Asking?
-    var wrongPeers: [NodeID] = []
-    var areStatesSplit = false
-    /// What the heartbeat that is being answered has asked.
-    var accordAsked: Accord?
-    /// In which term this leader has proposed its limits of the store.
+    /// On the leader: the current comparison of state hashes, the peers whose state has diverged, and whether
+    /// no majority has the same state.
+    var hashRound: StateHashRound?
+    var divergedPeers: [NodeID] = []
+    var hasNoStateMajority = false
+    /// The hash request in the heartbeat that is being processed.
+    var requestedHash: StateHashExchange?
+    /// The term in which this leader has proposed its limits of the store.
     var settingsTerm: Term?
-    var start: FirstStart
+    var bootstrap: Bootstrap
     var isStarted = false
     var isClosing = false
-    /// What the disk has room for, in bytes of entries, while it is full.
-    var roomBytes: UInt64?
-    /// What did not fit was refused: the rest is refused too, until there is plenty.
-    var hasRefused = false
-    /// What was last said of the others' room.
-    var othersLackRoom = false
+    /// The free disk space for entries in bytes; nil if there is plenty.
+    var diskBytesLeft: UInt64?
+    /// After a refusal for lack of space, all entries are refused until there is plenty again.
+    var hasRefusedEntries = false
+    var storeWarnings = StoreWarnings()
+    /// The last reported value of ``OperatorEvent/majorityDiskFull(_:)``.
+    var majorityDiskFull = false
     var hasDiskFailed = false
-    /// Since when the disk has had entries to write and finished none.
+    /// The time since which the disk has pending writes and has completed none.
     var diskBusySince: Instant?
-    var stamp: Stamp
-    /// On the leader: until when each lease lives, and which it has proposed to end.
+    var clusterClock: ClusterClock
+    /// Deadlines of leases, on a leader that has applied its first entry.
     var leaseClock: LeaseClock?
-    var expiring: Expiring?
+    /// On the leader: proposed entries that end leases.
+    var proposedLeaseEnds = ProposedLeaseEnds()
     var now = Instant(nanoseconds: 0)
     var leaderlessSince: Instant?
-    /// The last leader heard of, for people.
+    /// The last known leader, for display.
     var lastLeader: NodeID?
     var nextExpiry = Instant(nanoseconds: 0)
 
-    /// A clock of the shell's, in nanoseconds, to measure by and never to decide by; nil in a simulation.
-    public var stopwatch: (@Sendable () -> UInt64)?
-    /// What it has said of each commit's application since this was last emptied.
-    public var applyNanoseconds: [UInt64] = []
+    public var progress = ApplyProgress()
 
-    struct Fetched: Sendable {
+    struct LoadedBlock: Sendable {
         let peer: NodeID
-        let block: Block
+        let block: EntryBlock
     }
 
-    /// A member as its disk tells of it.
+    /// Creates a member from its recovered state.
     ///
-    /// `seed` is the source of election timeouts and of a new cluster's id: it must differ from node to node
-    /// and from start to start.
-    public init(settings: Settings, origin: Origin, seed: UInt64) {
+    /// `seed` determines election timeouts and the id of a new cluster. It must differ between nodes and
+    /// between starts.
+    public init(settings: Settings, recovered: RecoveredState, seed: UInt64) {
         self.settings = settings
-        store = origin.replay.store
-        stamp = Stamp(store.clusterTime)
-        marks = origin.replay.marks
-        snapshot = origin.snapshot
-        bytesSinceSnapshot = origin.replay.bytes
-        applied = origin.commit
-        cache = LogCache(origin.tail)
-        let log = LogShape(base: origin.base, runs: origin.runs)
-        handed = log.lastIndex
+        store = recovered.replay.store
+        clusterClock = ClusterClock(store.clusterTime)
+        checkpoints = recovered.replay.checkpoints
+        snapshot = recovered.snapshot
+        bytesSinceSnapshot = recovered.replay.bytes
+        applied = recovered.commit
+        cache = LogCache(recovered.tail)
+        let log = LogShape(base: recovered.base, runs: recovered.runs)
+        submitted = log.lastIndex
         proposalBytes = cache.bytes
         var raftSettings = Raft.Settings(id: settings.node)
         raftSettings.heartbeat = settings.heartbeat
         raftSettings.electionTimeout = settings.electionTimeout
-        raftSettings.flightsMax = settings.flightsMax
+        raftSettings.appendsInFlightMax = settings.appendsInFlightMax
         raftSettings.readsMax = settings.readsMax
         var random = Random(seed: seed)
-        let hard = origin.hard ?? HardState(term: .zero, vote: nil, count: 0)
+        let hardState = recovered.hardState ?? HardState(term: .zero, vote: nil, count: 0)
         raft = Raft(
-            settings: raftSettings, configurations: Self.configurations(settings, origin), boot: origin.boot,
-            hard: hard, log: log, commit: origin.commit, standing: Self.standing(origin), seed: random.next())
-        let hasHistory = hard.term > .zero || log.lastIndex > .zero || origin.isDamaged || origin.isWiped
-        start = FirstStart(
-            peers: settings.peers.filter { $0 != settings.node }, cluster: origin.cluster,
-            hasHistory: hasHistory, isWiped: origin.isWiped,
-            draw: ClusterID(high: random.next(), low: random.next()))
+            settings: raftSettings, configurations: Self.configurations(settings, recovered),
+            incarnation: recovered.incarnation,
+            hardState: hardState, log: log, commit: recovered.commit,
+            votingStatus: Self.votingStatus(recovered), seed: random.next())
+        let hasHistory =
+            hardState.term > .zero || log.lastIndex > .zero || recovered.isCorrupted || recovered.hasLostData
+        bootstrap = Bootstrap(
+            peers: settings.peers.filter { $0 != settings.node }, cluster: recovered.cluster,
+            hasHistory: hasHistory, hasLostData: recovered.hasLostData,
+            newClusterID: ClusterID(high: random.next(), low: random.next()))
     }
 
-    private static func standing(_ origin: Origin) -> Raft.Standing {
-        if origin.isWiped { return .wiped(until: nil) }
-        return origin.isDamaged ? .damaged : .whole
+    private static func votingStatus(_ recovered: RecoveredState) -> Raft.VotingStatus {
+        if recovered.hasLostData { return .lostData(until: nil) }
+        return recovered.isCorrupted ? .corrupted : .healthy
     }
 
-    /// Who belongs to the cluster, as far back as the log may be cut: the snapshot's word or the first
-    /// start's, then what the entries after it say.
-    private static func configurations(_ settings: Settings, _ origin: Origin) -> [Configuration] {
-        let named = Configuration(index: .zero, membership: Membership(voters: settings.peers))
-        var all = [origin.snapshot?.configuration ?? named] + origin.replay.configurations
-        for block in origin.tail { all += block.configurations }
+    /// All configurations back to the last one that cannot be removed: that of the snapshot or the initial
+    /// one, and then those of later entries.
+    private static func configurations(
+        _ settings: Settings, _ recovered: RecoveredState
+    ) -> [ClusterConfiguration] {
+        let named = ClusterConfiguration(index: .zero, membership: Membership(voters: settings.peers))
+        var all = [recovered.snapshot?.configuration ?? named] + recovered.replay.configurations
+        for block in recovered.tail { all += block.configurations }
         return all
     }
 
     /// Whether this member takes part in consensus.
-    var isRunning: Bool { isStarted && start.isOver }
+    var isRunning: Bool { isStarted && bootstrap.isComplete }
 
-    // Time and turns ---------------------------------------------------------------------------------------
+    // Time and iterations -----------------------------------------------------------------------------------
 
-    /// The time, which comes from one clock and never goes back. At least every 10 ms, and at each turn's
-    /// start.
+    /// Advances the time, which must come from one monotonic clock. Called at least every 10 ms, and at the
+    /// start of each iteration.
     public mutating func tick(_ now: Instant) {
         self.now = max(now, self.now)
-        if isStarted { askPeersWhoTheyAre() }
+        if isStarted { sendHellos() }
+        if case .checking = clusterIdentity { updateClusterIdentity() }
         if isRunning {
             step(.tick(now: self.now))
-            handOverIfDiskStalls()
-            expireWhatIsDue()
-            sayIfOthersLackRoom()
+            if hasUnappliedEntries { applyCommitted() }
+            readmitRolledBackPeers()
+            transferIfDiskStalls()
+            proposeExpiry()
+            reportFullMajority()
+            reportStoreSize()
         }
         guard self.now >= nextExpiry else { return }
         nextExpiry = self.now + .milliseconds(10)
-        #if PlantedFaults
-            if Planted.is(.timeoutMeansNotApplied) {
-                waiting.expire(
-                    self.now, write: { effects.append(.failed($0, .timedOut(.notApplied))) },
-                    read: { effects.append(.failed($0, .timedOut(.notApplied))) })
-            }
-        #endif
         waiting.expire(
             self.now, write: { effects.append(.failed($0, .timedOut(.unknown))) },
             read: { effects.append(.failed($0, .timedOut(.notApplied))) })
     }
 
-    /// What gathers behind a stuck disk is sent to the peers, and the one that has it all takes over. If
-    /// there is none, this node stays, and tries again after as long.
-    private mutating func handOverIfDiskStalls() {
+    /// A leader with a stalled disk sends pending entries to its peers, and transfers leadership to one that
+    /// has all of them. If there is none, it stays, and tries again after the same time.
+    private mutating func transferIfDiskStalls() {
         guard raft.role == .leader, raft.isWriting else {
             diskBusySince = nil
             return
@@ -264,44 +279,45 @@ public struct Replica: Sendable {
         diskBusySince = since
         guard now - since >= settings.stallTime else { return }
         diskBusySince = now
-        effects.append(.notice(.diskStalls))
+        effects.append(.report(.diskStalls))
         step(.transfer(to: nil))
     }
 
-    /// Everything that was ready has been taken in: what gathered goes out.
-    public mutating func turnEnded() {
+    /// All events of this iteration are processed. Sends and writes what they produced.
+    public mutating func iterationEnded() {
         if isRunning {
             proposeSettingsIfDue()
-            step(.turnEnded)
-            sendToWrongPeers()
-            goOnSending()
-            goOnRepairing()
+            step(.iterationEnded)
+            sendToDivergedPeers()
+            continueSnapshots()
+            continueRepair()
             takeSnapshotIfDue()
             compactIfDue()
         }
         waiting.unpark(applied: applied) { effects.append(.readable($0)) }
         waiting.release(through: store.revision, applied: applied) { effects.append(.readable($0)) }
         cache.trim(to: settings.cacheBytesMax, keepingAfter: min(raft.durable, applied))
+        progress.effortLeft = ApplyProgress.effortMax
     }
 
-    /// The effects so far, in `taken`, whose room is kept for the next ones. `taken` must be empty.
+    /// Moves the effects into `taken`, which must be empty. Its capacity is reused for later effects.
     public mutating func takeEffects(into taken: inout [Effect]) {
         precondition(taken.isEmpty)
         swap(&effects, &taken)
     }
 
-    /// Whether there are effects to be taken.
+    /// Whether there are effects to take.
     public var hasEffects: Bool { !effects.isEmpty }
 
-    // Handing over (SIGTERM) -------------------------------------------------------------------------------
+    // Shutdown ----------------------------------------------------------------------------------------------
 
-    /// Hands leadership to `peer`, or to whoever has got furthest. Does nothing where this node does not
+    /// Transfers leadership to `peer`, or to the most up-to-date voter. Has no effect if this node does not
     /// lead.
     public mutating func transferLeadership(to peer: NodeID?) {
         guard isRunning, raft.role == .leader else { return }
         step(.transfer(to: peer))
     }
 
-    /// From now on no client's request is taken.
+    /// Refuses all client requests from now on.
     public mutating func close() { isClosing = true }
 }

@@ -1,76 +1,80 @@
-// The table of what waits: every client whose answer is not there yet, what for, and until when.
+// The table of waiting clients, with the condition and the deadline of each.
 internal import Consensus
 internal import DequeModule
 internal import KeyValue
 
-/// Writes and reads that have no answer yet.
+/// Writes and reads without a response.
 struct Waiting: Sendable {
     struct Write: Sendable {
         let index: LogIndex
         let term: Term
         let ticket: Ticket
         let deadline: Instant
-        /// Its deadline has passed and its client has been told.
-        var isOver = false
+        /// The maximum memory that the write adds to the store.
+        let growthBytes: Int
+        /// The client already got a response, because the deadline has passed.
+        var isAnswered = false
     }
     struct Read: Sendable {
         let ticket: Ticket
         let deadline: Instant
-        var isOver = false
-        /// Allowed, once this index is applied.
+        var isAnswered = false
+        /// The confirmed read index, which is not applied yet.
         var index: LogIndex?
     }
 
     /// In order of index.
     private(set) var writes: Deque<Write> = []
-    /// Writes whose entries were cut from this node's log. Whether they take effect is decided only when
-    /// something is committed at their index (rule 18).
+    /// The maximum memory that all these writes add to the store.
+    private(set) var growthBytes = 0
+    /// Writes whose entries were removed from this node's log. Their outcome is decided when another entry is
+    /// committed at their index (rule 18).
     private var orphans: [Write] = []
-    /// In order of their numbers, the first of which is `firstRead`.
+    /// In order of their ids, the first of which is `firstRead`.
     private var reads: Deque<Read> = []
     private var firstRead: UInt64 = 1
-    /// How many of `reads` wait for an index to be applied.
+    /// The number of `reads` that wait for an index to be applied.
     private var parked = 0
-    /// Those who wait for something to be applied here.
-    private var locals: [Local] = []
+    /// Local reads that wait for a revision or an entry to be applied.
+    private var localReads: [LocalRead] = []
 
-    struct Local: Sendable {
+    struct LocalRead: Sendable {
         let ticket: Ticket
         let deadline: Instant
-        let aim: Aim
+        let threshold: Threshold
     }
-    enum Aim: Sendable {
+    enum Threshold: Sendable {
         case revision(Revision)
         case index(LogIndex)
     }
 
     var writesCount: Int { writes.count + orphans.count }
-    var readsCount: Int { reads.count + locals.count }
+    var readsCount: Int { reads.count + localReads.count }
     var hasWrites: Bool { !writes.isEmpty || !orphans.isEmpty }
-    var isEmpty: Bool { writes.isEmpty && orphans.isEmpty && reads.isEmpty && locals.isEmpty }
+    var isEmpty: Bool { writes.isEmpty && orphans.isEmpty && reads.isEmpty && localReads.isEmpty }
 
     mutating func add(_ write: Write) {
         precondition(writes.last.map { $0.index < write.index } ?? true)
         writes.append(write)
+        growthBytes += write.growthBytes
     }
 
-    mutating func cut(after index: LogIndex) {
+    mutating func truncate(after index: LogIndex) {
         while let last = writes.last, last.index > index {
-            if !last.isOver { orphans.append(last) }
+            if !last.isAnswered { orphans.append(last) }
             writes.removeLast()
+            growthBytes -= last.growthBytes
         }
     }
 
-    /// The entry at `index` has been applied, of `term`: who waited for exactly that entry, and, through
-    /// `displaced`, who waited for another one in its place.
+    /// The entry at `index` of `term` was applied. Returns the client that waits for exactly this entry.
+    /// `displaced` receives clients whose entry was replaced by it.
     mutating func applied(_ index: LogIndex, of term: Term, displaced: (Ticket) -> Void) -> Ticket? {
         var ticket: Ticket?
         while let first = writes.first, first.index <= index {
             writes.removeFirst()
-            guard !first.isOver else { continue }
-            #if PlantedFaults
-                let term = Planted.is(.answerWrongWaiter) ? first.term : term
-            #endif
+            growthBytes -= first.growthBytes
+            guard !first.isAnswered else { continue }
             if first.index == index, first.term == term {
                 ticket = first.ticket
             } else {
@@ -78,28 +82,26 @@ struct Waiting: Sendable {
             }
         }
         guard !orphans.isEmpty else { return ticket }
-        for orphan in orphans where orphan.index <= index && !orphan.isOver {
-            #if PlantedFaults
-                let term = Planted.is(.answerWrongWaiter) ? orphan.term : term
-            #endif
+        for orphan in orphans where orphan.index <= index && !orphan.isAnswered {
             if orphan.index == index, orphan.term == term {
                 ticket = orphan.ticket
             } else {
                 displaced(orphan.ticket)
             }
         }
-        orphans.removeAll { $0.index <= index || $0.isOver }
+        orphans.removeAll { $0.index <= index || $0.isAnswered }
         return ticket
     }
 
-    /// A snapshot has taken the place of all entries up to `index`: who waited for one of them cannot be told
-    /// what became of it.
+    /// A snapshot has replaced all entries up to `index`. `body` receives the clients of these entries, whose
+    /// outcome is unknown.
     mutating func skip(through index: LogIndex, _ body: (Ticket) -> Void) {
         while let first = writes.first, first.index <= index {
             writes.removeFirst()
-            if !first.isOver { body(first.ticket) }
+            growthBytes -= first.growthBytes
+            if !first.isAnswered { body(first.ticket) }
         }
-        for orphan in orphans where orphan.index <= index && !orphan.isOver { body(orphan.ticket) }
+        for orphan in orphans where orphan.index <= index && !orphan.isAnswered { body(orphan.ticket) }
         orphans.removeAll { $0.index <= index }
     }
 
@@ -108,97 +110,96 @@ struct Waiting: Sendable {
         return ReadID(firstRead + UInt64(reads.count) - 1)
     }
 
-    /// The read may be answered at `index`: its ticket if that is applied already; otherwise it is parked.
-    mutating func allow(_ id: ReadID, at index: LogIndex, applied: LogIndex) -> Ticket? {
-        #if PlantedFaults
-            if Planted.is(.readBeforeApplied) { return finish(id) }
-        #endif
+    /// The read may be answered at `index`. Returns its ticket if that is already applied; otherwise the read
+    /// keeps waiting.
+    mutating func confirm(_ id: ReadID, at index: LogIndex, applied: LogIndex) -> Ticket? {
         guard index > applied else { return finish(id) }
         guard id.rawValue >= firstRead, Int(id.rawValue - firstRead) < reads.count else { return nil }
         let at = Int(id.rawValue - firstRead)
-        guard !reads[at].isOver, reads[at].index == nil else { return nil }
+        guard !reads[at].isAnswered, reads[at].index == nil else { return nil }
         reads[at].index = index
         parked += 1
         return nil
     }
 
-    /// Takes the read out: its ticket, if it still waits.
+    /// Removes the read. Returns its ticket if the client is still waiting.
     mutating func finish(_ id: ReadID) -> Ticket? {
         guard id.rawValue >= firstRead, Int(id.rawValue - firstRead) < reads.count else { return nil }
         let at = Int(id.rawValue - firstRead)
         let read = reads[at]
-        guard !read.isOver else { return nil }
+        guard !read.isAnswered else { return nil }
         end(at)
         dropFinished()
         return read.ticket
     }
 
-    /// No read is answered any more.
+    /// Removes all reads, and passes their tickets to `body`.
     mutating func failReads(_ body: (Ticket) -> Void) {
-        for at in reads.indices where !reads[at].isOver {
+        for at in reads.indices where !reads[at].isAnswered {
             end(at)
             body(reads[at].ticket)
         }
         dropFinished()
-        for read in locals { body(read.ticket) }
-        locals.removeAll()
+        for read in localReads { body(read.ticket) }
+        localReads.removeAll()
     }
 
     private mutating func end(_ at: Int) {
-        reads[at].isOver = true
+        reads[at].isAnswered = true
         if reads[at].index != nil { parked -= 1 }
     }
 
     private mutating func dropFinished() {
-        while let first = reads.first, first.isOver {
+        while let first = reads.first, first.isAnswered {
             reads.removeFirst()
             firstRead += 1
         }
     }
 
-    /// The parked reads whose index is applied by now.
+    /// Passes the reads to `body` whose index is now applied.
     mutating func unpark(applied: LogIndex, _ body: (Ticket) -> Void) {
         guard parked > 0 else { return }
         for at in reads.indices {
-            guard !reads[at].isOver, let index = reads[at].index, index <= applied else { continue }
+            guard !reads[at].isAnswered, let index = reads[at].index, index <= applied else { continue }
             end(at)
             body(reads[at].ticket)
         }
         dropFinished()
     }
 
-    mutating func add(_ read: Local) { locals.append(read) }
+    mutating func add(_ read: LocalRead) { localReads.append(read) }
 
-    /// Those whose revision or entry is applied by now.
+    /// Passes the local reads to `body` whose revision or entry is now applied.
     mutating func release(through revision: Revision, applied: LogIndex, _ body: (Ticket) -> Void) {
-        guard !locals.isEmpty else { return }
-        func isReached(_ local: Local) -> Bool {
-            switch local.aim {
+        guard !localReads.isEmpty else { return }
+        func isReached(_ local: LocalRead) -> Bool {
+            switch local.threshold {
             case .revision(let least): least <= revision
             case .index(let index): index <= applied
             }
         }
-        for local in locals where isReached(local) { body(local.ticket) }
-        locals.removeAll { isReached($0) }
+        for local in localReads where isReached(local) { body(local.ticket) }
+        localReads.removeAll { isReached($0) }
     }
 
-    /// Those whose deadline has passed. A write stays in its place: its entry may yet be applied.
+    /// Passes the requests whose deadline has passed. Such a write stays in the table, because its entry may
+    /// still be applied.
     mutating func expire(_ now: Instant, write: (Ticket) -> Void, read: (Ticket) -> Void) {
-        for at in writes.indices where !writes[at].isOver && writes[at].deadline <= now {
-            writes[at].isOver = true
+        for at in writes.indices where !writes[at].isAnswered && writes[at].deadline <= now {
+            writes[at].isAnswered = true
             write(writes[at].ticket)
         }
-        for at in orphans.indices where !orphans[at].isOver && orphans[at].deadline <= now {
-            orphans[at].isOver = true
+        for at in orphans.indices where !orphans[at].isAnswered && orphans[at].deadline <= now {
+            orphans[at].isAnswered = true
             write(orphans[at].ticket)
         }
-        for at in reads.indices where !reads[at].isOver && reads[at].deadline <= now {
+        for at in reads.indices where !reads[at].isAnswered && reads[at].deadline <= now {
             end(at)
             read(reads[at].ticket)
         }
         dropFinished()
-        guard !locals.isEmpty else { return }
-        for local in locals where local.deadline <= now { read(local.ticket) }
-        locals.removeAll { $0.deadline <= now }
+        guard !localReads.isEmpty else { return }
+        for local in localReads where local.deadline <= now { read(local.ticket) }
+        localReads.removeAll { $0.deadline <= now }
     }
 }

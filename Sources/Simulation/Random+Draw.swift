@@ -1,8 +1,8 @@
-// Draws from the one source of chance that a run has.
+// Random draws of the simulator, and its hash function.
 internal import Consensus
 
 extension Random {
-    /// Whether something happens whose probability is `perMillion` millionths.
+    /// Returns true with a probability of `perMillion` millionths.
     mutating func happens(_ perMillion: UInt64) -> Bool {
         perMillion > 0 && next(below: 1_000_000) < perMillion
     }
@@ -13,30 +13,32 @@ extension Random {
 
     mutating func index(_ count: Int) -> Int { Int(next(below: UInt64(count))) }
 
-    /// Mostly near `usual`, sometimes many times that: at most 32 times.
+    /// Usually close to `usual`, and sometimes up to 32 times as long.
     mutating func longTailed(_ usual: UInt64) -> UInt64 {
         var time = usual / 2 + next(below: usual + 1)
         while time < usual * 16, happens(100_000) { time *= 2 }
         return time
     }
 
-    /// A source of its own.
+    /// Creates an independent source.
     mutating func fork() -> Random { Random(seed: next()) }
 }
 
-/// Mixes bytes into a hash, eight at a time; the same in every process. It guards against faults only.
+/// Mixes bytes into a hash, eight at a time. The result is the same in every process. It detects faults, not
+/// attacks.
 func digest(_ bytes: Span<UInt8>, _ range: Range<Int>, after start: UInt64) -> UInt64 {
     unsafe bytes.withUnsafeBytes { raw in
         var value = start ^ UInt64(range.count)
-        var place = range.lowerBound
-        while place + 8 <= range.upperBound {
+        var offset = range.lowerBound
+        while offset + 8 <= range.upperBound {
             value = mix(
-                value, UInt64(littleEndian: unsafe raw.loadUnaligned(fromByteOffset: place, as: UInt64.self)))
-            place += 8
+                value, UInt64(littleEndian: unsafe raw.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+            )
+            offset += 8
         }
-        while place < range.upperBound {
-            value = mix(value, UInt64(unsafe raw[place]))
-            place += 1
+        while offset < range.upperBound {
+            value = mix(value, UInt64(unsafe raw[offset]))
+            offset += 1
         }
         return value
     }

@@ -1,34 +1,38 @@
-// What is broken on purpose in the simulator's own glue: does it see what a wrong shell would do?
+// Deliberate bugs (mutations) in the simulator's shell, to test the checks.
 
-/// A fault built into the simulator's glue between a member and its disk and network: what a wrong shell
-/// could do. Every one of them must be noticed, or the checks prove nothing.
+/// A deliberate bug in the code that connects members with their disks and network. The checks must detect
+/// each one.
 public enum Sabotage: String, CaseIterable, Hashable, Sendable {
-    /// Entries are reported durable as soon as they are handed to the disk.
+    /// Entries are reported as durable before the disk has written them.
     case acknowledgeBeforeSync
-    /// A vote is reported durable as soon as it is handed to the disk.
+    /// A vote is reported as durable before the disk has written it.
     case voteBeforeSync
-    /// A restart forgets whom it voted for and in which term.
+    /// A restart loses the vote and its term.
     case forgetVote
-    /// A restart forgets the last entry of the log.
+    /// A restart loses the last entry of the log.
     case forgetTail
-    /// Reads are answered at once from this node's store.
+    /// Linearizable reads are answered from the node's own store without a heartbeat round.
     case readWithoutRound
-    /// A write is given to the leader twice.
+    /// A write is passed to the leader twice.
     case writeTwice
-    /// A write whose outcome is unknown is called not applied.
+    /// A write with an unknown outcome is reported as not applied.
     case claimNotApplied
-    /// A refused write is called done.
+    /// A refused write is reported as applied.
     case claimApplied
-    /// A node that was wiped is given the cluster's id and may vote.
+    /// A node that has lost its data gets the cluster's id, and may vote.
     case reviveWiped
-    /// A node with damage is taken for whole.
+    /// A node with a corrupted log is started as a healthy one.
     case ignoreDamage
-    /// Syncs return at once and do nothing.
+    /// File syncs do nothing.
     case skipSync
-    /// The names in folders are never synced.
+    /// Directory syncs do nothing.
     case skipFolderSync
-    /// A restart applies one committed entry less than it should.
+    /// A restart skips one committed entry.
     case skipEntry
-    /// A restart keeps the old boot number.
+    /// A restart keeps the old incarnation number.
     case keepBoot
+    /// A start treats a failed directory read as the end of the directory.
+    case endListAtError
+    /// A start treats an unreadable snapshot as corrupted.
+    case loseUnreadableSnapshot
 }

@@ -1,35 +1,35 @@
-// A backup's bytes as a store again (Interface §8): every byte is checked, and damage is told by its place.
+// Decodes and verifies backups: gzip files with a snapshot's lines (Interface §8).
 public import Wire
 
-/// Takes a backup's bytes in pieces of any size, and makes the store from its rows in order.
+/// Builds a store from the bytes of a backup, which may come in chunks of any size.
 ///
-/// Never traps, whatever the bytes are, and holds a bounded part of them. After an error it must not be used
-/// any more.
+/// The decoder never traps, and keeps only a bounded part of the file in memory. Do not use it after it has
+/// thrown.
 public struct BackupDecoder: ~Copyable {
     private var inflater = Inflater()
     private var decoder: SnapshotDecoder
 
-    /// - Parameter keepsRecords: otherwise everything is checked in the same way, and the store stays empty.
+    /// - Parameter keepsRecords: whether to build the store. Otherwise the decoder only verifies the backup.
     public init(keepsRecords: Bool = true) {
         decoder = SnapshotDecoder(keepsRecords: keepsRecords, hasBlocks: false)
     }
 
-    /// The first line, once it was read.
+    /// The header; nil until it is decoded.
     public var head: SnapshotHead? { decoder.head }
 
-    /// How many rows were read so far.
+    /// The number of keys decoded so far.
     public var count: Int { decoder.count }
 
-    /// How many bytes of the file were taken.
+    /// The number of bytes read from the file so far.
     public var bytes: UInt64 { inflater.offset }
 
-    /// Takes the next bytes of the file.
+    /// Decodes the next chunk of the file.
     public mutating func feed(_ bytes: Span<UInt8>) throws(BackupError) {
-        var place = 0
+        var offset = 0
         while true {
             let count: Int
-            do throws(Inflater.Failure) {
-                count = try inflater.next(bytes, from: &place)
+            do throws(InflateError) {
+                count = try inflater.next(bytes, from: &offset)
             } catch {
                 throw self.error(.compression)
             }
@@ -42,21 +42,21 @@ public struct BackupDecoder: ~Copyable {
         }
     }
 
-    private func error(_ problem: BackupError.Problem) -> BackupError {
+    private func error(_ problem: BackupProblem) -> BackupError {
         BackupError(offset: inflater.offset, member: inflater.member, line: line, problem: problem)
     }
 
-    /// The line that is being read.
+    /// The number of the current line.
     private var line: UInt64 { decoder.head == nil ? 1 : UInt64(decoder.count) + 2 }
 
     private mutating func feedDecoder(_ count: Int) throws(SnapshotError) {
         try inflater.withOutput(count) { (bytes) throws(SnapshotError) in try decoder.feed(bytes) }
     }
 
-    /// All was given: what it makes, if it is whole.
+    /// Returns the store after the last chunk; throws if the backup is incomplete.
     public consuming func finish() throws(BackupError) -> SnapshotDecoder.Decoded {
         let end = error(.end)
-        guard inflater.isWhole, end.offset > 0 else { throw end }
+        guard inflater.isBetweenMembers, end.offset > 0 else { throw end }
         do throws(SnapshotError) {
             return try decoder.finish()
         } catch {
@@ -65,33 +65,35 @@ public struct BackupDecoder: ~Copyable {
     }
 }
 
-/// A backup that is not what was written.
+/// The error for an invalid backup.
 public struct BackupError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// How far the file was read, in bytes from its beginning.
+    /// The number of bytes of the file that were read.
     public let offset: UInt64
-    /// Where the part begins that is not right: all before it is.
+    /// The offset of the gzip member that contains the error. All earlier members are valid.
     public let member: UInt64
-    /// The line of what it inflates to that is wrong or not there, from 1 on; the keys begin with line 2.
+    /// The number of the invalid or missing line in the inflated text. The header is line 1. Leases do not
+    /// count.
     public let line: UInt64
-    public let problem: Problem
-
-    public enum Problem: Hashable, Sendable {
-        /// Not gzip, or its checksum does not match.
-        case compression
-        /// The file ends too early.
-        case end
-        /// What it inflates to is wrong.
-        case content(SnapshotError)
-    }
+    public let problem: BackupProblem
 
     public var description: String {
         switch problem {
         case .compression where offset < 20 && member == 0: "not gzip, from its first bytes on"
-        case .compression: "damaged between byte \(member) and byte \(offset), line \(line) or after"
+        case .compression: "corrupted between byte \(member) and byte \(offset), at or after line \(line)"
         case .end: "cut off after byte \(offset), in line \(line)"
         case .content(let error):
-            "wrong in line \(line) of what it inflates to, at byte \(error.offset) there: "
-                + "\(error.problem.message) (in the file, between byte \(member) and byte \(offset))"
+            "invalid at line \(line) of the inflated text, byte \(error.offset): \(error.problem.message) "
+                + "(in the file, between byte \(member) and byte \(offset))"
         }
     }
+}
+
+/// The reason why a backup is invalid.
+public enum BackupProblem: Hashable, Sendable {
+    /// The file is not gzip, or a checksum does not match.
+    case compression
+    /// The file ends too early.
+    case end
+    /// The inflated text is invalid.
+    case content(SnapshotError)
 }

@@ -1,24 +1,26 @@
-// A store as a backup's bytes, a bounded piece at a time (Interface §8).
+// Encodes a store as a backup: gzip with a snapshot's lines (Interface §8).
 public import KeyValue
 public import Wire
 
-/// Writes a frozen store as gzip'd NDJSON: a snapshot's first line, a row for each lease and key, its last
-/// line.
+/// Writes a copy of a store as compressed lines: header, leases, keys, last line.
 ///
-/// Events are no part of it. Each piece is a gzip member of its own, so that damage has a place. Works on any
-/// thread while writes go on, and holds one piece at a time.
+/// A backup contains no events, and no responses for idempotency keys. Each chunk is a separate gzip member,
+/// so a decoder can tell which part of a file is corrupted. The encoder keeps one chunk in memory, and may
+/// run on any thread.
 public struct BackupEncoder: ~Copyable, Sendable {
     private var encoder: SnapshotEncoder
     private var deflater = Deflater()
 
-    /// - Precondition: the header is that of the store.
-    public init(head: SnapshotHead, store: Store) {
-        encoder = SnapshotEncoder(head: head.ofBackup, store: store, hasBlocks: false)
+    /// - Parameters:
+    ///   - metadata: cluster, last entry and members.
+    ///   - store: a copy of the store.
+    public init(_ metadata: SnapshotMetadata, of store: Store) {
+        encoder = SnapshotEncoder(metadata, of: store.forNewCluster(), hasBlocks: false)
     }
 
-    /// The next piece; nil once the last was given.
+    /// The next chunk; nil after the last one.
     public mutating func next() -> [UInt8]? {
-        guard let piece = encoder.next() else { return nil }
-        return deflater.member(piece)
+        guard let chunk = encoder.next() else { return nil }
+        return deflater.member(chunk)
     }
 }

@@ -1,28 +1,28 @@
-// Gzip (RFC 1952) by zlib: compressed in members of their own, inflated in bounded pieces.
+// Compresses and inflates gzip files with zlib, in bounded chunks (RFC 1952).
 internal import CZlib
 
-/// Compresses pieces. Each may become a gzip member: a file of members one after the other is a gzip file too
-/// (§2.2), each member has a checksum of its own, and so damage has a place. Or they become the parts of one
-/// member, for those who stop at its end, as browsers do.
+/// Compresses chunks, either as separate gzip members or as parts of one member.
 ///
-/// Its state takes 256 KiB.
+/// A sequence of members is a valid gzip file (§2.2). Each has its own checksum, so a reader can tell which
+/// member is corrupted. But browsers stop at the end of the first member.
 ///
-/// Unchecked because of the pointer: nobody but this value has it, and it cannot be copied.
+/// The state takes 256 KiB. `@unchecked Sendable` is safe because only this value has the pointer, and it
+/// cannot be copied.
 @safe public struct Deflater: ~Copyable, @unchecked Sendable {
-    /// Where zlib keeps its state; it must not move.
+    /// The state of zlib, which must not move in memory.
     private let stream: UnsafeMutablePointer<z_stream>
 
-    /// Half the time of zlib's default level, and 5 to 8 % more bytes of a store's.
+    /// For the data of a store, this level takes half the time of zlib's default, and 5 to 8 % more space.
     public static let fast: Int32 = 1
 
-    /// - Parameter level: from 1, fast, to 9, small.
+    /// - Parameter level: from 1 (fastest) to 9 (smallest).
     public init(level: Int32 = Deflater.fast) {
         unsafe stream = .allocate(capacity: 1)
         unsafe stream.initialize(to: z_stream())
         let code = unsafe deflateInit2_(
             stream, level, Z_DEFLATED, gzipWindowBits, 8, Z_DEFAULT_STRATEGY, ZLIB_VERSION,
             Int32(MemoryLayout<z_stream>.size))
-        precondition(code == Z_OK, "zlib has memory")
+        precondition(code == Z_OK, "zlib cannot allocate memory")
     }
 
     deinit {
@@ -31,7 +31,7 @@ internal import CZlib
         unsafe stream.deallocate()
     }
 
-    /// One member that holds these bytes, which are fewer than 2 GiB.
+    /// Compresses these bytes, at most 2 GiB, into one member.
     public mutating func member(_ bytes: [UInt8]) -> [UInt8] {
         unsafe deflateReset(stream)
         let bound = unsafe Int(deflateBound(stream, UInt(bytes.count)))
@@ -42,7 +42,7 @@ internal import CZlib
                 unsafe stream.pointee.next_out = target.baseAddress
                 unsafe stream.pointee.avail_out = UInt32(bound)
                 let code = unsafe deflate(stream, Z_FINISH)
-                precondition(code == Z_STREAM_END, "the bound is one")
+                precondition(code == Z_STREAM_END, "the output exceeds the bound of zlib")
                 count = unsafe bound - Int(stream.pointee.avail_out)
             }
         }
@@ -50,14 +50,20 @@ internal import CZlib
 }
 
 extension Deflater {
-    /// The next part of a member, from which all of these bytes can be inflated; `isLast` ends the member. A
-    /// deflater is used for parts of one member alone.
+    /// Compresses these bytes into the next part of a member. A reader can inflate them without later parts.
+    ///
+    /// Use a new deflater for each member.
+    ///
+    /// - Parameters:
+    ///   - bytes: the bytes to compress.
+    ///   - isLast: whether this part ends the member.
+    /// - Returns: the compressed part.
     public mutating func part(_ bytes: [UInt8], isLast: Bool) -> [UInt8] {
         unsafe bytes.withUnsafeBufferPointer { source in
             unsafe stream.pointee.next_in = UnsafeMutablePointer(mutating: source.baseAddress)
             unsafe stream.pointee.avail_in = UInt32(source.count)
             var part = nextOutput(isLast: isLast)
-            // A full output may not be all.
+            // If the output buffer is full, there may be more output.
             while unsafe stream.pointee.avail_out == 0 { part += nextOutput(isLast: isLast) }
             return part
         }
@@ -69,28 +75,31 @@ extension Deflater {
             unsafe stream.pointee.next_out = target.baseAddress
             unsafe stream.pointee.avail_out = UInt32(bytesMax)
             let code = unsafe deflate(stream, isLast ? Z_FINISH : Z_SYNC_FLUSH)
-            precondition(code != Z_STREAM_ERROR, "the state is whole")
+            precondition(code != Z_STREAM_ERROR, "the state of zlib is invalid")
             count = unsafe bytesMax - Int(stream.pointee.avail_out)
         }
     }
 }
 
-/// 2^15 bytes of history, in gzip's frame.
+/// A window of 2^15 bytes (15), in gzip format (+ 16).
 private let gzipWindowBits: Int32 = 15 + 16
 
-/// Inflates the members of a gzip file, one after the other.
+/// The input is not gzip, or is corrupted.
+struct InflateError: Error {}
+
+/// Inflates all members of a gzip file, one after the other.
 ///
-/// Unchecked for the same reason as ``Deflater``.
+/// `@unchecked Sendable` is safe for the same reason as in ``Deflater``.
 @safe struct Inflater: ~Copyable, @unchecked Sendable {
     private let stream: UnsafeMutablePointer<z_stream>
     private var out = [UInt8](repeating: 0, count: 256 << 10)
-    /// How many bytes were taken.
+    /// The number of input bytes read so far.
     private(set) var offset: UInt64 = 0
-    /// Where the member that is being read begins.
+    /// The offset of the current member.
     private(set) var member: UInt64 = 0
-    /// All that was taken are whole members.
-    private(set) var isWhole = true
-    /// The last output was as much as there was room for: there may be more though all was taken.
+    /// Whether the last member is complete, and the next one has not begun.
+    private(set) var isBetweenMembers = true
+    /// The last output filled the buffer, so zlib may have more output without new input.
     private var mayHaveMore = false
 
     init() {
@@ -98,7 +107,7 @@ private let gzipWindowBits: Int32 = 15 + 16
         unsafe stream.initialize(to: z_stream())
         let code = unsafe inflateInit2_(
             stream, gzipWindowBits, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size))
-        precondition(code == Z_OK, "zlib has memory")
+        precondition(code == Z_OK, "zlib cannot allocate memory")
     }
 
     deinit {
@@ -107,56 +116,52 @@ private let gzipWindowBits: Int32 = 15 + 16
         unsafe stream.deallocate()
     }
 
-    /// These bytes are not gzip, or were changed.
-    struct Failure: Error {}
-
-    /// Takes the next bytes from `place` on, which moves on, until about 256 KiB came out or all are used.
+    /// Inflates the input from `position` on, and moves `position`. Stops after about 256 KiB of output.
     ///
-    /// - Returns: how many bytes came out; ``withOutput(_:_:)`` lends them. 0 where more must be given.
-    mutating func next(_ bytes: Span<UInt8>, from place: inout Int) throws(Failure) -> Int {
-        while place < bytes.count || mayHaveMore {
-            if isWhole {
-                // The next member begins.
+    /// - Returns: the length of the output, which ``withOutput(_:_:)`` provides; 0 if more input is needed.
+    mutating func next(_ bytes: Span<UInt8>, from position: inout Int) throws(InflateError) -> Int {
+        while position < bytes.count || mayHaveMore {
+            if isBetweenMembers {
                 unsafe inflateReset(stream)
                 member = offset
-                isWhole = false
+                isBetweenMembers = false
             }
-            let start = place
-            // Also where it fails: that is the place.
-            defer { offset += UInt64(place - start) }
-            let count = try unsafe bytes.withUnsafeBufferPointer { source throws(Failure) in
+            let start = position
+            // Also after an error, so that `offset` is its location.
+            defer { offset += UInt64(position - start) }
+            let count = try unsafe bytes.withUnsafeBufferPointer { source throws(InflateError) in
                 let rest = unsafe UnsafeBufferPointer(rebasing: source[start...])
-                return try unsafe inflate(rest, &place)
+                return try unsafe inflate(rest, &position)
             }
-            mayHaveMore = count == out.count && !isWhole
+            mayHaveMore = count == out.count && !isBetweenMembers
             if count > 0 { return count }
-            guard place > start || start == bytes.count else { throw Failure() }
+            guard position > start || start == bytes.count else { throw InflateError() }
         }
         return 0
     }
 
     private mutating func inflate(
-        _ source: UnsafeBufferPointer<UInt8>, _ place: inout Int
-    ) throws(Failure) -> Int {
+        _ source: UnsafeBufferPointer<UInt8>, _ position: inout Int
+    ) throws(InflateError) -> Int {
         let given = min(source.count, Int(Int32.max))
-        let room = out.count
+        let capacity = out.count
         let code = unsafe out.withUnsafeMutableBufferPointer { target in
             unsafe stream.pointee.next_in = UnsafeMutablePointer(mutating: source.baseAddress)
             unsafe stream.pointee.avail_in = UInt32(given)
             unsafe stream.pointee.next_out = target.baseAddress
-            unsafe stream.pointee.avail_out = UInt32(room)
+            unsafe stream.pointee.avail_out = UInt32(capacity)
             return unsafe CZlib.inflate(stream, Z_NO_FLUSH)
         }
-        place += unsafe given - Int(stream.pointee.avail_in)
+        position += unsafe given - Int(stream.pointee.avail_in)
         switch code {
         case Z_OK, Z_BUF_ERROR: break
-        case Z_STREAM_END: isWhole = true
-        default: throw Failure()
+        case Z_STREAM_END: isBetweenMembers = true
+        default: throw InflateError()
         }
-        return unsafe room - Int(stream.pointee.avail_out)
+        return unsafe capacity - Int(stream.pointee.avail_out)
     }
 
-    /// Lends the first `count` bytes of what came out last.
+    /// Calls `body` with the last output, whose length is `count`.
     func withOutput<E: Error>(_ count: Int, _ body: (Span<UInt8>) throws(E) -> Void) throws(E) {
         try body(out.span.extracting(0..<count))
     }

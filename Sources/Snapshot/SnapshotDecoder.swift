@@ -1,112 +1,123 @@
-// A snapshot's bytes as a store again: every byte checked before a row of it is believed (rule 26).
+// Decodes and verifies snapshots: no row is added to the store before its block is verified (rule 26).
 internal import Consensus
 internal import JSON
 public import KeyValue
 public import Wire
 
-/// Takes a snapshot's bytes in pieces of any size, and makes the store from its rows in order.
+/// Builds a store from the bytes of a snapshot, which may come in chunks of any size.
 ///
-/// It holds, beside the store, at most one block that is not whole yet. Never traps, whatever the bytes are.
-/// After an error it must not be used any more.
+/// The decoder never traps. Besides the store, it keeps at most one incomplete block in memory. Do not use it
+/// after it has thrown.
 public struct SnapshotDecoder: ~Copyable {
-    /// What a whole snapshot holds.
+    /// The content of a complete and valid snapshot.
     public struct Decoded: Sendable {
         public let head: SnapshotHead
         public let store: Store
-        /// The checksum of the whole file, and its length.
+        /// The checksum of the file.
         public let sum: UInt32
+        /// The length of the file.
         public let bytes: UInt64
     }
 
-    /// The header, once it was read.
+    /// The header; nil until it is decoded.
     public private(set) var head: SnapshotHead?
-    /// How much of the file was read and is whole.
+    /// The number of verified bytes.
     public private(set) var bytes: UInt64 = 0
-    /// The checksum of that.
+    /// The checksum of the verified bytes.
     private var sum: UInt32 = 0
-    private var stage = Stage.head
+    private var phase = DecodingPhase.head
     private var restoration = Restoration(revision: .empty, clusterTime: .zero, appliedIndex: 0, hash: 0)
-    private var rows = RowReader()
+    private var rows = SnapshotRowReader()
     private var blocks: UInt64 = 0
     private let keepsRecords: Bool
     private let hasBlocks: Bool
-    /// Bytes of a line or a block that is not whole yet.
+    /// The bytes of an incomplete line or block.
     private var pending: [UInt8] = []
-    /// How many bytes it needs; nil: as many as there are up to a newline.
-    private var wanted: Int?
+    /// The length of the pending block; nil if a line is pending, which ends with a newline.
+    private var pendingLength: Int?
 
-    private enum Stage {
+    private enum DecodingPhase {
         case head
-        /// A block or the last line is next.
-        case block
-        case over
+        /// The next element is a block or the last line. In a backup, it is a row or the last line.
+        case body
+        case complete
     }
 
     public init() { self.init(keepsRecords: true) }
 
     /// - Parameters:
-    ///   - keepsRecords: otherwise everything is checked in the same way, and the store stays empty.
-    ///   - hasBlocks: otherwise rows stand alone between the first line and the last, as in backups.
+    ///   - keepsRecords: whether to build the store. Otherwise the decoder only verifies the snapshot.
+    ///   - hasBlocks: whether the rows are in blocks. In backups they are not.
     init(keepsRecords: Bool, hasBlocks: Bool = true) {
         self.keepsRecords = keepsRecords
         self.hasBlocks = hasBlocks
     }
 
-    /// No line and no block is longer: the largest value that a node takes has 64 MiB.
+    /// The maximum length of a line or a block. The largest value that a node accepts has 64 MiB.
     static let lineBytesMax = 256 << 20
 
-    /// How many rows were read so far.
+    /// The number of keys decoded so far.
     public var count: Int { restoration.count }
 
-    /// Takes the next bytes of the file.
+    /// Decodes the next chunk of the file.
     public mutating func feed(_ bytes: Span<UInt8>) throws(SnapshotError) {
-        var place = 0
-        // What began in an earlier piece is made whole first, and no more than that is copied.
-        while !pending.isEmpty, place < bytes.count {
-            let end = endOfPending(in: bytes, from: place)
-            pending.append(bytes: bytes.extracting(place..<end))
-            place = end
-            var whole: [UInt8] = []
-            swap(&whole, &pending)
-            let used = try take(whole.span)
-            if used == whole.count {
-                whole.removeAll(keepingCapacity: true)
+        var offset = 0
+        // Complete the pending line or block first, and copy no more bytes than that takes.
+        while !pending.isEmpty, offset < bytes.count {
+            let end = endOfPending(in: bytes, from: offset)
+            pending.append(bytes: bytes.extracting(offset..<end))
+            offset = end
+            if isPendingIncomplete { return }
+            var complete: [UInt8] = []
+            swap(&complete, &pending)
+            let used = try decode(complete.span)
+            if used == complete.count {
+                complete.removeAll(keepingCapacity: true)
             } else if used > 0 {
-                whole.removeFirst(used)
+                complete.removeFirst(used)
             }
-            swap(&whole, &pending)
+            swap(&complete, &pending)
         }
-        guard place < bytes.count else { return }
-        let rest = bytes.extracting(place..<bytes.count)
-        let used = try take(rest)
+        guard offset < bytes.count else { return }
+        let rest = bytes.extracting(offset..<bytes.count)
+        let used = try decode(rest)
         pending.append(bytes: rest.extracting(used..<rest.count))
     }
 
-    /// All was given: what it makes, if it is whole.
+    /// Returns the store after the last chunk; throws if the snapshot is incomplete.
     public consuming func finish() throws(SnapshotError) -> Decoded {
-        guard case .over = stage, let head else {
+        guard case .complete = phase, let head else {
             throw SnapshotError(offset: bytes + UInt64(pending.count), problem: .end)
         }
-        #if PlantedFaults
-            var store = restoration.finish()
-            if Planted.is(.historyForgotten) { store.forgetEvents() }
-        #else
-            let store = restoration.finish()
-        #endif
+        let store = restoration.finish()
         return Decoded(head: head, store: store, sum: sum, bytes: bytes)
     }
 
-    /// Up to where the bytes belong to what is pending.
-    private func endOfPending(in bytes: Span<UInt8>, from place: Int) -> Int {
-        if let wanted { return place + min(wanted - pending.count, bytes.count - place) }
-        return Self.newline(in: bytes, from: place, before: bytes.count).map { $0 + 1 } ?? bytes.count
+    /// Whether nothing can be decoded yet. This avoids a search through a long line for each chunk of it.
+    private var isPendingIncomplete: Bool {
+        if let pendingLength { return pending.count < pendingLength }
+        let bytesMax =
+            switch phase {
+            case .head: SnapshotHead.lineBytesMax
+            case .body:
+                hasBlocks || pending.count > 2 && pending[2] == UInt8(ascii: "e")
+                    ? SnapshotEnd.lineBytesMax : Self.lineBytesMax
+            case .complete: 0
+            }
+        return pending.last != 0x0A && pending.count < bytesMax
+    }
+
+    /// The end of the bytes that belong to the pending line or block.
+    private func endOfPending(in bytes: Span<UInt8>, from offset: Int) -> Int {
+        if let pendingLength { return offset + min(pendingLength - pending.count, bytes.count - offset) }
+        return Self.newline(in: bytes, from: offset, before: bytes.count).map { $0 + 1 } ?? bytes.count
     }
 
     private static func newline(in bytes: Span<UInt8>, from start: Int, before end: Int) -> Int? {
-        var place = start
-        while place < end {
-            if bytes[place] == 0x0A { return place }
-            place += 1
+        var offset = start
+        while offset < end {
+            if bytes[offset] == 0x0A { return offset }
+            offset += 1
         }
         return nil
     }
@@ -115,40 +126,39 @@ public struct SnapshotDecoder: ~Copyable {
 // MARK: - Lines and blocks
 
 extension SnapshotDecoder {
-    /// Takes what is whole from the beginning of some bytes, which follow on all that was taken before.
+    /// Decodes all complete lines and blocks at the beginning of `bytes`.
     ///
-    /// - Returns: how many bytes that were. What is left must be given again, with as many more as `wanted`
-    ///   says.
-    private mutating func take(_ bytes: Span<UInt8>) throws(SnapshotError) -> Int {
-        var place = 0
-        while place < bytes.count {
-            let rest = bytes.extracting(place..<bytes.count)
+    /// - Returns: the number of decoded bytes. The caller must pass the rest again, with more bytes.
+    private mutating func decode(_ bytes: Span<UInt8>) throws(SnapshotError) -> Int {
+        var offset = 0
+        while offset < bytes.count {
+            let rest = bytes.extracting(offset..<bytes.count)
             let used: Int?
-            switch stage {
-            case .head: used = try takeHead(rest)
-            case .block: used = hasBlocks ? try takeBlock(rest) : try takeRows(rest)
-            case .over: throw error(.trailing, at: 0)
+            switch phase {
+            case .head: used = try decodeHead(rest)
+            case .body: used = hasBlocks ? try decodeBlock(rest) : try decodeRows(rest)
+            case .complete: throw error(.trailing, at: 0)
             }
             guard let used else { break }
-            place += used
+            offset += used
             self.bytes += UInt64(used)
-            wanted = nil
+            pendingLength = nil
         }
-        return place
+        return offset
     }
 
-    private func error(_ problem: SnapshotError.Problem, at place: Int) -> SnapshotError {
-        SnapshotError(offset: bytes + UInt64(place), problem: problem)
+    private func error(_ problem: SnapshotProblem, at offset: Int) -> SnapshotError {
+        SnapshotError(offset: bytes + UInt64(offset), problem: problem)
     }
 
-    /// Where the line at the beginning of some bytes ends; nil if its newline is not there yet.
+    /// The end of the first line; nil if the line is incomplete.
     private func lineEnd(in bytes: Span<UInt8>, bytesMax: Int) throws(SnapshotError) -> Int? {
         if let end = Self.newline(in: bytes, from: 0, before: min(bytes.count, bytesMax)) { return end }
         guard bytes.count < bytesMax else { throw error(.length, at: bytesMax) }
         return nil
     }
 
-    private mutating func takeHead(_ bytes: Span<UInt8>) throws(SnapshotError) -> Int? {
+    private mutating func decodeHead(_ bytes: Span<UInt8>) throws(SnapshotError) -> Int? {
         guard let end = try lineEnd(in: bytes, bytesMax: SnapshotHead.lineBytesMax) else { return nil }
         let head: SnapshotHead
         do throws(WireError) {
@@ -156,20 +166,20 @@ extension SnapshotDecoder {
         } catch {
             throw SnapshotError(error, from: self.bytes)
         }
-        guard head.settings.isPossible else { throw error(.row, at: 0) }
+        guard head.settings.isValid else { throw error(.row, at: 0) }
         self.head = head
         restoration = Restoration(head, keepsRecords: keepsRecords)
         sum = checksum(bytes, in: 0..<end + 1)
-        stage = .block
+        phase = .body
         return end + 1
     }
 
-    /// Takes a block, or the last line.
-    private mutating func takeBlock(_ bytes: Span<UInt8>) throws(SnapshotError) -> Int? {
+    /// Decodes a block or the last line.
+    private mutating func decodeBlock(_ bytes: Span<UInt8>) throws(SnapshotError) -> Int? {
         guard let end = try lineEnd(in: bytes, bytesMax: SnapshotEnd.lineBytesMax) else { return nil }
-        // {"end… or {"block…
+        // The line begins with {"end or {"block.
         if end > 2, bytes[2] == UInt8(ascii: "e") {
-            try takeEnd(bytes, upTo: end)
+            try decodeEnd(bytes, upTo: end)
             return end + 1
         }
         do throws(WireError) {
@@ -177,12 +187,12 @@ extension SnapshotDecoder {
             guard head.bytes <= UInt64(Self.lineBytesMax) else { throw WireError(offset: 0, problem: .limit) }
             let total = SnapshotBlockHead.lineBytes + Int(head.bytes)
             guard bytes.count >= total else {
-                wanted = total
+                pendingLength = total
                 return nil
             }
             let block = bytes.extracting(0..<total)
             sum = try SnapshotBlockHead.verify(block, sum: own, after: sum)
-            try takeRows(block, head)
+            try decodeRows(block, head)
             blocks += 1
             return total
         } catch {
@@ -190,41 +200,40 @@ extension SnapshotDecoder {
         }
     }
 
-    private mutating func takeRows(
+    private mutating func decodeRows(
         _ block: Span<UInt8>, _ head: SnapshotBlockHead
     ) throws(WireError) {
         rows.start(at: SnapshotBlockHead.lineBytes)
         var left = head.rows
         while left > 0 {
-            try takeRow(block)
+            try decodeRow(block)
             left -= 1
         }
-        guard rows.place == block.count else { throw WireError(offset: rows.place, problem: .count) }
+        guard rows.offset == block.count else { throw WireError(offset: rows.offset, problem: .count) }
     }
 
-    /// Takes the next row; the header says what it is of.
-    private mutating func takeRow(_ bytes: Span<UInt8>) throws(WireError) {
+    /// Decodes the next row. Its kind follows from the numbers in the header.
+    private mutating func decodeRow(_ bytes: Span<UInt8>) throws(WireError) {
         guard let head else { return }
         if UInt64(restoration.leaseCount) < head.leases {
             try rows.nextLease(bytes, into: &restoration)
         } else if UInt64(restoration.count) < head.keys {
             try rows.nextKey(bytes, into: &restoration)
-        } else if UInt64(restoration.answerCount) < head.answers {
+        } else if UInt64(restoration.storedReplyCount) < head.answers {
             try rows.nextAnswer(bytes, into: &restoration)
         } else {
             try rows.nextEvent(bytes, into: &restoration)
         }
     }
 
-    /// Takes as many rows as there are whole ones, or the last line, where there are no blocks.
-    private mutating func takeRows(_ bytes: Span<UInt8>) throws(SnapshotError) -> Int? {
-        // {"end… or {"lease… or {"key…
+    /// Decodes all complete rows, or the last line, of a backup.
+    private mutating func decodeRows(_ bytes: Span<UInt8>) throws(SnapshotError) -> Int? {
+        // The line begins with {"end, {"lease or {"key.
         if bytes.count > 2, bytes[2] == UInt8(ascii: "e") {
             guard let end = try lineEnd(in: bytes, bytesMax: SnapshotEnd.lineBytesMax) else { return nil }
-            try takeEnd(bytes, upTo: end)
+            try decodeEnd(bytes, upTo: end)
             return end + 1
         }
-        // Only whole lines are looked at.
         var end = bytes.count
         while end > 0, bytes[end - 1] != 0x0A { end -= 1 }
         guard end > 0 else {
@@ -235,17 +244,17 @@ extension SnapshotDecoder {
         rows.start(at: 0)
         do throws(WireError) {
             repeat {
-                try takeRow(lines)
-            } while rows.place + 2 < end && lines[rows.place + 2] != UInt8(ascii: "e")
+                try decodeRow(lines)
+            } while rows.offset + 2 < end && lines[rows.offset + 2] != UInt8(ascii: "e")
         } catch {
             throw SnapshotError(error, from: self.bytes)
         }
-        let used = rows.place
+        let used = rows.offset
         sum = checksum(bytes, in: 0..<used, after: sum)
         return used
     }
 
-    private mutating func takeEnd(_ bytes: Span<UInt8>, upTo newline: Int) throws(SnapshotError) {
+    private mutating func decodeEnd(_ bytes: Span<UInt8>, upTo newline: Int) throws(SnapshotError) {
         let end: SnapshotEnd
         do throws(WireError) {
             end = try SnapshotEnd(bytes.extracting(0..<newline))
@@ -255,10 +264,12 @@ extension SnapshotDecoder {
         guard end.file == sum else { throw error(.line(.checksum), at: 0) }
         guard end.bytes == self.bytes, end.blocks == blocks, end.keys == UInt64(restoration.count),
             let head, head.keys == end.keys, head.bytes == UInt64(restoration.bytes),
-            head.leases == UInt64(restoration.leaseCount), head.answers == UInt64(restoration.answerCount),
-            head.history.events == UInt64(restoration.eventsCount), restoration.isHistoryWhole
+            head.leases == UInt64(restoration.leaseCount),
+            head.answers == UInt64(restoration.storedReplyCount),
+            head.history.events == UInt64(restoration.eventsCount), restoration.isHistoryComplete
         else { throw error(.count, at: 0) }
+        guard restoration.hasDistinctAnswers() else { throw error(.row, at: 0) }
         sum = checksum(bytes, in: 0..<newline + 1, after: sum)
-        stage = .over
+        phase = .complete
     }
 }

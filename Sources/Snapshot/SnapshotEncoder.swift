@@ -1,151 +1,149 @@
-// A store as a snapshot's bytes, a bounded piece at a time (rule 26).
+// Encodes a store as a snapshot, in chunks of about 1 MiB (rule 26).
 public import KeyValue
 public import Wire
 
-/// Writes a frozen store as NDJSON: the header's line, blocks of rows, those of the keys in their order and
-/// then the events', the last line.
+/// Writes a copy of a store as lines of JSON: header, blocks of rows, last line.
 ///
-/// Works on its own copy of the store, so on any thread while writes go on. It holds one piece at a time.
+/// The encoder has its own copy of the store, so it can run on any thread while the store changes. It keeps
+/// one chunk in memory.
 public struct SnapshotEncoder: Sendable {
     let head: SnapshotHead
     private let store: Store
     private let hasBlocks: Bool
-    private var stage = Stage.head
+    private var phase = EncodingPhase.head
     private var blocks: UInt64 = 0
-    /// How many bytes were given out, and their checksum: once all were, those of the file.
+    /// The number of bytes returned so far; after the last chunk, the length of the file.
     public private(set) var bytes: UInt64 = 0
+    /// The checksum of the bytes returned so far.
     public private(set) var sum: UInt32 = 0
 
-    private enum Stage: Sendable {
+    private enum EncodingPhase: Sendable {
         case head
-        /// The leases after this id are next.
+        /// Continue with the leases after this id.
         case leases(after: UInt64)
-        /// The keys of this range are next.
+        /// Continue with the keys in this range.
         case keys(KeyRange)
-        /// The answers after that of this entry are next.
+        /// Continue with the responses that were kept after this entry.
         case answers(after: UInt64)
-        /// The events after this one are next.
+        /// Continue with the events after this one.
         case events(after: EventID)
-        case end, over
+        case end, complete
     }
 
-    /// A piece ends with the block in which it passes this.
-    static let pieceBytes = 1 << 20
-    /// A block ends with the row in which it passes this. Small enough to be checked while it is still in the
-    /// processor's cache.
+    /// A chunk ends after the block with which it exceeds this size.
+    static let chunkBytes = 1 << 20
+    /// A block ends after the row with which it exceeds this size. Blocks fit into the processor's cache, so
+    /// the checksum of a new block is fast.
     static let blockBytes = 128 << 10
 
-    /// - Precondition: the header is that of the store, as
-    ///   `SnapshotHead.init(cluster:last:configuration:of:)` makes it.
-    public init(head: SnapshotHead, store: Store) { self.init(head: head, store: store, hasBlocks: true) }
+    /// - Parameters:
+    ///   - metadata: cluster, last entry and members.
+    ///   - store: a copy of the store.
+    public init(_ metadata: SnapshotMetadata, of store: Store) {
+        self.init(metadata, of: store, hasBlocks: true)
+    }
 
-    /// `hasBlocks`: otherwise nothing but rows stands between the first line and the last, as in backups.
-    init(head: SnapshotHead, store: Store, hasBlocks: Bool) {
-        precondition(
-            head.keys == UInt64(store.count) && head.leases == UInt64(store.leaseCount),
-            "the header is that of the store")
-        let events = UInt64(store.history.count)
-        precondition(head.history.events == events || head.history.events == 0, "all events or none")
-        self.head = head
+    /// `hasBlocks`: whether to group the rows into blocks. Backups have none.
+    init(_ metadata: SnapshotMetadata, of store: Store, hasBlocks: Bool) {
+        head = SnapshotHead(metadata, of: store)
         self.store = store
         self.hasBlocks = hasBlocks
     }
 
-    /// The next piece: about 1 MiB, more where a value is larger; nil once the last line was given.
+    /// The next chunk: about 1 MiB, or more for a larger value. Nil after the last one.
     public mutating func next() -> [UInt8]? {
-        if case .over = stage { return nil }
-        var piece = Piece(sum: sum, hasBlocks: hasBlocks)
-        if case .head = stage {
-            piece.append(head)
-            stage = .leases(after: 0)
+        if case .complete = phase { return nil }
+        var chunk = ChunkBuilder(sum: sum, hasBlocks: hasBlocks)
+        if case .head = phase {
+            chunk.append(head)
+            phase = .leases(after: 0)
         }
-        if case .leases(let id) = stage { appendLeases(after: id, to: &piece) }
-        if case .keys(let range) = stage { appendKeys(range, to: &piece) }
-        if case .answers(let index) = stage { appendAnswers(after: index, to: &piece) }
-        if case .events(let id) = stage { appendEvents(after: id, to: &piece) }
-        piece.endBlock()
-        blocks += piece.blocks
-        if case .end = stage {
-            stage = .over
-            piece.append(bytes: bytes, blocks: blocks, keys: head.keys)
+        if case .leases(let id) = phase { appendLeases(after: id, to: &chunk) }
+        if case .keys(let range) = phase { appendKeys(range, to: &chunk) }
+        if case .answers(let index) = phase { appendAnswers(after: index, to: &chunk) }
+        if case .events(let id) = phase { appendEvents(after: id, to: &chunk) }
+        chunk.endBlock()
+        blocks += chunk.blocks
+        if case .end = phase {
+            phase = .complete
+            chunk.appendEnd(bytesBefore: bytes, blocks: blocks, keys: head.keys)
         }
-        bytes += UInt64(piece.out.count)
-        sum = piece.sum
-        return piece.out
+        bytes += UInt64(chunk.out.count)
+        sum = chunk.sum
+        return chunk.out
     }
 
-    // Each appends rows until the piece is full or there are no more: then the next stage begins.
+    // Each of these functions appends rows until the chunk is full. After the last row, the next phase
+    // begins.
 
-    private mutating func appendLeases(after id: UInt64, to piece: inout Piece) {
+    private mutating func appendLeases(after id: UInt64, to chunk: inout ChunkBuilder) {
         var last: UInt64?
         store.forEachLease(after: id) { lease in
-            piece.append { Row.append(lease, to: &$0) }
-            if piece.isFull { last = lease.id }
+            chunk.append { SnapshotRow.append(lease, to: &$0) }
+            if chunk.isFull { last = lease.id }
             return last == nil
         }
-        stage = last.map { .leases(after: $0) } ?? .keys(.all)
+        phase = last.map { .leases(after: $0) } ?? .keys(.all)
     }
 
-    private mutating func appendKeys(_ range: KeyRange, to piece: inout Piece) {
+    private mutating func appendKeys(_ range: KeyRange, to chunk: inout ChunkBuilder) {
         var last: Record?
         store.forEach(in: range) { record in
-            piece.append { Row.append(record, to: &$0) }
-            if piece.isFull { last = record }
+            chunk.append { SnapshotRow.append(record, to: &$0) }
+            if chunk.isFull { last = record }
             return last == nil
         }
-        stage = last.map { .keys(KeyRange.all.after($0.key)) } ?? .answers(after: 0)
+        phase = last.map { .keys(KeyRange.all.after($0.key)) } ?? .answers(after: 0)
     }
 
-    private mutating func appendAnswers(after index: UInt64, to piece: inout Piece) {
+    private mutating func appendAnswers(after index: UInt64, to chunk: inout ChunkBuilder) {
         var last: UInt64?
-        if head.answers > 0 {
-            store.forEachAnswer(after: index) { key, answer in
-                piece.append { Row.append(answer, key: key, to: &$0) }
-                if piece.isFull { last = answer.index }
-                return last == nil
-            }
+        store.forEachStoredReply(after: index) { key, answer in
+            chunk.append { SnapshotRow.append(answer, key: key, to: &$0) }
+            if chunk.isFull { last = answer.index }
+            return last == nil
         }
-        stage = last.map { .answers(after: $0) } ?? .events(after: .end(of: store.history.floor))
+        phase = last.map { .answers(after: $0) } ?? .events(after: .end(of: store.history.floor))
     }
 
-    private mutating func appendEvents(after id: EventID, to piece: inout Piece) {
+    private mutating func appendEvents(after id: EventID, to chunk: inout ChunkBuilder) {
         var last: EventID?
-        if head.history.events > 0 {
-            store.history.forEach(after: id) { event in
-                piece.append { Row.append(event, of: store, to: &$0) }
-                if piece.isFull { last = event.id }
-                return last == nil
-            }
+        store.history.forEach(after: id) { event in
+            chunk.append { SnapshotRow.append(event, of: store, to: &$0) }
+            if chunk.isFull { last = event.id }
+            return last == nil
         }
-        stage = last.map { .events(after: $0) } ?? .end
+        phase = last.map { .events(after: $0) } ?? .end
     }
 }
 
 extension SnapshotEncoder {
-    /// A piece that is being made.
-    private struct Piece {
+    /// Builds a chunk: groups rows into blocks, and computes the checksum of the file.
+    private struct ChunkBuilder {
         private(set) var out: [UInt8] = []
         private let hasBlocks: Bool
         private(set) var blocks: UInt64 = 0
-        /// The checksum up to `summed`.
+        /// The checksum of the file up to `summed`.
         private(set) var sum: UInt32
+        /// The number of bytes in `out` that `sum` covers.
         private var summed = 0
-        /// Where the open block's head goes, and how many rows it has so far.
+        /// The offset of the current block.
         private var block: Int?
+        /// The number of rows in the current block.
         private var rows: UInt64 = 0
 
         init(sum: UInt32, hasBlocks: Bool) {
             self.sum = sum
             self.hasBlocks = hasBlocks
-            out.reserveCapacity(pieceBytes + 2 * blockBytes)
+            out.reserveCapacity(chunkBytes + 2 * blockBytes)
         }
 
-        /// The last block is whole, and the piece large enough.
-        var isFull: Bool { block == nil && out.count >= pieceBytes }
+        /// Whether the chunk is large enough, and its last block is complete.
+        var isFull: Bool { block == nil && out.count >= chunkBytes }
 
         mutating func append(_ head: SnapshotHead) {
             head.encode(into: &out)
-            addUp()
+            updateSum()
         }
 
         mutating func append(_ row: (inout [UInt8]) -> Void) {
@@ -158,10 +156,10 @@ extension SnapshotEncoder {
             if let block, out.count - block >= blockBytes { endBlock() }
         }
 
-        /// Ends what has no end yet.
+        /// Writes the header of the current block, if there is one.
         mutating func endBlock() {
             guard let start = block else {
-                addUp()
+                updateSum()
                 return
             }
             sum = SnapshotBlockHead.fill(&out, at: start, rows: rows, after: sum)
@@ -171,15 +169,15 @@ extension SnapshotEncoder {
             blocks += 1
         }
 
-        /// Appends the file's last line; `bytes` were in the pieces before.
-        mutating func append(bytes: UInt64, blocks: UInt64, keys: UInt64) {
+        /// Appends the last line of the file. `bytesBefore` is the total length of all earlier chunks.
+        mutating func appendEnd(bytesBefore: UInt64, blocks: UInt64, keys: UInt64) {
             let end = SnapshotEnd(
-                bytes: bytes + UInt64(out.count), file: sum, blocks: blocks, keys: keys)
+                bytes: bytesBefore + UInt64(out.count), file: sum, blocks: blocks, keys: keys)
             end.encode(into: &out)
-            addUp()
+            updateSum()
         }
 
-        private mutating func addUp() {
+        private mutating func updateSum() {
             sum = checksum(out.span, in: summed..<out.count, after: sum)
             summed = out.count
         }

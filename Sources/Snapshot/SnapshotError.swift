@@ -1,61 +1,65 @@
-// Why a snapshot or a backup was refused, and where.
+// The error for an invalid snapshot: problem and offset.
 public import Journal
 public import Wire
 
-/// A file that is not what was written.
+/// The error for an invalid or unreadable snapshot.
 public struct SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The place in the file, in bytes from its beginning.
+    /// The offset of the problem in the file.
     public let offset: UInt64
-    public let problem: Problem
+    public let problem: SnapshotProblem
 
-    public init(offset: UInt64, problem: Problem) {
+    public init(offset: UInt64, problem: SnapshotProblem) {
         self.offset = offset
         self.problem = problem
-    }
-
-    public enum Problem: Hashable, Sendable {
-        /// A line is not as it is written here.
-        case line(WireError.Problem)
-        /// No store holds this row at this place: keys that do not rise, or impossible numbers.
-        case row
-        /// Rows, blocks or bytes are not as many as they are said to be.
-        case count
-        /// The file ends before its last line.
-        case end
-        /// Bytes follow the last line.
-        case trailing
-        /// A line is longer than it can be.
-        case length
-        /// The file could not be read.
-        case disk(DiskFailure)
     }
 
     public var description: String { "\(problem.message) at byte \(offset)" }
 }
 
-extension SnapshotError.Problem {
-    /// For people: what is wrong.
+/// The reason why a snapshot is invalid.
+public enum SnapshotProblem: Hashable, Sendable {
+    /// A line is invalid.
+    case line(WireProblem)
+    /// A store cannot contain this row at this position: keys are not in order, or a number is impossible.
+    case row
+    /// The number of rows, blocks or bytes differs from the announced one.
+    case count
+    /// The file ends before its last line.
+    case end
+    /// Bytes follow the last line.
+    case trailing
+    /// The snapshot is valid, but has another last entry than its file name.
+    case name
+    /// A line exceeds its maximum length.
+    case length
+    /// The file could not be read.
+    case disk(DiskFailure)
+}
+
+extension SnapshotProblem {
+    /// A text for people.
     public var message: String {
         switch self {
         case .line(let problem): "\(problem.message)"
         case .disk(let failure): failure.message
-        case .row: "a row that cannot stand there"
-        case .count: "not as many rows or bytes as were announced"
+        case .row: "a row that is impossible at this position"
+        case .count: "not the announced number of rows or bytes"
         case .end: "ends too early"
         case .trailing: "bytes follow the last line"
+        case .name: "the last entry differs from the file name"
         case .length: "a line is too long"
         }
     }
 }
 
 extension SnapshotError {
-    /// What was found in bytes that begin at `base`.
+    /// Converts an error in bytes that begin at `base`.
     init(_ error: WireError, from base: UInt64) {
-        let problem: Problem =
+        let problem: SnapshotProblem =
             switch error.problem {
             case .order: .row
             case .limit: .length
-            case .form, .end, .number, .checksum, .padding, .entry, .count, .format: .line(error.problem)
+            case .syntax, .end, .number, .checksum, .padding, .entry, .count, .format: .line(error.problem)
             }
         self.init(offset: base + UInt64(max(0, error.offset)), problem: problem)
     }

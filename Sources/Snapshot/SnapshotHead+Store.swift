@@ -1,45 +1,34 @@
-// What a snapshot's header says of a store.
-public import Consensus
+// Creates a snapshot's header from a store, and an empty store from a header.
+internal import Consensus
 public import KeyValue
 public import Wire
 
 extension SnapshotHead {
-    /// The header of a store's snapshot.
+    /// Creates the header for a snapshot of a store.
     ///
     /// - Parameters:
-    ///   - cluster: whose state it is.
-    ///   - last: the last entry that the store has applied.
-    ///   - configuration: the membership in force there.
-    ///   - store: the store, frozen.
-    public init(cluster: ClusterID, last: EntryID, configuration: Configuration, of store: Store) {
+    ///   - metadata: cluster, last entry and members.
+    ///   - store: a copy of the store.
+    public init(_ metadata: SnapshotMetadata, of store: Store) {
         self.init(
-            cluster: cluster, last: last, configuration: configuration, revision: store.revision.rawValue,
-            clusterTime: store.clusterTime.milliseconds, hash: store.hash, keys: UInt64(store.count),
-            bytes: UInt64(store.bytes), leases: UInt64(store.leaseCount), answers: UInt64(store.answerCount),
-            history: History(
+            cluster: metadata.cluster, last: metadata.last, configuration: metadata.configuration,
+            revision: store.revision.rawValue, clusterTime: store.clusterTime.milliseconds, hash: store.hash,
+            keys: UInt64(store.count), bytes: UInt64(store.bytes), leases: UInt64(store.leaseCount),
+            answers: UInt64(store.storedReplyCount),
+            history: HistorySummary(
                 events: UInt64(store.history.count), after: store.history.floor.rawValue,
                 eventsMax: UInt64(store.settings.historyEvents),
                 bytesMax: UInt64(store.settings.historyBytes)))
     }
 
-    /// The store's limits.
+    /// The limits of the store's history.
     var settings: Store.Settings {
         Store.Settings(historyEvents: Int(history.eventsMax), historyBytes: Int(history.bytesMax))
-    }
-
-    /// The same, of a backup: a new cluster knows nothing of what happened in the old one and was asked of
-    /// it.
-    public var ofBackup: SnapshotHead {
-        SnapshotHead(
-            cluster: cluster, last: last, configuration: configuration, revision: revision,
-            clusterTime: clusterTime, hash: hash, keys: keys, bytes: bytes, leases: leases, answers: 0,
-            history: History(
-                events: 0, after: revision, eventsMax: history.eventsMax, bytesMax: history.bytesMax))
     }
 }
 
 extension Restoration {
-    /// A store without keys that stands where the header says.
+    /// Creates a store without keys, in the state that the header describes.
     init(_ head: SnapshotHead, keepsRecords: Bool) {
         self.init(
             revision: Revision(head.revision), clusterTime: ClusterTime(milliseconds: head.clusterTime),

@@ -1,28 +1,27 @@
-// The line that begins one disk write (rule 5): how much it is, what it continues, and what is durable.
+// The header of a batch, which is one disk write: length, sequence number, durable batch (rule 5).
 public import Consensus
 internal import JSON
 
-/// A batch's head:
+/// The header of a batch:
 /// `{"batch":{"sum":"8 hex","segment":3,"sequence":17,"bytes":1234,"term":2,"commit":15,"durable":16}}`
-/// and a newline; then come `bytes` bytes of entries' lines, then spaces and a newline up to 4 KiB.
+/// and a newline. Then come `bytes` bytes of entries, and padding (spaces and a newline) to 4 KiB.
 ///
-/// The sum covers every byte after its closing quote up to the last byte of the entries: the rest of the
-/// head, its newline and the lines. The padding is not covered and is compared instead, so any changed byte
-/// is noticed.
+/// The checksum covers every byte from its closing quote to the end of the entries. Readers compare the
+/// padding with its expected bytes, so they detect every changed byte.
 public struct BatchHead: Hashable, Sendable {
     public let segment: UInt64
-    /// Rises by one from batch to batch, over segments and starts.
+    /// Rises by one with each batch, across segments and starts.
     public let sequence: UInt64
-    /// The length of the entries' lines.
+    /// The length of the entries.
     public let bytes: UInt64
-    /// The term in which it was written.
+    /// The term at the time of writing.
     public let term: Term
-    /// The highest index known to be committed when it was written.
+    /// The highest index known to be committed at the time of writing.
     public let commit: LogIndex
-    /// The last batch whose sync had returned, and those of all before it.
+    /// The last batch that was durable, with all batches before it, at the time of writing.
     public let durable: UInt64
 
-    /// The length of a head, at most.
+    /// The maximum length of a header.
     public static let bytesMax = 256
 
     public init(
@@ -36,8 +35,8 @@ public struct BatchHead: Hashable, Sendable {
         self.durable = durable
     }
 
-    /// Appends the head's line for the entries' lines in `pieces`, whose length is `bytes`.
-    public func encode(_ pieces: some Sequence<Piece>, into out: inout [UInt8]) {
+    /// Appends the header of a batch with these entries, which have `bytes` bytes in total.
+    public func encode(_ entries: some Sequence<ByteSlice>, into out: inout [UInt8]) {
         out.append(literal: "{\"batch\":")
         let digits = out.beginSealed()
         out.append(literal: ",\"segment\":")
@@ -54,67 +53,62 @@ public struct BatchHead: Hashable, Sendable {
         out.append(decimal: durable)
         out.append(literal: "}}\n")
         var sum = checksum(out.span, in: digits + 9..<out.count)
-        for piece in pieces { sum = checksum(piece.bytes.span, in: piece.range, after: sum) }
+        for slice in entries { sum = checksum(slice.bytes.span, in: slice.range, after: sum) }
         out.patch(sum: sum, digits: digits)
     }
 
-    /// Reads the head's line that begins at `start`, without checking its sum: for this the entries' lines
-    /// are needed, of which only the head tells the length.
-    ///
-    /// - Returns: the head, and where the line ends.
+    /// Reads the header that begins at `start`, without verifying its checksum. The checksum covers the
+    /// entries too, and the caller learns their length only from the header.
     public static func read(_ bytes: Span<UInt8>, at start: Int) throws(WireError) -> Unverified {
         guard start >= 0, start <= bytes.count else { throw WireError(offset: bytes.count, problem: .end) }
-        var form = Form(start..<bytes.count)
-        try form.take("{\"batch\":{\"sum\":\"", in: bytes)
-        let sum = try form.sum(in: bytes)
-        try form.take("\"", in: bytes)
-        let covered = form.position
-        try form.take(",\"segment\":", in: bytes)
-        let segment = try form.number(in: bytes)
-        try form.take(",\"sequence\":", in: bytes)
-        let sequence = try form.number(from: 1, in: bytes)
-        try form.take(",\"bytes\":", in: bytes)
-        let length = try form.number(in: bytes)
-        try form.take(",\"term\":", in: bytes)
-        let term = Term(try form.number(in: bytes))
-        try form.take(",\"commit\":", in: bytes)
-        let commit = LogIndex(try form.number(in: bytes))
-        try form.take(",\"durable\":", in: bytes)
-        let durable = try form.number(in: bytes)
-        try form.take("}}\n", in: bytes)
+        var reader = CanonicalReader(start..<bytes.count)
+        try reader.expect("{\"batch\":{\"sum\":\"", in: bytes)
+        let sum = try reader.checksumDigits(in: bytes)
+        try reader.expect("\"", in: bytes)
+        let checksummed = reader.position
+        try reader.expect(",\"segment\":", in: bytes)
+        let segment = try reader.number(in: bytes)
+        try reader.expect(",\"sequence\":", in: bytes)
+        let sequence = try reader.number(from: 1, in: bytes)
+        try reader.expect(",\"bytes\":", in: bytes)
+        let length = try reader.number(in: bytes)
+        try reader.expect(",\"term\":", in: bytes)
+        let term = Term(try reader.number(in: bytes))
+        try reader.expect(",\"commit\":", in: bytes)
+        let commit = LogIndex(try reader.number(in: bytes))
+        try reader.expect(",\"durable\":", in: bytes)
+        let durable = try reader.number(in: bytes)
+        try reader.expect("}}\n", in: bytes)
         guard durable < sequence else { throw WireError(offset: start, problem: .order) }
         let head = BatchHead(
             segment: segment, sequence: sequence, bytes: length, term: term, commit: commit, durable: durable)
-        return Unverified(head: head, sum: sum, line: start..<form.position, covered: covered)
+        return Unverified(head: head, sum: sum, line: start..<reader.position, checksummed: checksummed)
     }
 
-    /// A head whose entries have not been read yet.
+    /// A header whose entries have not been verified yet.
     public struct Unverified: Sendable {
         public let head: BatchHead
         let sum: UInt32
-        /// The head's line with its newline.
+        /// The line of the header, with its newline.
         public let line: Range<Int>
-        let covered: Int
+        let checksummed: Int
 
-        /// The length of the whole batch with its padding, or nil if it is out of all bounds.
+        /// The length of the batch with its padding; nil if the header's `bytes` exceeds 2 GiB.
         public var total: Int? {
             guard head.bytes <= UInt64(Int32.max) else { return nil }
             let count = line.count + Int(head.bytes)
             return count + paddingBytes(after: count)
         }
 
-        /// Where the entries' lines are, in the bytes that the head was read from.
+        /// The range of the entries in the bytes from which the header was read.
         public var entries: Range<Int> { line.upperBound..<line.upperBound + Int(head.bytes) }
 
-        /// Checks sum and padding; `bytes` are those that the head was read from.
+        /// Verifies checksum and padding; `bytes` are those from which the header was read.
         public func verify(_ bytes: Span<UInt8>) throws(WireError) {
             guard let total, total <= bytes.count - line.lowerBound else {
                 throw WireError(offset: bytes.count, problem: .end)
             }
-            #if PlantedFaults
-                if Planted.is(.ignoreBatchChecksum) { return }
-            #endif
-            guard checksum(bytes, in: covered..<entries.upperBound) == sum else {
+            guard checksum(bytes, in: checksummed..<entries.upperBound) == sum else {
                 throw WireError(offset: line.lowerBound, problem: .checksum)
             }
             try checkPadding(bytes, in: entries.upperBound..<line.lowerBound + total)

@@ -1,21 +1,21 @@
-// The name of a cluster: 16 random bytes, drawn once, before its first election.
+// The id of a cluster: 16 random bytes, drawn once before the first election.
 internal import JSON
 
-/// Which cluster a node, a file or a message belongs to; written as 32 hexadecimal digits.
+/// The id of the cluster to which a node, a file or a message belongs. Written as 32 hexadecimal digits.
 public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
     public let high: UInt64
     public let low: UInt64
 
-    /// From 128 random bits.
+    /// Creates an id from 128 random bits.
     public init(high: UInt64, low: UInt64) {
         self.high = high
         self.low = low
     }
 
-    /// From exactly 32 lower-case hexadecimal digits, or nil.
+    /// Reads exactly 32 lower-case hexadecimal digits; nil if `text` is anything else.
     public init?(_ text: Span<UInt8>) {
-        var form = Form(0..<text.count)
-        guard text.count == 32, let id = try? form.cluster(in: text) else { return nil }
+        var reader = CanonicalReader(0..<text.count)
+        guard text.count == 32, let id = try? reader.clusterID(in: text) else { return nil }
         self = id
     }
 
@@ -27,7 +27,7 @@ public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension [UInt8] {
-    /// 32 hexadecimal digits.
+    /// Appends 32 hexadecimal digits.
     mutating func append(cluster id: ClusterID) {
         append(hexadecimal8: UInt32(truncatingIfNeeded: id.high >> 32))
         append(hexadecimal8: UInt32(truncatingIfNeeded: id.high))

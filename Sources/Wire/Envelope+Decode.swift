@@ -1,206 +1,210 @@
-// Reads what a peer sent: exactly the form that is written, within its limits, or a typed error. Never traps.
+// Decodes messages from peers: accepts only the exact form, within limits. Never traps.
 internal import Consensus
 
 extension Envelope {
-    /// Reads a request. After an append's object come its entries, at the range that is answered, for
-    /// ``Block/init(_:in:after:runs:)``, after a piece's its bytes; after any other request comes nothing.
+    /// Reads a request.
     ///
-    /// - Throws: `WireError`; also for `hello`, which is a ``Hello``.
+    /// - Returns: the message, and the range of the bytes after its header. An append is followed by its
+    ///   entries, for ``EntryBlock/init(_:in:after:runs:)``, and a snapshot chunk by its bytes. The range is
+    ///   empty for all other requests.
+    /// - Throws: `WireError`; always for `hello`, which ``Hello`` reads.
     public static func request(
         _ route: PeerRoute, _ bytes: Span<UInt8>
     ) throws(WireError) -> (envelope: Envelope, rest: Range<Int>) {
-        var form = Form(0..<bytes.count)
-        let head = try Head(&form, in: bytes)
+        var reader = CanonicalReader(0..<bytes.count)
+        let head = try MessageHeader(&reader, in: bytes)
         let body: Message.Body
-        var accord: Accord?
+        var hashExchange: StateHashExchange?
         switch route {
         case .hello:
-            throw WireError(offset: 0, problem: .form)
+            throw WireError(offset: 0, problem: .syntax)
         case .append:
-            body = .append(try append(&form, term: head.term, in: bytes))
+            body = .append(try append(&reader, term: head.term, in: bytes))
         case .heartbeat:
-            let commit = LogIndex(try number(",\"commit\":", &form, in: bytes))
-            body = .heartbeat(commit: commit, round: try number(",\"round\":", &form, in: bytes))
-            accord = try Accord(&form, isAnswer: false, in: bytes)
+            let commit = LogIndex(try number(",\"commit\":", &reader, in: bytes))
+            body = .heartbeat(commit: commit, round: try number(",\"round\":", &reader, in: bytes))
+            hashExchange = try StateHashExchange(&reader, isAnswer: false, in: bytes)
         case .preVote:
-            try form.take(",\"last\":", in: bytes)
-            body = .preVote(last: try form.entryID(in: bytes))
+            try reader.expect(",\"last\":", in: bytes)
+            body = .preVote(last: try reader.entryID(in: bytes))
         case .vote:
-            try form.take(",\"last\":", in: bytes)
-            let last = try form.entryID(in: bytes)
-            try form.take(",\"transfer\":", in: bytes)
-            body = .vote(last: last, isTransfer: try form.boolean(in: bytes))
+            try reader.expect(",\"last\":", in: bytes)
+            let last = try reader.entryID(in: bytes)
+            try reader.expect(",\"transfer\":", in: bytes)
+            body = .vote(last: last, isTransfer: try reader.boolean(in: bytes))
         case .timeoutNow:
             body = .timeoutNow
         case .readIndex:
-            body = .readIndex(question: try number(",\"question\":", &form, in: bytes))
+            body = .readIndex(requestID: try number(",\"question\":", &reader, in: bytes))
         case .snapshot:
-            body = .piece(try piece(&form, in: bytes))
+            body = .chunk(try chunk(&reader, in: bytes))
         }
-        try form.take("}", in: bytes)
-        try endHead(of: body, &form, in: bytes)
-        return (head.envelope(body, accord), form.position..<bytes.count)
+        try reader.expect("}", in: bytes)
+        try endHead(of: body, &reader, in: bytes)
+        return (head.envelope(body, hashExchange), reader.position..<bytes.count)
     }
 
-    /// The header's line must end even where nothing follows: two bodies never run into one.
+    /// Reads the end of the header, and checks the number of bytes after it. Two requests in one body are an
+    /// error.
     private static func endHead(
-        of body: Message.Body, _ form: inout Form, in bytes: Span<UInt8>
+        of body: Message.Body, _ reader: inout CanonicalReader, in bytes: Span<UInt8>
     ) throws(WireError) {
         switch body {
         case .append(let append):
-            try form.take("\n", in: bytes)
-            guard append.count > 0 || form.isAtEnd else { throw form.error(.count) }
-        case .piece(let piece):
-            try form.take("\n", in: bytes)
-            let count = UInt64(form.end - form.position)
-            guard count > 0, count <= pieceBytesMax, count <= piece.bytes - piece.offset else {
-                throw form.error(.count)
+            try reader.expect("\n", in: bytes)
+            guard append.count > 0 || reader.isAtEnd else { throw reader.error(.count) }
+        case .chunk(let chunk):
+            try reader.expect("\n", in: bytes)
+            let count = UInt64(reader.end - reader.position)
+            guard count > 0, count <= chunkBytesMax, count <= chunk.bytes - chunk.offset else {
+                throw reader.error(.count)
             }
         default:
-            _ = form.takes("\n", in: bytes)
-            guard form.isAtEnd else { throw form.error(.form) }
+            _ = reader.accept("\n", in: bytes)
+            guard reader.isAtEnd else { throw reader.error(.syntax) }
         }
     }
 
-    private static func piece(
-        _ form: inout Form, in bytes: Span<UInt8>
-    ) throws(WireError) -> Message.Piece {
-        try form.take(",\"snapshot\":", in: bytes)
-        let snapshot = try form.entryID(in: bytes)
-        guard snapshot.index > .zero, snapshot.term > .zero else { throw form.error(.order) }
-        try form.take(",\"sum\":\"", in: bytes)
-        let sum = try form.sum(in: bytes)
-        let total = try number("\",\"bytes\":", &form, in: bytes)
-        let offset = try number(",\"offset\":", &form, in: bytes)
-        guard offset < total else { throw form.error(.order) }
-        return Message.Piece(snapshot: snapshot, sum: sum, bytes: total, offset: offset)
+    private static func chunk(
+        _ reader: inout CanonicalReader, in bytes: Span<UInt8>
+    ) throws(WireError) -> Message.Chunk {
+        try reader.expect(",\"snapshot\":", in: bytes)
+        let snapshot = try reader.entryID(in: bytes)
+        guard snapshot.index > .zero, snapshot.term > .zero else { throw reader.error(.order) }
+        try reader.expect(",\"sum\":\"", in: bytes)
+        let sum = try reader.checksumDigits(in: bytes)
+        let total = try number("\",\"bytes\":", &reader, in: bytes)
+        let offset = try number(",\"offset\":", &reader, in: bytes)
+        guard offset < total else { throw reader.error(.order) }
+        return Message.Chunk(snapshot: snapshot, sum: sum, bytes: total, offset: offset)
     }
 
-    /// Reads the answer to a request of this route.
+    /// Reads the response to a request of this route.
     ///
-    /// - Throws: `WireError`; also for `hello`, which is a ``Hello``.
+    /// - Throws: `WireError`; always for `hello`, which ``Hello`` reads.
     public static func answer(_ route: PeerRoute, _ bytes: Span<UInt8>) throws(WireError) -> Envelope {
-        var form = Form(0..<bytes.count)
-        let head = try Head(&form, in: bytes)
+        var reader = CanonicalReader(0..<bytes.count)
+        let head = try MessageHeader(&reader, in: bytes)
         let body: Message.Body
-        var accord: Accord?
+        var hashExchange: StateHashExchange?
         switch route {
         case .hello:
-            throw WireError(offset: 0, problem: .form)
+            throw WireError(offset: 0, problem: .syntax)
         case .append:
-            if form.takes(",\"match\":", in: bytes) {
-                body = .appended(match: LogIndex(try form.number(in: bytes)))
-            } else if form.takes(",\"full\":", in: bytes) {
-                body = .full(last: try form.entryID(in: bytes))
+            if reader.accept(",\"match\":", in: bytes) {
+                body = .appended(match: LogIndex(try reader.number(in: bytes)))
+            } else if reader.accept(",\"full\":", in: bytes) {
+                body = .full(last: try reader.entryID(in: bytes))
             } else {
-                let after = LogIndex(try number(",\"rejected\":", &form, in: bytes))
-                try form.take(",\"hint\":", in: bytes)
-                body = .rejected(after: after, hint: try form.entryID(in: bytes))
+                let after = LogIndex(try number(",\"rejected\":", &reader, in: bytes))
+                try reader.expect(",\"hint\":", in: bytes)
+                body = .rejected(after: after, hint: try reader.entryID(in: bytes))
             }
         case .heartbeat:
-            let round = try number(",\"round\":", &form, in: bytes)
-            body = .heard(round: round, isFull: form.takes(",\"full\":true", in: bytes))
-            accord = try Accord(&form, isAnswer: true, in: bytes)
+            let round = try number(",\"round\":", &reader, in: bytes)
+            body = .heard(round: round, isFull: reader.accept(",\"full\":true", in: bytes))
+            hashExchange = try StateHashExchange(&reader, isAnswer: true, in: bytes)
         case .preVote:
-            try form.take(",\"granted\":", in: bytes)
-            body = .preVoted(granted: try form.boolean(in: bytes))
+            try reader.expect(",\"granted\":", in: bytes)
+            body = .preVoted(granted: try reader.boolean(in: bytes))
         case .vote:
-            try form.take(",\"granted\":", in: bytes)
-            body = .voted(granted: try form.boolean(in: bytes))
+            try reader.expect(",\"granted\":", in: bytes)
+            body = .voted(granted: try reader.boolean(in: bytes))
         case .timeoutNow:
             body = .noted
         case .readIndex:
-            let question = try number(",\"question\":", &form, in: bytes)
+            let requestID = try number(",\"question\":", &reader, in: bytes)
             body = .readIndexed(
-                question: question, index: LogIndex(try number(",\"index\":", &form, in: bytes)))
+                requestID: requestID, index: LogIndex(try number(",\"index\":", &reader, in: bytes)))
         case .snapshot:
-            try form.take(",\"snapshot\":", in: bytes)
-            let snapshot = try form.entryID(in: bytes)
-            let next = try number(",\"next\":", &form, in: bytes)
-            try form.take(",\"installed\":", in: bytes)
-            body = .pieced(snapshot: snapshot, next: next, isInstalled: try form.boolean(in: bytes))
+            try reader.expect(",\"snapshot\":", in: bytes)
+            let snapshot = try reader.entryID(in: bytes)
+            let next = try number(",\"next\":", &reader, in: bytes)
+            try reader.expect(",\"installed\":", in: bytes)
+            body = .chunkReceived(snapshot: snapshot, next: next, isInstalled: try reader.boolean(in: bytes))
         }
-        try form.take("}", in: bytes)
-        _ = form.takes("\n", in: bytes)
-        guard form.isAtEnd else { throw form.error(.form) }
-        return head.envelope(body, accord)
+        try reader.expect("}", in: bytes)
+        _ = reader.accept("\n", in: bytes)
+        guard reader.isAtEnd else { throw reader.error(.syntax) }
+        return head.envelope(body, hashExchange)
     }
 
     private static func number(
-        _ name: StaticString, _ form: inout Form, in bytes: Span<UInt8>
+        _ name: StaticString, _ reader: inout CanonicalReader, in bytes: Span<UInt8>
     ) throws(WireError) -> UInt64 {
-        try form.take(name, in: bytes)
-        return try form.number(in: bytes)
+        try reader.expect(name, in: bytes)
+        return try reader.number(in: bytes)
     }
 
-    /// The rest of an append's header. Its terms must rise as those of a log do, up to the sender's.
+    /// Reads the rest of an append's header. Terms must not decrease, and must not exceed the sender's term.
     private static func append(
-        _ form: inout Form, term: Term, in bytes: Span<UInt8>
+        _ reader: inout CanonicalReader, term: Term, in bytes: Span<UInt8>
     ) throws(WireError) -> Message.Append {
-        try form.take(",\"after\":", in: bytes)
-        let after = try form.entryID(in: bytes)
+        try reader.expect(",\"after\":", in: bytes)
+        let after = try reader.entryID(in: bytes)
         guard after.term <= term, (after.index == .zero) == (after.term == .zero) else {
-            throw form.error(.order)
+            throw reader.error(.order)
         }
-        try form.take(",\"runs\":[", in: bytes)
-        let runs = try Self.runs(&form, after: after, term: term, in: bytes)
-        let commit = try number(",\"commit\":", &form, in: bytes)
-        let wholeFor = try number(",\"whole\":[", &form, in: bytes)
-        let whole = try number(",", &form, in: bytes)
-        try form.take("]", in: bytes)
+        try reader.expect(",\"runs\":[", in: bytes)
+        let runs = try Self.runs(&reader, after: after, term: term, in: bytes)
+        let commit = try number(",\"commit\":", &reader, in: bytes)
+        let recoveryIncarnation = try number(",\"whole\":[", &reader, in: bytes)
+        let recoveryIndex = try number(",", &reader, in: bytes)
+        try reader.expect("]", in: bytes)
         return Message.Append(
-            after: after, runs: runs, commit: LogIndex(commit), whole: LogIndex(whole),
-            wholeFor: Boot(wholeFor))
+            after: after, runs: runs, commit: LogIndex(commit), recoveryIndex: LogIndex(recoveryIndex),
+            recoveryIncarnation: Incarnation(recoveryIncarnation))
     }
 
     private static func runs(
-        _ form: inout Form, after: EntryID, term: Term, in bytes: Span<UInt8>
+        _ reader: inout CanonicalReader, after: EntryID, term: Term, in bytes: Span<UInt8>
     ) throws(WireError) -> [Message.Run] {
         var runs: [Message.Run] = []
         var count: UInt64 = 0
-        while !form.takes("]", in: bytes) {
-            if !runs.isEmpty { try form.take(",", in: bytes) }
-            guard runs.count < runsMax else { throw form.error(.limit) }
-            try form.take("[", in: bytes)
-            let run = Term(try form.number(from: 1, in: bytes))
+        while !reader.accept("]", in: bytes) {
+            if !runs.isEmpty { try reader.expect(",", in: bytes) }
+            guard runs.count < runsMax else { throw reader.error(.limit) }
+            try reader.expect("[", in: bytes)
+            let run = Term(try reader.number(from: 1, in: bytes))
             let isRising = runs.last.map { $0.term < run } ?? (after.term <= run)
-            guard isRising, run <= term else { throw form.error(.order) }
-            try form.take(",", in: bytes)
-            let entries = try form.number(from: 1, in: bytes)
-            guard entries <= entriesMax - count else { throw form.error(.limit) }
+            guard isRising, run <= term else { throw reader.error(.order) }
+            try reader.expect(",", in: bytes)
+            let entries = try reader.number(from: 1, in: bytes)
+            guard entries <= entriesMax - count else { throw reader.error(.limit) }
             count += entries
-            try form.take("]", in: bytes)
+            try reader.expect("]", in: bytes)
             runs.append(Message.Run(term: run, count: entries))
         }
-        guard count <= largestNumber - after.index.rawValue else { throw form.error(.limit) }
+        guard count <= maxSafeInteger - after.index.rawValue else { throw reader.error(.limit) }
         return runs
     }
 }
 
-/// What every message begins with.
-private struct Head {
+/// The members with which every message begins.
+private struct MessageHeader {
     let cluster: ClusterID
     let from: NodeID
-    let boot: Boot
+    let incarnation: Incarnation
     let to: NodeID
     let term: Term
 
-    init(_ form: inout Form, in bytes: Span<UInt8>) throws(WireError) {
-        try form.take("{\"cluster\":\"", in: bytes)
-        cluster = try form.cluster(in: bytes)
-        try form.take("\",\"from\":", in: bytes)
-        from = NodeID(try form.number(from: 1, in: bytes))
-        try form.take(",\"boot\":", in: bytes)
-        boot = Boot(try form.number(in: bytes))
-        try form.take(",\"to\":", in: bytes)
-        to = NodeID(try form.number(from: 1, in: bytes))
-        try form.take(",\"term\":", in: bytes)
-        term = Term(try form.number(in: bytes))
+    init(_ reader: inout CanonicalReader, in bytes: Span<UInt8>) throws(WireError) {
+        try reader.expect("{\"cluster\":\"", in: bytes)
+        cluster = try reader.clusterID(in: bytes)
+        try reader.expect("\",\"from\":", in: bytes)
+        from = NodeID(try reader.number(from: 1, in: bytes))
+        try reader.expect(",\"boot\":", in: bytes)
+        incarnation = Incarnation(try reader.number(in: bytes))
+        try reader.expect(",\"to\":", in: bytes)
+        to = NodeID(try reader.number(from: 1, in: bytes))
+        try reader.expect(",\"term\":", in: bytes)
+        term = Term(try reader.number(in: bytes))
     }
 
-    func envelope(_ body: Message.Body, _ accord: Accord?) -> Envelope {
+    func envelope(_ body: Message.Body, _ hashExchange: StateHashExchange?) -> Envelope {
         Envelope(
-            cluster: cluster, message: Message(from: from, to: to, boot: boot, term: term, body: body),
-            accord: accord)
+            cluster: cluster,
+            message: Message(from: from, to: to, incarnation: incarnation, term: term, body: body),
+            hashExchange: hashExchange)
     }
 }

@@ -1,28 +1,28 @@
-// A message between members as it travels: one object of JSON, and after an append's the entries' lines.
+// Encodes messages between members: one JSON object, followed by entries or snapshot bytes.
 public import Consensus
 internal import JSON
 
-/// A message and the cluster it belongs to.
+/// A message with the id of its cluster.
 public struct Envelope: Hashable, Sendable {
     public let cluster: ClusterID
     public let message: Message
-    /// With a heartbeat or its answer: what members compare of their states.
-    public let accord: Accord?
+    /// In a heartbeat and its response: the state hash that members compare.
+    public let hashExchange: StateHashExchange?
 
-    /// At most so many entries come in one append.
+    /// The maximum number of entries in an append.
     public static let entriesMax: UInt64 = 1_000_000
-    /// At most so many terms come in one append.
+    /// The maximum number of runs in an append; a run is consecutive entries of one term.
     public static let runsMax = 10_000
-    /// At most so many bytes of a snapshot come in one piece.
-    public static let pieceBytesMax = 1 << 20
+    /// The maximum length of a snapshot chunk.
+    public static let chunkBytesMax = 1 << 20
 
-    public init(cluster: ClusterID, message: Message, accord: Accord? = nil) {
+    public init(cluster: ClusterID, message: Message, hashExchange: StateHashExchange? = nil) {
         self.cluster = cluster
         self.message = message
-        self.accord = accord
+        self.hashExchange = hashExchange
     }
 
-    /// The route of a request, or of the request that this answers.
+    /// The route of a request; for a response, the route of its request.
     public var route: PeerRoute {
         switch message.body {
         case .append, .appended, .full, .rejected: .append
@@ -31,25 +31,26 @@ public struct Envelope: Hashable, Sendable {
         case .vote, .voted: .vote
         case .timeoutNow, .noted: .timeoutNow
         case .readIndex, .readIndexed: .readIndex
-        case .piece, .pieced: .snapshot
+        case .chunk, .chunkReceived: .snapshot
         }
     }
 
-    /// Appends the object and a newline. An append's entries follow as lines, a piece's bytes as they are.
+    /// Appends the object and a newline. The caller sends the entries of an append, or the bytes of a
+    /// snapshot chunk, after them.
     public func encode(into out: inout [UInt8]) {
         out.append(literal: "{\"cluster\":\"")
         out.append(cluster: cluster)
         out.append(literal: "\",\"from\":")
         out.append(decimal: message.from.rawValue)
         out.append(literal: ",\"boot\":")
-        out.append(decimal: message.boot.rawValue)
+        out.append(decimal: message.incarnation.rawValue)
         out.append(literal: ",\"to\":")
         out.append(decimal: message.to.rawValue)
         out.append(literal: ",\"term\":")
         out.append(decimal: message.term.rawValue)
         message.body.encode(into: &out)
         switch message.body {
-        case .heartbeat, .heard: accord?.encode(into: &out)
+        case .heartbeat, .heard: hashExchange?.encode(into: &out)
         default: break
         }
         out.append(literal: "}\n")
@@ -83,18 +84,18 @@ extension Message.Body {
             out.append(literal: granted ? ",\"granted\":true" : ",\"granted\":false")
         case .timeoutNow, .noted:
             break
-        case .readIndex(let question):
-            out.append(",\"question\":", question)
-        case .readIndexed(let question, let index):
-            out.append(",\"question\":", question)
+        case .readIndex(let requestID):
+            out.append(",\"question\":", requestID)
+        case .readIndexed(let requestID, let index):
+            out.append(",\"question\":", requestID)
             out.append(",\"index\":", index.rawValue)
-        case .piece(let piece):
-            out.append(",\"snapshot\":", piece.snapshot)
+        case .chunk(let chunk):
+            out.append(",\"snapshot\":", chunk.snapshot)
             out.append(literal: ",\"sum\":\"")
-            out.append(hexadecimal8: piece.sum)
-            out.append("\",\"bytes\":", piece.bytes)
-            out.append(",\"offset\":", piece.offset)
-        case .pieced(let snapshot, let next, let isInstalled):
+            out.append(hexadecimal8: chunk.sum)
+            out.append("\",\"bytes\":", chunk.bytes)
+            out.append(",\"offset\":", chunk.offset)
+        case .chunkReceived(let snapshot, let next, let isInstalled):
             out.append(",\"snapshot\":", snapshot)
             out.append(",\"next\":", next)
             out.append(literal: isInstalled ? ",\"installed\":true" : ",\"installed\":false")
@@ -114,8 +115,8 @@ extension Message.Append {
             isFirst = false
         }
         out.append("],\"commit\":", commit.rawValue)
-        out.append(",\"whole\":[", wholeFor.rawValue)
-        out.append(",", whole.rawValue)
+        out.append(",\"whole\":[", recoveryIncarnation.rawValue)
+        out.append(",", recoveryIndex.rawValue)
         out.append(0x5D)
     }
 }

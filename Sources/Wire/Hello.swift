@@ -1,75 +1,77 @@
-// What a member asks and answers before it belongs to a cluster (rule 1): the one without a cluster id.
+// The `hello` message, with which nodes find each other before they share a cluster id (rule 1).
 public import Consensus
 internal import JSON
 
-/// Who a node is and what it holds: question and answer of `/raft/hello`.
+/// The identity of a node, and the state of its data: request and response of `/raft/hello`.
 ///
+/// It is one line:
 /// ```
 /// {"node":1,"boot":3,"cluster":null,"history":false,"damaged":false,"wiped":false,"url":"http://…",
 /// "offer":"32 hex","admitted":[0,0]}
 /// ```
-/// in one line.
 public struct Hello: Hashable, Sendable {
     public let node: NodeID
-    public let boot: Boot
-    /// The cluster whose id it holds durably, if any.
+    public let incarnation: Incarnation
+    /// The id of the node's cluster, if the node has stored one durably.
     public let cluster: ClusterID?
-    /// Whether it has ever voted, or holds an entry.
+    /// Whether the node has ever voted, or holds an entry.
     public let hasHistory: Bool
-    /// Whether its log lacks something that was durable.
-    public let isDamaged: Bool
-    /// Whether its vote is lost, though it may have given one: it asks to be let in anew.
-    public let isWiped: Bool
-    /// Where clients reach it; visible ASCII, at most ``urlBytesMax``, possibly empty.
+    /// Whether durable data is missing from the node's log.
+    public let isCorrupted: Bool
+    /// Whether the node has lost its vote, and may have voted before. It asks to rejoin as a learner.
+    public let hasLostData: Bool
+    /// The URL for clients: visible ASCII, at most ``urlBytesMax`` bytes, possibly empty.
     public let url: [UInt8]
-    /// In a question of the lowest id: the id it drew, answered when it is durable at the other.
+    /// In a request of the node with the lowest id: the cluster id that it proposes. The receiver responds
+    /// when it has stored the id durably.
     public let offer: ClusterID?
-    /// In a leader's answer to a wiped node: the committed entry, of the leader's own term, that made that
-    /// node a learner; zero if there is none.
+    /// In a leader's response to a node that has lost its data: the entry that made the node a learner. The
+    /// entry is committed and of the leader's own term. Zero if there is none.
     public let admitted: EntryID
 
     public init(
-        node: NodeID, boot: Boot, cluster: ClusterID?, hasHistory: Bool, isDamaged: Bool,
-        isWiped: Bool = false, url: [UInt8] = [], offer: ClusterID? = nil, admitted: EntryID = .zero
+        node: NodeID, incarnation: Incarnation, cluster: ClusterID?, hasHistory: Bool, isCorrupted: Bool,
+        hasLostData: Bool = false, url: [UInt8] = [], offer: ClusterID? = nil, admitted: EntryID = .zero
     ) {
         precondition(url.count <= Self.urlBytesMax)
         self.url = url
         self.node = node
-        self.boot = boot
+        self.incarnation = incarnation
         self.cluster = cluster
         self.hasHistory = hasHistory
-        self.isDamaged = isDamaged
-        self.isWiped = isWiped
+        self.isCorrupted = isCorrupted
+        self.hasLostData = hasLostData
         self.admitted = admitted
         self.offer = offer
     }
 
+    /// The maximum length of ``url``.
     public static let urlBytesMax = 1024
 
-    /// Reads exactly one hello, with or without its newline.
+    /// Reads exactly one message, with or without its newline.
     public init(_ bytes: Span<UInt8>) throws(WireError) {
-        var form = Form(0..<bytes.count)
-        try form.take("{\"node\":", in: bytes)
-        node = NodeID(try form.number(from: 1, in: bytes))
-        try form.take(",\"boot\":", in: bytes)
-        boot = Boot(try form.number(in: bytes))
-        try form.take(",\"cluster\":", in: bytes)
-        cluster = try Self.clusterOrNull(&form, in: bytes)
-        try form.take(",\"history\":", in: bytes)
-        hasHistory = try form.boolean(in: bytes)
-        try form.take(",\"damaged\":", in: bytes)
-        isDamaged = try form.boolean(in: bytes)
-        try form.take(",\"wiped\":", in: bytes)
-        isWiped = try form.boolean(in: bytes)
-        try form.take(",\"url\":\"", in: bytes)
-        url = try form.plainText(max: Self.urlBytesMax, in: bytes)
-        try form.take(",\"offer\":", in: bytes)
-        offer = try Self.clusterOrNull(&form, in: bytes)
-        try form.take(",\"admitted\":", in: bytes)
-        admitted = try form.entryID(in: bytes)
-        try form.take("}", in: bytes)
-        _ = form.takes("\n", in: bytes)
-        guard form.isAtEnd else { throw form.error(.form) }
+        var reader = CanonicalReader(0..<bytes.count)
+        try reader.expect("{\"node\":", in: bytes)
+        node = NodeID(try reader.number(from: 1, in: bytes))
+        try reader.expect(",\"boot\":", in: bytes)
+        incarnation = Incarnation(try reader.number(in: bytes))
+        try reader.expect(",\"cluster\":", in: bytes)
+        cluster = try Self.clusterOrNull(&reader, in: bytes)
+        try reader.expect(",\"history\":", in: bytes)
+        hasHistory = try reader.boolean(in: bytes)
+        try reader.expect(",\"damaged\":", in: bytes)
+        isCorrupted = try reader.boolean(in: bytes)
+        try reader.expect(",\"wiped\":", in: bytes)
+        hasLostData = try reader.boolean(in: bytes)
+        try reader.expect(",\"url\":\"", in: bytes)
+        url = try reader.plainText(max: Self.urlBytesMax, in: bytes)
+        try reader.expect(",\"offer\":", in: bytes)
+        offer = try Self.clusterOrNull(&reader, in: bytes)
+        try reader.expect(",\"admitted\":", in: bytes)
+        admitted = try reader.entryID(in: bytes)
+        try reader.expect("}", in: bytes)
+        _ = reader.accept("\n", in: bytes)
+        guard reader.isAtEnd else { throw reader.error(.syntax) }
     }
 
     /// Appends the object and a newline.
@@ -77,12 +79,12 @@ public struct Hello: Hashable, Sendable {
         out.append(literal: "{\"node\":")
         out.append(decimal: node.rawValue)
         out.append(literal: ",\"boot\":")
-        out.append(decimal: boot.rawValue)
+        out.append(decimal: incarnation.rawValue)
         out.append(literal: ",\"cluster\":")
         Self.append(cluster, to: &out)
         out.append(literal: hasHistory ? ",\"history\":true" : ",\"history\":false")
-        out.append(literal: isDamaged ? ",\"damaged\":true" : ",\"damaged\":false")
-        out.append(literal: isWiped ? ",\"wiped\":true" : ",\"wiped\":false")
+        out.append(literal: isCorrupted ? ",\"damaged\":true" : ",\"damaged\":false")
+        out.append(literal: hasLostData ? ",\"wiped\":true" : ",\"wiped\":false")
         out.append(literal: ",\"url\":\"")
         out.append(contentsOf: url)
         out.append(literal: "\",\"offer\":")
@@ -95,12 +97,12 @@ public struct Hello: Hashable, Sendable {
     }
 
     private static func clusterOrNull(
-        _ form: inout Form, in bytes: Span<UInt8>
+        _ reader: inout CanonicalReader, in bytes: Span<UInt8>
     ) throws(WireError) -> ClusterID? {
-        if form.takes("null", in: bytes) { return nil }
-        try form.take("\"", in: bytes)
-        let id = try form.cluster(in: bytes)
-        try form.take("\"", in: bytes)
+        if reader.accept("null", in: bytes) { return nil }
+        try reader.expect("\"", in: bytes)
+        let id = try reader.clusterID(in: bytes)
+        try reader.expect("\"", in: bytes)
         return id
     }
 

@@ -1,9 +1,11 @@
-// Whose data a folder holds: the file `rast.json` (rule 9).
+// The cluster and node to which a data directory belongs: the file `rast.json`.
 public import Consensus
 internal import JSON
 
-/// `{"sum":"8 hex","format":1,"cluster":"32 hex","node":1}` and a newline, padded to 4 KiB. The sum
-/// covers every byte after its closing quote up to the newline.
+/// The owner of a data directory: `{"sum":"8 hex","format":1,"cluster":"32 hex","node":1}` and a newline,
+/// padded to 4 KiB.
+///
+/// The checksum covers every byte from its closing quote to the newline.
 public struct Identity: Hashable, Sendable {
     public let cluster: ClusterID
     public let node: NodeID
@@ -28,15 +30,15 @@ public struct Identity: Hashable, Sendable {
         out.pad(from: start)
     }
 
-    /// Reads and verifies a whole file.
+    /// Reads and verifies a complete file.
     ///
-    /// - Throws: `WireError`; `.format` only if a newer version wrote it.
+    /// - Throws: `WireError`; `.format` only if a newer version wrote the file.
     public init(_ bytes: Span<UInt8>) throws(WireError) {
-        var page = try Page("{\"sum\":\"", bytes, at: 0)
-        guard bytes.count == pageBytes else { throw WireError(offset: pageBytes, problem: .form) }
-        try page.take(",\"format\":", in: bytes)
+        var page = try SealedPage("{\"sum\":\"", bytes, at: 0)
+        guard bytes.count == pageBytes else { throw WireError(offset: pageBytes, problem: .syntax) }
+        try page.expect(",\"format\":", in: bytes)
         try page.checkFormat(SegmentHead.format, in: bytes)
-        cluster = try page.cluster(",\"cluster\":\"", in: bytes)
+        cluster = try page.clusterID(",\"cluster\":\"", in: bytes)
         node = NodeID(try page.number("\",\"node\":", from: 1, in: bytes))
         try page.end("}", in: bytes)
     }

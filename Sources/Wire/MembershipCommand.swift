@@ -1,13 +1,13 @@
-// Who belongs to the cluster, as a command of the log: what rule 19's entries carry.
+// The log command that changes the members of the cluster (rule 19).
 public import Consensus
 internal import JSON
 
 /// The command of an entry that holds a membership:
 /// `{"at":5,"members":{"voters":[1,2,3],"outgoing":[],"learners":[],"rising":[]}}`.
 ///
-/// The store steps over it; `at` is the leader's cluster time in milliseconds, as in every command.
+/// The store ignores it. `at` is the leader's cluster time in milliseconds, as in every command.
 public enum MembershipCommand {
-    /// So many members of one kind at most.
+    /// The maximum number of voters, outgoing voters, learners and rising learners, each.
     public static let membersMax = 1_000
 
     /// Appends one JSON object, without a newline.
@@ -19,22 +19,22 @@ public enum MembershipCommand {
         out.append(0x7D)
     }
 
-    /// The membership that this command holds; nil if it is another one.
+    /// The membership in this command; nil if it is another kind of command.
     ///
-    /// - Throws: `WireError` if it says that it holds one, and is not what ``append(_:atMilliseconds:to:)``
-    ///   writes.
+    /// - Throws: `WireError` if it is a membership command, but not in the form that
+    ///   ``append(_:atMilliseconds:to:)`` writes.
     public static func read(_ command: Span<UInt8>) throws(WireError) -> Membership? {
-        var form = Form(0..<command.count)
-        guard form.takes("{\"at\":", in: command), (try? form.number(in: command)) != nil,
-            form.takes(",\"members\":", in: command)
+        var reader = CanonicalReader(0..<command.count)
+        guard reader.accept("{\"at\":", in: command), (try? reader.number(in: command)) != nil,
+            reader.accept(",\"members\":", in: command)
         else { return nil }
-        let membership = try form.membership(in: command)
-        try form.take("}", in: command)
-        guard form.isAtEnd else { throw form.error(.form) }
+        let membership = try reader.membership(in: command)
+        try reader.expect("}", in: command)
+        guard reader.isAtEnd else { throw reader.error(.syntax) }
         return membership
     }
 
-    /// Appends the object alone, for whatever else tells a membership.
+    /// Appends the members as an object; snapshots contain it too.
     static func append(_ membership: Membership, to out: inout [UInt8]) {
         out.append(literal: "{\"voters\":")
         append(membership.voters, to: &out)
@@ -49,38 +49,39 @@ public enum MembershipCommand {
 
     private static func append(_ nodes: [NodeID], to out: inout [UInt8]) {
         out.append(0x5B)
-        for at in nodes.indices {
-            if at > 0 { out.append(0x2C) }
-            out.append(decimal: nodes[at].rawValue)
+        for index in nodes.indices {
+            if index > 0 { out.append(0x2C) }
+            out.append(decimal: nodes[index].rawValue)
         }
         out.append(0x5D)
     }
 }
 
-extension Form {
-    /// `{"voters":[1,2,3],"outgoing":[],"learners":[],"rising":[]}`; ids rise, and there is a voter.
+extension CanonicalReader {
+    /// Reads `{"voters":[1,2,3],"outgoing":[],"learners":[],"rising":[]}`. Each list must be in ascending
+    /// order, and there must be a voter.
     mutating func membership(in bytes: Span<UInt8>) throws(WireError) -> Membership {
-        try take("{\"voters\":", in: bytes)
-        let place = position
+        try expect("{\"voters\":", in: bytes)
+        let offset = position
         let voters = try nodes(in: bytes)
-        guard !voters.isEmpty else { throw WireError(offset: place, problem: .order) }
-        try take(",\"outgoing\":", in: bytes)
+        guard !voters.isEmpty else { throw WireError(offset: offset, problem: .order) }
+        try expect(",\"outgoing\":", in: bytes)
         let outgoing = try nodes(in: bytes)
-        try take(",\"learners\":", in: bytes)
+        try expect(",\"learners\":", in: bytes)
         let learners = try nodes(in: bytes)
         guard learners.allSatisfy({ !voters.contains($0) }) else { throw error(.order) }
-        try take(",\"rising\":", in: bytes)
+        try expect(",\"rising\":", in: bytes)
         let rising = try nodes(in: bytes)
         guard rising.allSatisfy(learners.contains) else { throw error(.order) }
-        try take("}", in: bytes)
+        try expect("}", in: bytes)
         return Membership(voters: voters, outgoing: outgoing, learners: learners, rising: rising)
     }
 
     private mutating func nodes(in bytes: Span<UInt8>) throws(WireError) -> [NodeID] {
-        try take("[", in: bytes)
+        try expect("[", in: bytes)
         var nodes: [NodeID] = []
-        while !takes("]", in: bytes) {
-            if !nodes.isEmpty { try take(",", in: bytes) }
+        while !accept("]", in: bytes) {
+            if !nodes.isEmpty { try expect(",", in: bytes) }
             let node = NodeID(try number(from: 1, in: bytes))
             guard nodes.last.map({ $0 < node }) ?? true else { throw error(.order) }
             guard nodes.count < MembershipCommand.membersMax else { throw error(.limit) }

@@ -1,6 +1,6 @@
-// Where members send their requests to each other: one path a kind.
+// The HTTP routes for requests between members.
 
-/// The kind of a peer's request; which message it is follows from the path, so its object does not repeat it.
+/// The kind of a request between members. Only the path names it; the JSON object does not.
 public enum PeerRoute: String, CaseIterable, Hashable, Sendable {
     case hello
     case append
@@ -11,7 +11,7 @@ public enum PeerRoute: String, CaseIterable, Hashable, Sendable {
     case readIndex = "read-index"
     case snapshot
 
-    /// `/raft/append` and so on.
+    /// The path, such as `/raft/append`.
     public var path: StaticString {
         switch self {
         case .hello: "/raft/hello"
@@ -25,7 +25,7 @@ public enum PeerRoute: String, CaseIterable, Hashable, Sendable {
         }
     }
 
-    /// `application/x-ndjson` where lines may follow, otherwise `application/json` (rule 3).
+    /// `application/x-ndjson` if lines may follow the object, otherwise `application/json`.
     public var contentType: StaticString {
         switch self {
         case .append, .snapshot: "application/x-ndjson"
@@ -33,11 +33,11 @@ public enum PeerRoute: String, CaseIterable, Hashable, Sendable {
         }
     }
 
-    /// The route with exactly this path, or nil.
+    /// The route with exactly this path; nil if there is none.
     public init?(path: Span<UInt8>) {
         for route in Self.allCases {
-            var form = Form(0..<path.count)
-            if form.takes(route.path, in: path), form.isAtEnd {
+            var reader = CanonicalReader(0..<path.count)
+            if reader.accept(route.path, in: path), reader.isAtEnd {
                 self = route
                 return
             }

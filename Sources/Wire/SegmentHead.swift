@@ -1,38 +1,39 @@
-// The first page of a log file (rule 6): whose it is, and where the file before it ends.
+// The header of a log segment: its owner, and the position at which it continues the log (rule 6).
 public import Consensus
 internal import JSON
 
-/// A segment's header:
+/// The first page of a segment, which is one line:
 /// ```
 /// {"segment":{"sum":"8 hex","format":1,"cluster":"32 hex","node":1,"boot":3,"segment":2,"after":17,
 /// "durable":18,"base":[2,40]}}
 /// ```
-/// in one line, padded to 4 KiB. The sum covers every byte after its closing quote up to the newline.
+/// It is padded to 4 KiB. The checksum covers every byte from its closing quote to the newline.
 public struct SegmentHead: Hashable, Sendable {
     public let cluster: ClusterID
     public let node: NodeID
-    public let boot: Boot
+    public let incarnation: Incarnation
     public let segment: UInt64
-    /// The sequence of the last batch of the segments before: what stands there beyond it is void.
+    /// The sequence number of the last valid batch in earlier segments. Recovery ignores later batches there.
     public let after: UInt64
-    /// Every batch up to this one was on disk before this file got its name: in this file too, if it began
-    /// with batches of an earlier start. At least `after`.
+    /// The last batch that was durable, with all before it, when this file got its name. At least `after`.
+    /// It is higher if the file began with batches that a start wrote again.
     public let durable: UInt64
-    /// The entry that the log ends with before this file's batches: what was read before and stands behind
-    /// it is removed, and all of the log is if it has no such entry. So this is also how a log is discarded
-    /// for a snapshot. Zero where the log is empty.
+    /// The entry after which this segment continues the log. Recovery removes all later entries that it has
+    /// read before. If the log does not contain `base`, recovery discards the whole log; an installed
+    /// snapshot replaces the log in this way. Zero if the log is empty.
     public let base: EntryID
 
-    /// The one format of today.
+    /// The current version of the format.
     public static let format: UInt64 = 1
 
     public init(
-        cluster: ClusterID, node: NodeID, boot: Boot, segment: UInt64, after: UInt64, durable: UInt64,
+        cluster: ClusterID, node: NodeID, incarnation: Incarnation, segment: UInt64, after: UInt64,
+        durable: UInt64,
         base: EntryID
     ) {
         self.cluster = cluster
         self.node = node
-        self.boot = boot
+        self.incarnation = incarnation
         self.segment = segment
         self.after = after
         self.durable = durable
@@ -51,7 +52,7 @@ public struct SegmentHead: Hashable, Sendable {
         out.append(literal: "\",\"node\":")
         out.append(decimal: node.rawValue)
         out.append(literal: ",\"boot\":")
-        out.append(decimal: boot.rawValue)
+        out.append(decimal: incarnation.rawValue)
         out.append(literal: ",\"segment\":")
         out.append(decimal: segment)
         out.append(literal: ",\"after\":")
@@ -70,20 +71,20 @@ public struct SegmentHead: Hashable, Sendable {
 
     /// Reads and verifies the page that begins at `start`.
     ///
-    /// - Throws: `WireError`; `.format` only if a newer version wrote it.
+    /// - Throws: `WireError`; `.format` only if a newer version wrote the segment.
     public init(_ bytes: Span<UInt8>, at start: Int) throws(WireError) {
-        var page = try Page("{\"segment\":{\"sum\":\"", bytes, at: start)
-        try page.take(",\"format\":", in: bytes)
+        var page = try SealedPage("{\"segment\":{\"sum\":\"", bytes, at: start)
+        try page.expect(",\"format\":", in: bytes)
         try page.checkFormat(Self.format, in: bytes)
-        cluster = try page.cluster(",\"cluster\":\"", in: bytes)
+        cluster = try page.clusterID(",\"cluster\":\"", in: bytes)
         node = NodeID(try page.number("\",\"node\":", from: 1, in: bytes))
-        boot = Boot(try page.number(",\"boot\":", in: bytes))
+        incarnation = Incarnation(try page.number(",\"boot\":", in: bytes))
         segment = try page.number(",\"segment\":", in: bytes)
         after = try page.number(",\"after\":", in: bytes)
         durable = try page.number(",\"durable\":", in: bytes)
         base = try page.entryID(",\"base\":", in: bytes)
         guard durable >= after, (base.term == .zero) == (base.index == .zero) else {
-            throw page.form.error(.order)
+            throw page.reader.error(.order)
         }
         try page.end("}}", in: bytes)
     }

@@ -1,20 +1,20 @@
-// The line before some rows of a snapshot: how much they are, and their checksum.
+// The header of a block of snapshot rows: length, number of rows, checksum.
 internal import JSON
 
-/// A block's head: `{"block":{"sum":"8 hex","bytes":131072,"rows":345}}`, spaces up to 79 bytes and a
+/// The header of a block: `{"block":{"sum":"8 hex","bytes":131072,"rows":345}}`, spaces up to 79 bytes, and a
 /// newline.
 ///
-/// The sum covers every byte after its closing quote up to the last byte of the rows. All heads are of one
-/// length, so a writer leaves the room and fills it in once it knows the rows.
+/// The checksum covers every byte from its closing quote to the end of the rows. All headers have the same
+/// length, so a writer reserves the space, and fills it in after the rows.
 public struct SnapshotBlockHead: Hashable, Sendable {
-    /// The length of the rows' lines, with their newlines.
+    /// The length of the rows, with their newlines.
     public let bytes: UInt64
-    /// How many there are, one at least.
+    /// The number of rows, at least one.
     public let rows: UInt64
 
-    /// The length of a head with its newline: that of the longest numbers.
+    /// The length of a header with its newline. The largest numbers fit.
     public static let lineBytes = 80
-    /// The part of a head that its sum does not cover.
+    /// The length of the part that the checksum does not cover.
     static let prefixBytes = 26
 
     public init(bytes: UInt64, rows: UInt64) {
@@ -22,14 +22,14 @@ public struct SnapshotBlockHead: Hashable, Sendable {
         self.rows = rows
     }
 
-    /// Appends a head's length of spaces, for ``fill(_:at:)``.
+    /// Appends space for a header, for ``fill(_:at:rows:after:)``.
     public static func reserve(in out: inout [UInt8]) {
         out.append(contentsOf: repeatElement(0x20, count: lineBytes))
     }
 
-    /// Writes a head over the room at `start`, after which `rows` rows stand up to the end.
+    /// Writes a header into the space reserved at `start`. The rest of `out` is `rows` rows.
     ///
-    /// - Returns: the checksum of head and rows, going on from `sum`, that of all before it.
+    /// - Returns: `sum`, the checksum of all bytes before the block, continued over the block.
     public static func fill(
         _ out: inout [UInt8], at start: Int, rows: UInt64, after sum: UInt32
     ) -> UInt32 {
@@ -44,48 +44,48 @@ public struct SnapshotBlockHead: Hashable, Sendable {
         line.append(contentsOf: repeatElement(0x20, count: lineBytes - 1 - line.count))
         line.append(0x0A)
         for offset in line.indices { out[start + offset] = line[offset] }
-        let covered = start + digits + 9..<out.count
-        let own = checksum(out.span, in: covered)
+        let checksummed = start + digits + 9..<out.count
+        let own = checksum(out.span, in: checksummed)
         out.patch(sum: own, digits: start + digits)
-        let prefix = checksum(out.span, in: start..<covered.lowerBound, after: sum)
-        return combined(prefix, own, bytes: covered.count)
+        let prefix = checksum(out.span, in: start..<checksummed.lowerBound, after: sum)
+        return combined(prefix, own, bytes: checksummed.count)
     }
 
-    /// Reads a head, without checking its sum: for this the rows are needed, of which only the head tells
-    /// the length.
+    /// Reads a header, without verifying its checksum. The checksum covers the rows too, and the caller
+    /// learns their length only from the header.
     ///
-    /// - Returns: the head and its sum.
+    /// - Returns: the header and its checksum.
     public static func read(
         _ line: Span<UInt8>
     ) throws(WireError) -> (head: SnapshotBlockHead, sum: UInt32) {
-        var form = Form(0..<line.count)
-        try form.take("{\"block\":{\"sum\":\"", in: line)
-        let sum = try form.sum(in: line)
-        try form.take("\",\"bytes\":", in: line)
-        let bytes = try form.number(from: 1, in: line)
-        try form.take(",\"rows\":", in: line)
-        let rows = try form.number(from: 1, in: line)
-        try form.take("}}", in: line)
-        while form.position < lineBytes - 1 { try form.take(" ", in: line) }
-        try form.take("\n", in: line)
-        guard form.isAtEnd else { throw form.error(.form) }
+        var reader = CanonicalReader(0..<line.count)
+        try reader.expect("{\"block\":{\"sum\":\"", in: line)
+        let sum = try reader.checksumDigits(in: line)
+        try reader.expect("\",\"bytes\":", in: line)
+        let bytes = try reader.number(from: 1, in: line)
+        try reader.expect(",\"rows\":", in: line)
+        let rows = try reader.number(from: 1, in: line)
+        try reader.expect("}}", in: line)
+        while reader.position < lineBytes - 1 { try reader.expect(" ", in: line) }
+        try reader.expect("\n", in: line)
+        guard reader.isAtEnd else { throw reader.error(.syntax) }
         return (SnapshotBlockHead(bytes: bytes, rows: rows), sum)
     }
 
-    /// Checks a block against its own sum.
+    /// Verifies the checksum of a block.
     ///
     /// - Parameters:
-    ///   - block: the head's line and the rows.
-    ///   - own: the sum that its head says.
-    ///   - before: the checksum of all that stands before the block.
-    /// - Returns: the checksum that goes on from `before` over the block.
-    /// - Throws: `WireError` if the checksum is another.
+    ///   - block: the header and the rows.
+    ///   - own: the checksum in the header.
+    ///   - before: the checksum of all bytes before the block.
+    /// - Returns: `before`, continued over the block.
+    /// - Throws: `WireError` if the checksum does not match.
     public static func verify(
         _ block: Span<UInt8>, sum own: UInt32, after before: UInt32
     ) throws(WireError) -> UInt32 {
-        let covered = prefixBytes..<block.count
-        guard checksum(block, in: covered) == own else { throw WireError(offset: 0, problem: .checksum) }
+        let checksummed = prefixBytes..<block.count
+        guard checksum(block, in: checksummed) == own else { throw WireError(offset: 0, problem: .checksum) }
         let prefix = checksum(block, in: 0..<prefixBytes, after: before)
-        return combined(prefix, own, bytes: covered.count)
+        return combined(prefix, own, bytes: checksummed.count)
     }
 }

@@ -1,16 +1,17 @@
-// The last line of a snapshot: what all before it adds up to.
+// The last line of a snapshot: length and checksum of the file, number of blocks and keys.
 internal import JSON
 
-/// A snapshot's trailer: `{"end":{"sum":"8 hex","bytes":1234,"blocks":1,"keys":7,"file":"8 hex"}}` and a
-/// newline. The sum covers every byte after its closing quote up to the newline.
+/// The trailer of a snapshot: `{"end":{"sum":"8 hex","bytes":1234,"blocks":1,"keys":7,"file":"8 hex"}}` and a
+/// newline. The checksum `sum` covers every byte from its closing quote to the newline.
 public struct SnapshotEnd: Hashable, Sendable {
-    /// How many bytes stand before this line, and their checksum.
+    /// The number of bytes before this line.
     public let bytes: UInt64
+    /// The checksum of the bytes before this line.
     public let file: UInt32
     public let blocks: UInt64
     public let keys: UInt64
 
-    /// The length of the line, at most.
+    /// The maximum length of the line.
     public static let lineBytesMax = 128
 
     public init(bytes: UInt64, file: UInt32, blocks: UInt64, keys: UInt64) {
@@ -37,19 +38,19 @@ public struct SnapshotEnd: Hashable, Sendable {
         out.append(0x0A)
     }
 
-    /// Reads and verifies a line, given without its newline.
+    /// Reads and verifies a line without its newline.
     public init(_ line: Span<UInt8>) throws(WireError) {
-        var form = Form(0..<line.count)
-        try form.takeSealed("{\"end\":{\"sum\":\"", in: line)
-        try form.take(",\"bytes\":", in: line)
-        bytes = try form.number(in: line)
-        try form.take(",\"blocks\":", in: line)
-        blocks = try form.number(in: line)
-        try form.take(",\"keys\":", in: line)
-        keys = try form.number(in: line)
-        try form.take(",\"file\":\"", in: line)
-        file = try form.sum(in: line)
-        try form.take("\"}}", in: line)
-        guard form.isAtEnd else { throw form.error(.form) }
+        var reader = CanonicalReader(0..<line.count)
+        try reader.expectSealed("{\"end\":{\"sum\":\"", in: line)
+        try reader.expect(",\"bytes\":", in: line)
+        bytes = try reader.number(in: line)
+        try reader.expect(",\"blocks\":", in: line)
+        blocks = try reader.number(in: line)
+        try reader.expect(",\"keys\":", in: line)
+        keys = try reader.number(in: line)
+        try reader.expect(",\"file\":\"", in: line)
+        file = try reader.checksumDigits(in: line)
+        try reader.expect("\"}}", in: line)
+        guard reader.isAtEnd else { throw reader.error(.syntax) }
     }
 }

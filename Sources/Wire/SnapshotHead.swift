@@ -1,51 +1,50 @@
-// The first line of a snapshot: whose state it is, at which entry, and what the rows after it add up to.
+// The header of a snapshot: cluster, last entry, members, and the number of rows of each kind.
 public import Consensus
 internal import JSON
 
-/// A snapshot's header (rule 26), one line:
+/// The first line of a snapshot (rule 26):
 /// ```
 /// {"snapshot":{"sum":"8 hex","format":1,"cluster":"32 hex","last":[term,index],
 /// "configuration":{"index":0,"members":{"voters":[1,2,3],"outgoing":[],"learners":[],"rising":[]}},
 /// "revision":9,"clusterTime":1234,"hash":"16 hex","keys":7,"bytes":1024,"leases":1,"answers":2,
 /// "history":{"events":2,"after":7,"eventsMax":100000,"bytesMax":67108864}}}
 /// ```
-/// The sum covers every byte after its closing quote up to the newline.
+/// The checksum covers every byte from its closing quote to the newline.
 public struct SnapshotHead: Hashable, Sendable {
     public let cluster: ClusterID
-    /// The last entry that the state holds.
+    /// The last entry that was applied to the state.
     public let last: EntryID
-    /// The membership in force there, a joint one too. Its index is at most `last.index`.
-    public let configuration: Configuration
-    /// The store's revision, from 1 on.
+    /// The membership in force at `last`, possibly a joint one. Its index is at most `last.index`.
+    public let configuration: ClusterConfiguration
+    /// The revision of the store, at least 1.
     public let revision: UInt64
     /// Cluster time in milliseconds.
     public let clusterTime: UInt64
-    /// The chain over all that was applied (rule 25).
+    /// The hash of all applied effects (rule 25).
     public let hash: UInt64
-    /// How many keys there are.
+    /// The number of keys.
     public let keys: UInt64
-    /// The bytes of all keys and values.
+    /// The total length of all keys and values.
     public let bytes: UInt64
-    /// How many leases there are.
+    /// The number of leases.
     public let leases: UInt64
-    /// How many answers are kept under idempotency keys; a backup has none.
+    /// The number of responses kept for idempotency keys; zero in a backup.
     public let answers: UInt64
-    /// Which events it has.
-    public let history: History
+    /// The events in the snapshot.
+    public let history: HistorySummary
 
-    /// The events that come last, and what bounds them.
-    public struct History: Hashable, Sendable {
-        /// How many there are.
+    /// The number of events in a snapshot, the revision before them, and the limits of the history.
+    public struct HistorySummary: Hashable, Sendable {
+        /// The number of events.
         public let events: UInt64
-        /// Every event after this revision is there; at most the store's.
+        /// The snapshot has every event after this revision, which is at most the store's.
         public let after: UInt64
-        /// So many events, and so many bytes of what they hold, are kept.
+        /// The maximum number of events in the history.
         public let eventsMax: UInt64
+        /// The maximum total size of the events.
         public let bytesMax: UInt64
 
-        public init(
-            events: UInt64, after: UInt64, eventsMax: UInt64 = 100_000, bytesMax: UInt64 = 64 << 20
-        ) {
+        public init(events: UInt64, after: UInt64, eventsMax: UInt64, bytesMax: UInt64) {
             self.events = events
             self.after = after
             self.eventsMax = eventsMax
@@ -53,18 +52,16 @@ public struct SnapshotHead: Hashable, Sendable {
         }
     }
 
-    /// The one format of today.
+    /// The current version of the format.
     public static let format: UInt64 = 1
-    /// The length of the line, at most: room for as many members as a membership may have.
+    /// The maximum length of the line. The largest membership fits.
     public static let lineBytesMax = 96 << 10
 
-    /// Without a history there are no events, and the usual bounds.
     public init(
-        cluster: ClusterID, last: EntryID, configuration: Configuration, revision: UInt64,
-        clusterTime: UInt64, hash: UInt64, keys: UInt64, bytes: UInt64, leases: UInt64 = 0,
-        answers: UInt64 = 0, history: History? = nil
+        cluster: ClusterID, last: EntryID, configuration: ClusterConfiguration, revision: UInt64,
+        clusterTime: UInt64, hash: UInt64, keys: UInt64, bytes: UInt64, leases: UInt64, answers: UInt64,
+        history: HistorySummary
     ) {
-        self.history = history ?? History(events: 0, after: revision)
         self.cluster = cluster
         self.last = last
         self.configuration = configuration
@@ -75,6 +72,7 @@ public struct SnapshotHead: Hashable, Sendable {
         self.bytes = bytes
         self.leases = leases
         self.answers = answers
+        self.history = history
     }
 
     /// Appends the line with its newline.
@@ -119,49 +117,49 @@ public struct SnapshotHead: Hashable, Sendable {
         out.append(0x0A)
     }
 
-    /// Reads and verifies a line, given without its newline.
+    /// Reads and verifies a line without its newline.
     ///
-    /// - Throws: `WireError`; `.format` only if a newer version wrote it.
+    /// - Throws: `WireError`; `.format` only if a newer version wrote the snapshot.
     public init(_ line: Span<UInt8>) throws(WireError) {
-        var form = Form(0..<line.count)
-        try form.takeSealed("{\"snapshot\":{\"sum\":\"", in: line)
-        try form.take(",\"format\":", in: line)
-        try form.checkFormat(Self.format, in: line)
-        try form.take(",\"cluster\":\"", in: line)
-        cluster = try form.cluster(in: line)
-        try form.take("\",\"last\":", in: line)
-        last = try form.entryID(in: line)
-        try form.take(",\"configuration\":{\"index\":", in: line)
-        let index = LogIndex(try form.number(in: line))
-        guard last.term > .zero, last.index > .zero, index <= last.index else { throw form.error(.order) }
-        try form.take(",\"members\":", in: line)
-        configuration = Configuration(index: index, membership: try form.membership(in: line))
-        try form.take("},\"revision\":", in: line)
-        revision = try form.number(from: 1, in: line)
-        try form.take(",\"clusterTime\":", in: line)
-        clusterTime = try form.number(in: line)
-        try form.take(",\"hash\":\"", in: line)
-        hash = try form.hexadecimal(digits: 16, in: line)
-        try form.take("\",\"keys\":", in: line)
-        keys = try form.number(in: line)
-        try form.take(",\"bytes\":", in: line)
-        bytes = try form.number(in: line)
-        try form.take(",\"leases\":", in: line)
-        leases = try form.number(in: line)
-        try form.take(",\"answers\":", in: line)
-        answers = try form.number(in: line)
-        try form.take(",\"history\":{\"events\":", in: line)
-        let events = try form.number(in: line)
-        try form.take(",\"after\":", in: line)
-        let after = try form.number(from: 1, in: line)
-        guard after <= revision else { throw form.error(.order) }
-        try form.take(",\"eventsMax\":", in: line)
-        let eventsMax = try form.number(from: 1, in: line)
-        try form.take(",\"bytesMax\":", in: line)
-        let bytesMax = try form.number(from: 1, in: line)
-        history = History(events: events, after: after, eventsMax: eventsMax, bytesMax: bytesMax)
-        try form.take("}}}", in: line)
-        guard form.isAtEnd else { throw form.error(.form) }
+        var reader = CanonicalReader(0..<line.count)
+        try reader.expectSealed("{\"snapshot\":{\"sum\":\"", in: line)
+        try reader.expect(",\"format\":", in: line)
+        try reader.checkFormat(Self.format, in: line)
+        try reader.expect(",\"cluster\":\"", in: line)
+        cluster = try reader.clusterID(in: line)
+        try reader.expect("\",\"last\":", in: line)
+        last = try reader.entryID(in: line)
+        try reader.expect(",\"configuration\":{\"index\":", in: line)
+        let index = LogIndex(try reader.number(in: line))
+        guard last.term > .zero, last.index > .zero, index <= last.index else { throw reader.error(.order) }
+        try reader.expect(",\"members\":", in: line)
+        configuration = ClusterConfiguration(index: index, membership: try reader.membership(in: line))
+        try reader.expect("},\"revision\":", in: line)
+        revision = try reader.number(from: 1, in: line)
+        try reader.expect(",\"clusterTime\":", in: line)
+        clusterTime = try reader.number(in: line)
+        try reader.expect(",\"hash\":\"", in: line)
+        hash = try reader.hexadecimal(digits: 16, in: line)
+        try reader.expect("\",\"keys\":", in: line)
+        keys = try reader.number(in: line)
+        try reader.expect(",\"bytes\":", in: line)
+        bytes = try reader.number(in: line)
+        try reader.expect(",\"leases\":", in: line)
+        leases = try reader.number(in: line)
+        try reader.expect(",\"answers\":", in: line)
+        answers = try reader.number(in: line)
+        try reader.expect(",\"history\":{\"events\":", in: line)
+        let events = try reader.number(in: line)
+        try reader.expect(",\"after\":", in: line)
+        let after = try reader.number(from: 1, in: line)
+        guard after <= revision else { throw reader.error(.order) }
+        try reader.expect(",\"eventsMax\":", in: line)
+        let eventsMax = try reader.number(from: 1, in: line)
+        try reader.expect(",\"bytesMax\":", in: line)
+        let bytesMax = try reader.number(from: 1, in: line)
+        history = HistorySummary(events: events, after: after, eventsMax: eventsMax, bytesMax: bytesMax)
+        try reader.expect("}}}", in: line)
+        guard reader.isAtEnd else { throw reader.error(.syntax) }
     }
 }
 

@@ -1,25 +1,28 @@
-// One of the two pages of the file `vote` (rule 9): term, vote and boot.
+// One of the two slots of the file `vote`: term, vote and incarnation (rule 9).
 public import Consensus
 internal import JSON
 
-/// A slot: `{"vote":{"sum":"8 hex","count":5,"term":3,"vote":2,"boot":7,"wiped":false}}` and a newline,
-/// padded to 4 KiB. The sum covers every byte after its closing quote up to the newline.
+/// One copy of the vote, which is one line:
+/// ```
+/// {"vote":{"sum":"8 hex","count":5,"term":3,"vote":2,"boot":7,"wiped":false}}
+/// ```
+/// It is padded to 4 KiB. The checksum covers every byte from its closing quote to the newline.
 public struct VoteSlot: Hashable, Sendable {
-    /// Rises with each write: of two valid slots, the one with the higher count holds.
+    /// Rises with each write. Of two valid slots, the one with the higher count applies.
     public let count: UInt64
     public let term: Term
-    /// Whom this node voted for in `term`.
+    /// The candidate that received this node's vote in `term`.
     public let vote: NodeID?
-    public let boot: Boot
-    /// Whether this node has lost what it voted before: it must not vote until it has joined anew.
-    public let isWiped: Bool
+    public let incarnation: Incarnation
+    /// Whether this node has lost its earlier votes. It must not vote until it has rejoined.
+    public let hasLostData: Bool
 
-    public init(count: UInt64, term: Term, vote: NodeID?, boot: Boot, isWiped: Bool) {
+    public init(count: UInt64, term: Term, vote: NodeID?, incarnation: Incarnation, hasLostData: Bool) {
         self.count = count
         self.term = term
         self.vote = vote
-        self.boot = boot
-        self.isWiped = isWiped
+        self.incarnation = incarnation
+        self.hasLostData = hasLostData
     }
 
     /// Appends one page.
@@ -34,8 +37,8 @@ public struct VoteSlot: Hashable, Sendable {
         out.append(literal: ",\"vote\":")
         if let vote { out.append(decimal: vote.rawValue) } else { out.append(literal: "null") }
         out.append(literal: ",\"boot\":")
-        out.append(decimal: boot.rawValue)
-        out.append(literal: isWiped ? ",\"wiped\":true}}" : ",\"wiped\":false}}")
+        out.append(decimal: incarnation.rawValue)
+        out.append(literal: hasLostData ? ",\"wiped\":true}}" : ",\"wiped\":false}}")
         out.seal(digits: digits)
         out.append(0x0A)
         out.pad(from: start)
@@ -43,14 +46,14 @@ public struct VoteSlot: Hashable, Sendable {
 
     /// Reads and verifies the page that begins at `start`.
     public init(_ bytes: Span<UInt8>, at start: Int) throws(WireError) {
-        var page = try Page("{\"vote\":{\"sum\":\"", bytes, at: start)
+        var page = try SealedPage("{\"vote\":{\"sum\":\"", bytes, at: start)
         count = try page.number(",\"count\":", in: bytes)
         term = Term(try page.number(",\"term\":", in: bytes))
-        try page.take(",\"vote\":", in: bytes)
-        vote = try page.form.numberOrNull(from: 1, in: bytes).map { NodeID($0) }
-        boot = Boot(try page.number(",\"boot\":", in: bytes))
-        try page.take(",\"wiped\":", in: bytes)
-        isWiped = try page.form.boolean(in: bytes)
+        try page.expect(",\"vote\":", in: bytes)
+        vote = try page.reader.numberOrNull(from: 1, in: bytes).map { NodeID($0) }
+        incarnation = Incarnation(try page.number(",\"boot\":", in: bytes))
+        try page.expect(",\"wiped\":", in: bytes)
+        hasLostData = try page.reader.boolean(in: bytes)
         try page.end("}}", in: bytes)
     }
 }

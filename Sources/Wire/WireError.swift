@@ -1,56 +1,57 @@
-// Why bytes from a disk or a peer were refused, and where.
+// The error for invalid bytes from a disk or a peer: problem and offset.
 
-/// Bytes that are not what they should be.
+/// Stored or received bytes that are invalid.
 public struct WireError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The place, counted from the beginning of the bytes that were given.
+    /// The offset of the problem in the bytes that were passed to the reader.
     public let offset: Int
-    public let problem: Problem
+    public let problem: WireProblem
 
-    public init(offset: Int, problem: Problem) {
+    public init(offset: Int, problem: WireProblem) {
         self.offset = offset
         self.problem = problem
-    }
-
-    public enum Problem: Hashable, Sendable {
-        /// Not the exact form that is written here: an unknown, missing, repeated or misplaced name, spacing.
-        case form
-        /// The bytes end in the middle.
-        case end
-        /// Not a plain integer from 0 to 2^53−1, or from 1 where 0 has no meaning.
-        case number
-        /// The checksum is not that of the bytes.
-        case checksum
-        /// Not spaces and a newline up to the next boundary of 4 KiB.
-        case padding
-        /// An entry is not the one that the header announced.
-        case entry
-        /// Entries are missing, or more follow than were announced.
-        case count
-        /// Terms that do not rise as those of a log do.
-        case order
-        /// More than may come in one message.
-        case limit
-        /// A format that this version does not know.
-        case format
     }
 
     public var description: String { "\(problem.message) at byte \(offset)" }
 }
 
-extension WireError.Problem {
-    /// For people: what is wrong.
+/// The reason why stored or received bytes are invalid.
+public enum WireProblem: Hashable, Sendable {
+    /// Not the exact form: an unknown, missing, repeated or misplaced name, or extra space.
+    case syntax
+    /// The bytes end too early.
+    case end
+    /// Not a plain integer from 0 to 2^53−1, or 0 where the minimum is 1.
+    case number
+    /// The checksum does not match.
+    case checksum
+    /// The padding is not spaces and a newline up to the next 4 KiB boundary.
+    case padding
+    /// An entry does not have the index or term that the header announced.
+    case entry
+    /// The number of entries or bytes differs from the announced one.
+    case count
+    /// The values contradict each other: decreasing terms, unsorted ids, an index without a term.
+    case order
+    /// More entries, terms, members or bytes than the limit.
+    case limit
+    /// A newer version of rast wrote the bytes.
+    case format
+}
+
+extension WireProblem {
+    /// A text for people.
     public var message: StaticString {
         switch self {
-        case .form: "not in the expected form"
+        case .syntax: "not in the expected form"
         case .end: "ends too early"
-        case .number: "not an integer from 0 to 9007199254740991 that is allowed here"
+        case .number: "not an allowed integer from 0 to 9007199254740991"
         case .checksum: "the checksum does not match"
         case .padding: "not padded with spaces and a newline"
-        case .entry: "not the entry that was announced"
-        case .count: "not as many entries as were announced"
-        case .order: "terms do not rise"
-        case .limit: "too many entries in one message"
-        case .format: "written in a newer format"
+        case .entry: "not the announced entry"
+        case .count: "not the announced number of entries or bytes"
+        case .order: "terms or ids are out of order"
+        case .limit: "more than the limit for one message"
+        case .format: "written by a newer version"
         }
     }
 }

@@ -1,8 +1,8 @@
-// How far `rast bench` is: one line on a terminal, and nothing at all where standard error is none.
+// The progress line of `rast bench` on standard error, if that is a terminal.
 internal import Glibc
 internal import Load
 
-/// One line on standard error, written anew a few times a second.
+/// A progress line, redrawn five times per second.
 struct BenchProgress {
     private let plan: LoadPlan
     private let isTerminal = isatty(2) == 1
@@ -10,20 +10,20 @@ struct BenchProgress {
 
     init(_ plan: LoadPlan) { self.plan = plan }
 
-    /// `what`: what is being done, where it is not the measurement.
+    /// Shows the progress of loading keys, or of the measurement.
     mutating func show(_ progress: LoadProgress, loadingKeys: Bool) {
         let now = ContinuousClock.now
         guard isTerminal, now >= next else { return }
         next = now.advanced(by: .milliseconds(200))
-        write("\r\u{1B}[K" + cut(loadingKeys ? keys(progress) : figures(progress)))
+        writeText("\r\u{1B}[K" + cut(loadingKeys ? keys(progress) : figures(progress)), to: STDERR_FILENO)
     }
 
     mutating func show(_ text: String) {
-        if isTerminal { write("\r\u{1B}[K" + cut(text)) }
+        if isTerminal { writeText("\r\u{1B}[K" + cut(text), to: STDERR_FILENO) }
     }
 
-    /// Takes the line away.
-    func clear() { if isTerminal { write("\r\u{1B}[K") } }
+    /// Removes the line.
+    func clear() { if isTerminal { writeText("\r\u{1B}[K", to: STDERR_FILENO) } }
 
     private func keys(_ progress: LoadProgress) -> String {
         "writing keys: \(grouped(progress.answered)) of \(grouped(UInt64(plan.keys)))"
@@ -36,19 +36,14 @@ struct BenchProgress {
         var line = "\(tenths / 10).\(tenths % 10) of \(whole) s  \(grouped(UInt64(progress.rate)))/s"
         if progress.answered > 0 { line += "  p50 \(duration(progress.p50))  p99 \(duration(progress.p99))" }
         line += "  \(grouped(progress.failed)) failed"
-        if progress.behind > 0 { line += "  \(grouped(progress.behind)) behind" }
+        if progress.overdue > 0 { line += "  \(grouped(progress.overdue)) behind" }
         return line
     }
 
-    /// A line that does not fit would not be taken away whole.
+    /// Cuts the line to the width of the terminal, because only a single line can be removed.
     private func cut(_ text: String) -> String {
         var size = winsize()
         let isKnown = ioctl(2, UInt(TIOCGWINSZ), &size) == 0 && size.ws_col > 0
         return String(text.prefix(isKnown ? Int(size.ws_col) - 1 : 79))
-    }
-
-    private func write(_ text: String) {
-        var text = text
-        text.withUTF8 { _ = Glibc.write(2, $0.baseAddress, $0.count) }
     }
 }

@@ -1,12 +1,14 @@
-// What `rast bench` found, as a table for people or as one JSON object.
+// The results of `rast bench`, as a table or as JSON.
 internal import Client
 internal import Load
 
-/// The figures of one run.
+/// The results of one run.
 struct BenchReport {
     let plan: LoadPlan
-    let tally: Tally
+    let statistics: LoadStatistics
     let leader: String
+    /// The node that forwarded the writes, if the client could not reach the leader.
+    let forwarder: String?
     let isInterrupted: Bool
 
     private static let percentiles: [(title: String, name: String, percent: Double)] = [
@@ -14,15 +16,15 @@ struct BenchReport {
         ("p99.99", "p9999", 99.99),
     ]
 
-    private var seconds: Double { Double(tally.nanoseconds) / 1e9 }
-    private var hasOtherLeader: Bool { !tally.leader.isEmpty && tally.leader != leader }
+    private var seconds: Double { Double(statistics.nanoseconds) / 1e9 }
+    private var hasOtherLeader: Bool { !statistics.leader.isEmpty && statistics.leader != leader }
     private func rate(_ count: UInt64) -> Double { seconds > 0 ? Double(count) / seconds : 0 }
 
     private var kinds: [(name: String, latencies: LatencyHistogram)] {
         var kinds: [(name: String, latencies: LatencyHistogram)] = []
-        if plan.reads > 0 { kinds.append(("reads", tally.reads)) }
-        if plan.reads < 1 { kinds.append(("writes", tally.writes)) }
-        if kinds.count > 1 { kinds.append(("all", tally.all)) }
+        if plan.reads > 0 { kinds.append(("reads", statistics.reads)) }
+        if plan.reads < 1 { kinds.append(("writes", statistics.writes)) }
+        if kinds.count > 1 { kinds.append(("all", statistics.all)) }
         return kinds
     }
 
@@ -32,14 +34,14 @@ struct BenchReport {
         var lines = [heading, ""]
         lines += table
         lines.append("")
-        lines += troubles
-        if tally.unsent > 0 {
+        lines += errors
+        if statistics.unsent > 0 {
             lines.append(
-                "never sent: \(grouped(tally.unsent)) requests that were due: the rate is too high."
+                "never sent: \(grouped(statistics.unsent)) requests that were due: the rate is too high."
             )
         }
         if isInterrupted { lines.append("ended early, by a signal.") }
-        if tally.answered > 0 { lines.append("processor time of this client: \(processor)") }
+        if statistics.answered > 0 { lines.append("processor time of this client: \(processor)") }
         return lines.joined(separator: "\n")
     }
 
@@ -56,8 +58,8 @@ struct BenchReport {
             + "over \(plan.connections) connections\(depth)"
         let second =
             "\(grouped(UInt64(plan.keys))) keys (\(plan.distribution.rawValue)) with \(plan.valueBytes) "
-            + "bytes each; leader \(leader)"
-            + (hasOtherLeader ? ", at the end \(tally.leader)" : "")
+            + "bytes each; leader \(leader)" + (forwarder.map { " through \($0)" } ?? "")
+            + (hasOtherLeader ? ", at the end \(statistics.leader)" : "")
         return "\(first)\n\(second)"
     }
 
@@ -80,25 +82,27 @@ struct BenchReport {
         }
     }
 
-    private var troubles: [String] {
-        let requests = tally.answered + tally.failed
-        if tally.troubles.isEmpty { return ["errors: none"] }
-        let share = requests > 0 ? Double(tally.failed) / Double(requests) * 100 : 0
+    private var errors: [String] {
+        let requests = statistics.answered + statistics.failed
+        if statistics.errors.isEmpty { return ["errors: none"] }
+        let share = requests > 0 ? Double(statistics.failed) / Double(requests) * 100 : 0
         let head =
-            "errors: \(grouped(tally.failed)) of \(grouped(requests)) requests"
-            + (tally.failed > 0 ? " (\(decimal(share, digits: 2)) %)" : "")
+            "errors: \(grouped(statistics.failed)) of \(grouped(requests)) requests"
+            + (statistics.failed > 0 ? " (\(decimal(share, digits: 2)) %)" : "")
         return [head]
-            + tally.troubles.sorted { $0.count > $1.count }.map { row in
-                let what = row.trouble.detail == nil ? "" : " (connections, not requests)"
-                return "  \(grouped(row.count))  \(row.trouble.sentence)\(what)"
+            + statistics.errors.sorted { $0.count > $1.count }.map { row in
+                let what = row.error.detail == nil ? "" : " (connections, not requests)"
+                return "  \(grouped(row.count))  \(row.error.sentence)\(what)"
             }
     }
 
     private var processorMicroseconds: Double {
-        Double(tally.processorNanoseconds) / 1e3 / Double(max(1, tally.answered + tally.failed))
+        Double(statistics.processorNanoseconds) / 1e3
+            / Double(max(1, statistics.answered + statistics.failed))
     }
     private var cores: Double {
-        tally.nanoseconds > 0 ? Double(tally.processorNanoseconds) / Double(tally.nanoseconds) : 0
+        statistics.nanoseconds > 0
+            ? Double(statistics.processorNanoseconds) / Double(statistics.nanoseconds) : 0
     }
 
     private var processor: String {
@@ -119,22 +123,22 @@ struct BenchReport {
             "\"distribution\":\"\(plan.distribution.rawValue)\"",
             "\"readShare\":\(decimal(plan.reads, digits: 4))",
             "\"consistency\":\"\(plan.isLocal ? "local" : "linearizable")\"",
-            "\"readFrom\":\"\(plan.readers.rawValue)\"",
+            "\"readFrom\":\"\(plan.readTargets.rawValue)\"",
             "\"leader\":\(string(leader))",
-            "\"leaderAtEnd\":\(string(hasOtherLeader ? tally.leader : leader))",
-            "\"interrupted\":\(isInterrupted)",
+            "\"leaderAtEnd\":\(string(hasOtherLeader ? statistics.leader : leader))",
+            "\"forwarder\":\(forwarder.map(string) ?? "null")", "\"interrupted\":\(isInterrupted)",
             "\"seconds\":\(decimal(seconds, digits: 3))",
-            "\"requests\":\(tally.answered + tally.failed)", "\"failed\":\(tally.failed)",
-            "\"unsent\":\(tally.unsent)",
+            "\"requests\":\(statistics.answered + statistics.failed)", "\"failed\":\(statistics.failed)",
+            "\"unsent\":\(statistics.unsent)",
         ]
-        members += figures(tally.all)
+        members += figures(statistics.all)
         for (name, latencies) in kinds where name != "all" {
             members.append("\"\(name)\":{\(figures(latencies).joined(separator: ","))}")
         }
-        let errors = tally.troubles.map { row in
-            let status = row.trouble.status.map { ",\"status\":\($0)" } ?? ""
-            let detail = row.trouble.detail.map { ",\"detail\":\(string($0))" } ?? ""
-            return "{\"code\":\(string(row.trouble.code))\(status)\(detail),\"count\":\(row.count)}"
+        let errors = statistics.errors.map { row in
+            let status = row.error.status.map { ",\"status\":\($0)" } ?? ""
+            let detail = row.error.detail.map { ",\"detail\":\(string($0))" } ?? ""
+            return "{\"code\":\(string(row.error.code))\(status)\(detail),\"count\":\(row.count)}"
         }
         members.append("\"errors\":[\(errors.joined(separator: ","))]")
         members.append(
@@ -160,7 +164,7 @@ struct BenchReport {
     private func string(_ text: String) -> String { String(decoding: jsonString(text), as: UTF8.self) }
 }
 
-/// A number with so many decimals, without zeros at its end.
+/// A number with at most `digits` decimals, without trailing zeros.
 func decimal(_ number: Double, digits: Int) -> String {
     guard number.isFinite, abs(number) < 1e15 else { return "0" }
     let scale = (0..<digits).reduce(1) { scale, _ in scale * 10 }
@@ -174,21 +178,21 @@ func decimal(_ number: Double, digits: Int) -> String {
 /// `1234567` as `1,234,567`.
 func grouped(_ number: UInt64) -> String {
     var text = ""
-    for (place, digit) in String(number).reversed().enumerated() {
-        if place > 0 && place % 3 == 0 { text.append(",") }
+    for (index, digit) in String(number).reversed().enumerated() {
+        if index > 0 && index % 3 == 0 { text.append(",") }
         text.append(digit)
     }
     return String(text.reversed())
 }
 
-/// A time with three digits, as people read it: `812 µs`, `3.21 ms`, `1.07 s`.
+/// A duration with three significant digits: `812 µs`, `3.21 ms`, `1.07 s`.
 func duration(_ nanoseconds: UInt64) -> String {
     let (number, unit) =
         nanoseconds < 999_500
         ? (Double(nanoseconds) / 1e3, "µs")
         : nanoseconds < 999_500_000
             ? (Double(nanoseconds) / 1e6, "ms") : (Double(nanoseconds) / 1e9, "s")
-    // Three digits, zeros among them: columns of figures are read by their lengths.
+    // Keep trailing zeros, so that columns line up.
     let digits = number < 9.995 ? 2 : number < 99.95 ? 1 : 0
     let scaled = Int((number * (digits == 2 ? 100 : digits == 1 ? 10 : 1)).rounded())
     switch digits {

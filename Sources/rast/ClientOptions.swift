@@ -1,31 +1,31 @@
-// What the client commands share: which cluster, how long, in which form, and what failures exit with.
+// Options and functions that the client commands share: endpoints, timeout, output, errors.
 internal import ArgumentParser
 internal import Client
 internal import Consensus
 internal import Glibc
 internal import Server
 
-/// Which cluster is asked, and for how long.
+/// The options that select a cluster.
 struct ClientOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The cluster's nodes, any or all of them; else RAST_ENDPOINTS, else \(Self.endpointDefault).",
+            "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(Self.endpointDefault)).",
             valueName: "url,url"))
     var endpoints: String?
-    @Option(help: ArgumentHelp("How long to try, over all nodes and retries.", valueName: "time"))
+    @Option(help: ArgumentHelp("The time limit, with all retries.", valueName: "time"))
     var timeout = "5s"
 
     static let endpointDefault = "http://127.0.0.1:8001"
 
-    func cluster() throws(UsageError) -> Cluster {
-        Cluster(try Self.places(endpoints), timeoutNanoseconds: try Self.nanoseconds(timeout))
+    func client() throws(UsageError) -> ClusterClient {
+        ClusterClient(try Self.parseEndpoints(endpoints), timeoutNanoseconds: try Self.nanoseconds(timeout))
     }
 
-    /// The endpoints by flag, before environment, before default.
-    static func places(_ flag: String?) throws(UsageError) -> [Endpoint] {
+    /// The endpoints from the option, or else the environment, or else the default.
+    static func parseEndpoints(_ flag: String?) throws(UsageError) -> [Endpoint] {
         let variable = getenv("RAST_ENDPOINTS").map { String(cString: $0) }
         let text = flag ?? variable.flatMap { $0.isEmpty ? nil : $0 } ?? endpointDefault
-        do throws(Endpoint.Flaw) {
+        do throws(Endpoint.InvalidURL) {
             return try Endpoint.list(text)
         } catch {
             throw UsageError("\(flag != nil ? "--endpoints" : "RAST_ENDPOINTS") expects \(error).")
@@ -41,49 +41,55 @@ struct ClientOptions: ParsableArguments {
     }
 }
 
-/// How an answer is printed.
-enum OutputForm: String, ExpressibleByArgument, CaseIterable {
+/// Which state a read may return.
+enum ConsistencyOption: String, ExpressibleByArgument, CaseIterable {
+    case linearizable, local
+}
+
+/// The format of a command's output.
+enum OutputFormat: String, ExpressibleByArgument, CaseIterable {
     case text, json
 }
 
-/// What a command that asks the cluster does around its call.
+// Requests and errors of client commands.
 extension ParsableCommand {
-    /// Makes the call; a failure is told in one line and becomes the exit status.
-    func ask(_ cluster: inout Cluster, _ call: Call) throws -> Response {
-        do throws(CallFailure) {
-            return try cluster.call(call)
+    /// Sends a request. A failure is printed and thrown as an exit status.
+    func send(_ request: ClientRequest, with client: inout ClusterClient) throws -> ClientResponse {
+        do throws(ClientError) {
+            return try client.send(request)
         } catch {
-            complain(error.description)
+            printError(error.description)
             throw ExitCode(error.exitStatus)
         }
     }
 
-    /// A refusal that no other node would take back: told, with exit status 1.
+    /// Prints an error, and returns exit status 1.
     func failed(_ text: String) -> ExitCode {
-        complain(text)
+        printError(text)
         return ExitCode(1)
     }
 
-    /// As ``failed(_:)``, with what the node said.
-    func refused(_ response: Response) -> ExitCode {
-        failed("\(response.endpoint): \(response.trouble)")
+    /// Prints an error response, and returns exit status 1.
+    func refused(_ response: ClientResponse) -> ExitCode {
+        failed("\(response.endpoint): \(response.errorText)")
     }
 }
 
 /// The bytes of an argument.
 ///
-/// The parser repairs what is not UTF-8, so such an argument would silently become another one.
+/// The parser replaces invalid UTF-8, which would silently change the argument. So invalid UTF-8 is an error.
 func argumentBytes(_ text: String, _ what: String) throws(UsageError) -> [UInt8] {
-    for place in 1..<max(1, Int(CommandLine.argc)) {
-        guard let start = CommandLine.unsafeArgv[place], String(validatingCString: start) == nil,
+    let text = CommandLineWords.unmarked(text)
+    for index in 1..<max(1, Int(CommandLine.argc)) {
+        guard let start = CommandLine.unsafeArgv[index], String(validatingCString: start) == nil,
             String(cString: start).hasSuffix(text)
         else { continue }
-        throw UsageError("\(what) is not UTF-8; a value of any bytes is read from standard input.")
+        throw UsageError("\(what) is not UTF-8. Pass other bytes as a value on standard input.")
     }
     return Array(text.utf8)
 }
 
-/// The key that an argument names.
+/// The key in an argument.
 func keyBytes(_ text: String) throws(UsageError) -> [UInt8] {
     guard !text.isEmpty else { throw UsageError("KEY expects at least one byte.") }
     let bytes = try argumentBytes(text, "KEY")
@@ -93,12 +99,37 @@ func keyBytes(_ text: String) throws(UsageError) -> [UInt8] {
     return bytes
 }
 
-/// A key as it is named in messages.
+/// A key in quotes, for messages.
 func quoted(_ key: [UInt8]) -> String { "\"\(printable(key, charactersMax: 100))\"" }
 
-/// Writes all bytes to standard output. A reader that has gone ends the process, as it ends any other
-/// program.
-func put(_ bytes: [UInt8]) throws {
+/// A number of keys in words.
+func keyCount(_ count: some BinaryInteger) -> String { count == 1 ? "1 key" : "\(count) keys" }
+
+/// Quotes a word for a shell, if it needs that.
+func shellWord(_ text: String) -> String {
+    let isPlain = text.utf8.allSatisfy { byte in
+        switch byte {
+        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
+            UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "/"), UInt8(ascii: "."),
+            UInt8(ascii: "_"), UInt8(ascii: "-"), UInt8(ascii: ":"), UInt8(ascii: "+"):
+            true
+        default: false
+        }
+    }
+    return isPlain && !text.isEmpty ? text : "'\(text.replacing("'", with: "'\\''"))'"
+}
+
+/// The first 60 characters of an entry's value, on one line.
+func preview(of entry: JSONValue) -> String {
+    if entry["encoding"]?.string == "base64" {
+        guard let bytes = entry["value"]?.base64 else { return "" }
+        return "<\(bytes.count) bytes, not text>"
+    }
+    return printable(entry["value"]?.bytes ?? [], charactersMax: 60)
+}
+
+/// Writes all bytes to standard output. SIGPIPE ends the process if the reader has gone.
+func writeOutput(_ bytes: [UInt8]) throws {
     var done = 0
     while done < bytes.count {
         let count = bytes.withUnsafeBytes { write(1, $0.baseAddress.map { $0 + done }, $0.count - done) }
@@ -111,19 +142,32 @@ func put(_ bytes: [UInt8]) throws {
 }
 
 /// Writes a line to standard output.
-func putLine(_ text: String) throws { try put(Array(text.utf8) + [0x0A]) }
+func writeLine(_ text: String) throws { try writeOutput(Array(text.utf8) + [0x0A]) }
 
 /// All of standard input.
-func standardInput() throws -> [UInt8] {
+func standardInput() throws(StartFailure) -> [UInt8] { try contents(of: 0, "Standard input") }
+
+/// All of a file. `-` is standard input.
+func fileContents(_ path: String) throws(StartFailure) -> [UInt8] {
+    if path == "-" { return try standardInput() }
+    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+    guard descriptor >= 0 else {
+        throw StartFailure("Cannot read \(path): \(String(cString: strerror(errno))).")
+    }
+    defer { _ = close(descriptor) }
+    return try contents(of: descriptor, "Cannot read \(path)")
+}
+
+private func contents(of descriptor: Int32, _ what: String) throws(StartFailure) -> [UInt8] {
     var bytes: [UInt8] = []
     var buffer = [UInt8](repeating: 0, count: 64 << 10)
     while true {
-        let count = read(0, &buffer, buffer.count)
+        let count = read(descriptor, &buffer, buffer.count)
         if count == 0 { return bytes }
         if count > 0 {
             bytes += buffer[..<count]
         } else if errno != EINTR {
-            throw StartFailure("Standard input: \(String(cString: strerror(errno))).")
+            throw StartFailure("\(what): \(String(cString: strerror(errno))).")
         }
     }
 }

@@ -1,273 +1,285 @@
-// One contender for a lock: its lease, its place in the queue, and the command that runs while it holds.
+// Acquires and keeps a lock with a lease and a queue (Interface §4).
 internal import Client
 internal import Glibc
 internal import Network
 internal import Server
 
-/// Takes a lock and keeps it.
+/// The times of a lock's lease, in nanoseconds.
+struct LeaseTerm {
+    let ttlMilliseconds: UInt64
+    var ttl: UInt64 { ttlMilliseconds * 1_000_000 }
+    /// The time between keepalives: while a client waits, and while it holds the lock.
+    var waitingInterval: UInt64 { ttl / 3 }
+    var holdingInterval: UInt64 { ttl / 6 }
+    /// How long before the end of the lease the command gets SIGTERM, so that it has ended by then.
+    var grace: UInt64 { min(ttl / 4, 10_000_000_000) }
+    /// How long before the end of the lease the rest of the processes get SIGKILL.
+    var killMargin: UInt64 { ttl / 20 }
+}
+
+/// A client that acquires a lock and keeps it alive.
 ///
-/// Each contender has a lease, and under it a key in a queue; who was there first, by the revision at which
-/// its key came to be, takes the lock's own key. Each waits for the one before it alone, so that a lock that
-/// is given back wakes one of them. When a lease ends, its place in the queue and its lock end at one
-/// revision.
+/// Each client creates a key in a queue, with its own lease. The client whose queue key has the lowest
+/// created revision creates the lock's key. The others each wait for their predecessor only, so a released
+/// lock wakes one client. The lock's key has the same lease, so both keys disappear at one revision when the
+/// lease ends.
 struct LockHolder: ~Copyable {
-    private var cluster: Cluster
+    private var client: ClusterClient
     private let key: [UInt8]
     private let queue: [UInt8]
-    private let ttlMilliseconds: UInt64
-    private let signals: SignalInbox
-    private var lease: String?
-    /// The lease lives until then at least, by this process's clock: counted from when the last keepalive
-    /// that was answered was sent.
-    private var aliveUntil: UInt64 = 0
-    /// The revision at which the lock's key came to be ours.
+    let term: LeaseTerm
+    let signals: SignalInbox
+    /// Nil if this is the only process of `rast lock`.
+    let parent: ParentProcess?
+    /// Nil after the lease has ended, because its id can be reused.
+    private(set) var lease: String?
+    /// The lease is valid at least until this time of ``bootNanoseconds()``. It counts from the sending of
+    /// the last keepalive that succeeded.
+    private(set) var leaseValidUntil: UInt64 = 0
+    /// The revision at which this client created the lock's key.
     private var held: UInt64?
 
     init(
-        _ cluster: Cluster, key: [UInt8], queue: [UInt8], ttlMilliseconds: UInt64,
-        signals: consuming SignalInbox
+        _ client: ClusterClient, key: [UInt8], queue: [UInt8], _ term: LeaseTerm,
+        signals: consuming SignalInbox, parent: ParentProcess?
     ) {
-        self.cluster = cluster
+        self.client = client
         self.key = key
         self.queue = queue
-        self.ttlMilliseconds = ttlMilliseconds
+        self.term = term
         self.signals = signals
+        self.parent = parent
     }
 
-    private var ttl: UInt64 { ttlMilliseconds * 1_000_000 }
+    /// The lease has ended on the server.
+    struct LeaseEnded: Error {}
 
-    /// A key that has to go before it is our turn, as it was last seen.
-    private struct Obstacle {
+    /// A key that must be deleted before this client can get the lock.
+    private struct Predecessor {
         let key: [UInt8]
-        /// The revision at which it came to be: a later one of its name is another. Nil: any.
+        /// The revision at which the key was created, which identifies it. Nil matches any.
         let created: UInt64?
-        /// The store's revision at which it was seen: if it goes after that, a wait that begins there tells.
+        /// The store's revision when the key was last seen. A long poll from here notices its deletion.
         var seen: UInt64
     }
 
-    private enum Attempt {
+    private enum PutResult {
         case done(revision: UInt64)
-        /// It is there already, at this revision of the store.
+        /// The key exists already, at this revision of the store.
         case refused(at: UInt64)
+        case leaseEnded
     }
 
-    /// The revision of the lock; nil: somebody else held it for longer than `patience`, in nanoseconds.
+    /// Waits for the lock.
     ///
-    /// The queue is read at first, and again whenever the one before us has gone: that may have given up,
-    /// with others before it.
-    mutating func take(within patience: UInt64?) throws -> UInt64? {
-        let start = monotonicNanoseconds()
-        func left() -> UInt64 { patience.map { $0 - min($0, monotonicNanoseconds() - start) } ?? .max }
-        let place = try enqueue()
-        var before = try predecessor(of: place)
+    /// A client whose lease ends while it waits, as after a suspend of its machine, joins the queue again.
+    ///
+    /// - Parameter timeout: nanoseconds to wait; nil waits forever.
+    /// - Returns: the lock's revision; nil after the timeout.
+    /// - Throws: `LockError` after a signal, and `ClientError` if no node answers.
+    mutating func acquire(within timeout: UInt64?) throws -> UInt64? {
+        let start = bootNanoseconds()
         while true {
-            if let signal = signals.next() { throw LockLost(reason: "stopped", status: 128 + signal) }
-            if before == nil {
+            do {
+                return try waitInQueue(from: start, within: timeout)
+            } catch is LeaseEnded {
+                lease = nil
+            }
+        }
+    }
+
+    /// After the predecessor's key has gone, the queue is read again, because the predecessor may have given
+    /// up while others are still before it.
+    private mutating func waitInQueue(from start: UInt64, within timeout: UInt64?) throws -> UInt64? {
+        func left() -> UInt64 { timeout.map { $0 - min($0, bootNanoseconds() - start) } ?? .max }
+        let queueRevision = try enqueue()
+        var predecessor = try findPredecessor(of: queueRevision)
+        while true {
+            try checkSignals()
+            if predecessor == nil {
                 switch try put(key) {
                 case .done(let revision):
                     held = revision
                     return revision
-                // By somebody who was not in the queue.
-                case .refused(let revision): before = Obstacle(key: key, created: nil, seen: revision)
+                // A client outside the queue holds the lock.
+                case .refused(let revision): predecessor = Predecessor(key: key, created: nil, seen: revision)
+                case .leaseEnded: throw LeaseEnded()
                 }
             }
-            let patience = left()
-            if patience == 0 { return nil }
-            if let obstacle = before {
-                before = try look(again: obstacle, within: patience)
-                if before == nil, obstacle.key != key { before = try predecessor(of: place) }
+            let timeout = left()
+            if timeout == 0 { return nil }
+            if let awaited = predecessor {
+                predecessor = try waitForDeletion(of: awaited, within: timeout)
+                if predecessor == nil, awaited.key != key {
+                    predecessor = try findPredecessor(of: queueRevision)
+                }
             }
             try keepAlive()
         }
     }
 
-    /// The revision at which our key in the queue came to be.
-    private mutating func enqueue() throws -> UInt64 {
-        let sent = monotonicNanoseconds()
-        var call = Call(.post, path: "/leases")
-        call.content = Array("{\"ttl\":\"\(ttlMilliseconds)ms\"}".utf8)
-        call.tellsTimeout = true
-        call.giveName()
-        let granted = try cluster.call(call)
-        guard granted.isSuccess, let id = Document(granted.content)?["id"]?.string else {
-            throw LockLost(reason: "\(granted.endpoint): \(granted.trouble)")
+    /// Throws if the user ends the wait, or has killed the other process.
+    private func checkSignals() throws(LockError) {
+        while let signal = signals.next() {
+            if signal != SIGCHLD { throw LockError(reason: "stopped", status: 128 + signal) }
         }
-        lease = id
-        aliveUntil = sent + ttl
-        guard case .done(let place) = try put(queue + Array(id.utf8)) else {
-            throw LockLost(reason: "the place in the lock's queue is taken")
-        }
-        return place
+        if parent?.hasEnded == true { throw .abandoned }
     }
 
-    /// Puts a key that is absent under our lease.
-    private mutating func put(_ key: [UInt8]) throws -> Attempt {
-        var call = Call(.put, path: keyPath(key))
-        appendParameter("lease", Array((lease ?? "").utf8), to: &call.query)
-        call.fields.append(Call.Field("If-None-Match", [UInt8(ascii: "*")]))
-        call.content = Array("\(getpid())".utf8)
-        call.tellsTimeout = true
-        call.giveName()
-        let response = try cluster.call(call)
+    /// Creates a lease, and a queue key with it. Returns the revision of the queue key.
+    private mutating func enqueue() throws -> UInt64 {
+        while true {
+            try checkSignals()
+            let id = try grant()
+            switch try put(queue + Array(id.utf8)) {
+            case .done(let queueRevision): return queueRevision
+            case .refused: throw LockError(reason: "the queue key exists already")
+            // A retried request returns the same lease, which may have ended meanwhile.
+            case .leaseEnded: continue
+            }
+        }
+    }
+
+    /// Creates a lease, and returns its id.
+    private mutating func grant() throws -> String {
+        let sent = bootNanoseconds()
+        var request = ClientRequest(.post, path: "/leases")
+        request.body = Array("{\"ttl\":\"\(term.ttlMilliseconds)ms\"}".utf8)
+        request.sendsTimeout = true
+        request.addIdempotencyKey()
+        let granted = try client.send(request)
+        guard granted.isSuccess, let id = JSONValue(granted.body)?["id"]?.string else {
+            throw LockError(reason: "\(granted.endpoint): \(granted.errorText)")
+        }
+        lease = id
+        leaseValidUntil = sent + term.ttl
+        return id
+    }
+
+    /// Creates a key with this client's lease.
+    private mutating func put(_ key: [UInt8]) throws -> PutResult {
+        var request = ClientRequest(.put, path: keyPath(key))
+        appendParameter("lease", Array((lease ?? "").utf8), to: &request.query)
+        request.headers.append(ClientRequest.Header("If-None-Match", [UInt8(ascii: "*")]))
+        request.body = Array("\(getpid())".utf8)
+        request.sendsTimeout = true
+        request.addIdempotencyKey()
+        let response = try client.send(request)
         if response.status == 412 { return .refused(at: response.number("Rast-Revision") ?? 0) }
-        if response.status == 409 { throw LockLost(reason: "the lease has ended: the lock is lost.") }
-        guard response.isSuccess, let revision = Document(response.content)?["revision"]?.number else {
-            throw LockLost(reason: "\(response.endpoint): \(response.trouble)")
+        if response.status == 409 {
+            lease = nil
+            return .leaseEnded
+        }
+        guard response.isSuccess, let revision = JSONValue(response.body)?["revision"]?.number else {
+            throw LockError(reason: "\(response.endpoint): \(response.errorText)")
         }
         return .done(revision: revision)
     }
 
-    /// The key in the queue that came to be last before ours.
-    private mutating func predecessor(of place: UInt64) throws -> Obstacle? {
-        var before: Obstacle?
+    /// The queue key with the highest created revision below `queueRevision`.
+    private mutating func findPredecessor(of queueRevision: UInt64) throws -> Predecessor? {
+        var predecessor: Predecessor?
         var cursor: [UInt8]?
         repeat {
-            var call = Call(.get, path: "/kv")
-            appendParameter("prefix", queue, to: &call.query)
-            appendParameter("keys", to: &call.query)
-            if let cursor { appendParameter("cursor", cursor, to: &call.query) }
-            let page = try cluster.call(call)
-            guard page.isSuccess, let document = Document(page.content),
+            var request = ClientRequest(.get, path: "/kv")
+            appendParameter("prefix", queue, to: &request.query)
+            appendParameter("keys", to: &request.query)
+            if let cursor { appendParameter("cursor", cursor, to: &request.query) }
+            let page = try client.send(request)
+            guard page.isSuccess, let document = JSONValue(page.body),
                 let revision = document["revision"]?.number
             else {
-                throw LockLost(reason: "\(page.endpoint): \(page.trouble)")
+                throw LockError(reason: "\(page.endpoint): \(page.errorText)")
             }
             for entry in document["entries"]?.elements ?? [] {
-                // A lock's name may begin with another's and a slash: what follows here is only an id.
+                // Skip the queue of a lock whose name starts with this one and a slash: only lease ids follow
+                // here.
                 guard let name = entry["key"]?.bytes, let created = entry["createdRevision"]?.number,
-                    created < place, name.dropFirst(queue.count).allSatisfy({ $0 &- 0x30 < 10 })
+                    created < queueRevision, name.dropFirst(queue.count).allSatisfy({ $0 &- 0x30 < 10 })
                 else { continue }
-                if created > before?.created ?? 0 {
-                    before = Obstacle(key: name, created: created, seen: revision)
+                if created > predecessor?.created ?? 0 {
+                    predecessor = Predecessor(key: name, created: created, seen: revision)
                 }
             }
             cursor = document["next"]?.bytes
         } while cursor != nil
-        return before
+        return predecessor
     }
 
-    /// Until the key has gone (the answer is nil), or it is time to look after signals and the lease, or the
-    /// `patience` is over.
-    private mutating func look(again obstacle: Obstacle, within patience: UInt64) throws -> Obstacle? {
-        var call = Call(.get, path: keyPath(obstacle.key))
-        appendParameter("after", Array("\(obstacle.seen)".utf8), to: &call.query)
-        call.waitNanoseconds = max(1_000_000, min(ttl / 4, 1_000_000_000, patience))
-        let look = try cluster.call(call)
-        if look.problem?.code == "key_not_found" { return nil }
-        guard look.isSuccess, let seen = look.number("Rast-Revision"),
-            let created = look.number("Rast-Created-Revision")
-        else { throw LockLost(reason: "\(look.endpoint): \(look.trouble)") }
-        guard created == obstacle.created ?? created else { return nil }
-        return Obstacle(key: obstacle.key, created: obstacle.created, seen: max(seen, obstacle.seen))
+    /// Waits until the key is deleted, but at most 1 s, so that signals and the lease are checked.
+    ///
+    /// Returns nil if the key was deleted, or else the key as last seen.
+    private mutating func waitForDeletion(
+        of awaited: Predecessor, within timeout: UInt64
+    ) throws -> Predecessor? {
+        var request = ClientRequest(.get, path: keyPath(awaited.key))
+        appendParameter("after", Array("\(awaited.seen)".utf8), to: &request.query)
+        request.waitNanoseconds = max(1_000_000, min(term.ttl / 4, 1_000_000_000, timeout))
+        let response = try client.send(request)
+        if response.problem?.code == "key_not_found" { return nil }
+        guard response.isSuccess, let seen = response.number("Rast-Revision"),
+            let created = response.number("Rast-Created-Revision")
+        else { throw LockError(reason: "\(response.endpoint): \(response.errorText)") }
+        guard created == awaited.created ?? created else { return nil }
+        return Predecessor(key: awaited.key, created: awaited.created, seen: max(seen, awaited.seen))
     }
 
-    private mutating func keepAlive() throws {
-        let now = monotonicNanoseconds()
-        guard now + ttl * 2 / 3 > aliveUntil, let lease else { return }
-        var call = Call(.post, path: "/leases/\(lease)/keepalive")
-        call.tellsTimeout = true
-        var quick = cluster
-        // No longer than the lease is sure to live: whoever comes next must not find the command running. A
-        // lease of which that is not sure any more may live yet, and a place in the queue with it.
+    /// Extends the lease if it is time to.
+    ///
+    /// - Throws: ``LeaseEnded`` if the lease has ended, `LockError` if the lock's key is no longer this
+    ///   client's, and `ClientError` if no node answers and the lease may end.
+    mutating func keepAlive() throws {
+        let now = bootNanoseconds()
+        let interval = held == nil ? term.waitingInterval : term.holdingInterval
+        guard now + term.ttl - interval > leaseValidUntil, let lease else { return }
+        var request = ClientRequest(.post, path: "/leases/\(lease)/keepalive")
+        request.sendsTimeout = true
+        var quick = client
+        // Do not wait for a node beyond the time at which the command must be ended. After that, the lease
+        // may still exist, so keep trying.
+        let end = leaseValidUntil - min(leaseValidUntil, held == nil ? 0 : term.grace)
+        let next = [end, leaseValidUntil].first { $0 > now } ?? now + term.ttl
         quick.timeoutNanoseconds = min(
-            cluster.timeoutNanoseconds, max(ttl / 4, 500_000_000), now < aliveUntil ? aliveUntil - now : ttl)
-        let kept: Response
-        do throws(CallFailure) {
-            kept = try quick.call(call)
+            client.timeoutNanoseconds, max(term.ttl / 4, 500_000_000), next - now)
+        let kept: ClientResponse
+        do throws(ClientError) {
+            kept = try quick.send(request)
         } catch {
-            // As long as it may still live, it is tried again.
-            if monotonicNanoseconds() < aliveUntil { return }
-            throw LockLost(reason: "the lock is lost: \(error.description)")
+            // Retry while there is time.
+            if bootNanoseconds() < end { return }
+            throw error
         }
         if kept.isSuccess {
-            aliveUntil = now + ttl
+            leaseValidUntil = now + term.ttl
             if let held { try checkKey(held, by: &quick) }
         } else if kept.status == 404 {
-            throw LockLost(reason: "the lease has ended: the lock is lost.")
+            self.lease = nil
+            throw LeaseEnded()
         }
     }
 
-    /// The lease lives, but somebody may have deleted the lock's key, or put another in its place.
-    private func checkKey(_ held: UInt64, by cluster: inout Cluster) throws {
-        // Where no node answers, the lease will tell.
-        guard let look = try? cluster.call(Call(.get, path: keyPath(key))) else { return }
+    /// Checks that nobody deleted or replaced the lock's key.
+    private func checkKey(_ held: UInt64, by client: inout ClusterClient) throws {
+        // If no node answers, the lease decides.
+        guard let response = try? client.send(ClientRequest(.get, path: keyPath(key))) else { return }
         let isOurs =
-            look.number("Rast-Created-Revision") == held && look.number("Rast-Lease").map { "\($0)" } == lease
-        guard look.isSuccess && !isOurs || look.problem?.code == "key_not_found" else { return }
-        throw LockLost(reason: "the key \(quoted(key)) is not ours any more: the lock is lost.")
+            response.number("Rast-Created-Revision") == held
+            && response.number("Rast-Lease").map { "\($0)" } == lease
+        guard response.isSuccess && !isOurs || response.problem?.code == "key_not_found" else { return }
+        throw LockError(reason: "the key \(quoted(key)) was deleted or replaced: the lock is lost.")
     }
 
-    /// Runs the command to its end: its status. If the lock is lost, the command is ended first.
-    mutating func run(_ command: [String], revision: UInt64) throws -> Int32 {
-        // It took a while, perhaps: what is lost already is not begun with.
-        try keepAlive()
-        guard monotonicNanoseconds() < aliveUntil else {
-            throw LockLost(reason: "the lock is lost: no node answered in time.")
-        }
-        var family = try start(command, revision)
-        while true {
-            family.bury()
-            if let status = family.status { return status }
-            // What Ctrl-C sends, the command has got itself.
-            while let signal = signals.next() {
-                if signal != SIGINT, signal != SIGCHLD { family.send(signal) }
-            }
-            do {
-                if monotonicNanoseconds() >= aliveUntil {
-                    throw LockLost(reason: "the lock is lost: no node answered in time.")
-                }
-                try keepAlive()
-            } catch {
-                end(&family)
-                throw error
-            }
-            rest()
-        }
-    }
-
-    /// Until a signal comes, as it does when the command ends, or it is time to look after the lease.
-    private func rest() {
-        var signal = pollfd(fd: signals.descriptor.raw, events: Int16(POLLIN), revents: 0)
-        let milliseconds = min(ttlMilliseconds / 12, 1_000)
-        poll(&signal, 1, Int32(milliseconds))
-    }
-
-    private func start(_ command: [String], _ revision: UInt64) throws -> Descendants {
-        setenv("RAST_LOCK_REVISION", "\(revision)", 1)
-        do throws(SpawnFailure) {
-            return try Descendants(command)
-        } catch {
-            throw LockLost(
-                reason: "\(command[0]): \(error.reason).", status: error.code == ENOENT ? 127 : 126)
-        }
-    }
-
-    /// Ends the command and what it has started, whatever has become of their parents.
-    private func end(_ family: inout Descendants) {
-        family.send(SIGTERM)
-        let deadline = monotonicNanoseconds() + 10_000_000_000
-        while monotonicNanoseconds() < deadline {
-            family.bury()
-            if family.living.isEmpty { return }
-            while signals.next() != nil {}
-            rest()
-        }
-        // Until those are gone that are ours to end: one may start another just then. One that even this does
-        // not end, for it waits for a disk, say, keeps nobody from being told that the lock is lost.
-        while monotonicNanoseconds() < deadline + 10_000_000_000, family.send(SIGKILL) {
-            family.bury()
-            while signals.next() != nil {}
-            rest()
-        }
-    }
-
-    /// Gives back what is held, as far as the cluster can be reached.
-    mutating func leave() {
+    /// Releases the lock and the queue key, if the cluster can be reached.
+    mutating func release() {
         guard let lease else { return }
         self.lease = nil
-        var call = Call(.delete, path: "/leases/\(lease)")
-        call.tellsTimeout = true
-        call.giveName()
-        _ = try? cluster.call(call)
+        var request = ClientRequest(.delete, path: "/leases/\(lease)")
+        request.sendsTimeout = true
+        request.addIdempotencyKey()
+        // A lease that has ended needs no release, but it may exist for a while after a change of leader.
+        if bootNanoseconds() + term.grace >= leaseValidUntil {
+            client.timeoutNanoseconds = min(client.timeoutNanoseconds, 1_000_000_000)
+        }
+        _ = try? client.send(request)
     }
 }

@@ -1,4 +1,4 @@
-// The command line: `rast`, its commands, and what they exit with (Interface §12).
+// The `rast` program: its subcommands, error output and exit status (Interface §12).
 internal import ArgumentParser
 internal import Glibc
 internal import Server
@@ -10,16 +10,16 @@ struct Rast: ParsableCommand {
         abstract: "A replicated key-value store that speaks plain HTTP.",
         discussion: """
             EXAMPLES:
-              rast dev                          a cluster of three on this machine
-              rast serve --data DIR             one node on 127.0.0.1:8001
-              rast put greeting hello           writes a key; `rast get greeting` reads it
-              rast lock nightly -- ./job        one job at a time, wherever it runs
-              rast status --watch               who leads, and how far each member is
-              rast backup FILE                  all of one moment; `rast restore` makes a cluster of it
-              rast bench                        how fast it is, and how long answers take
-              rast log DIR | jq                 the replicated log of a node
+              rast dev                          run a cluster of three nodes on this machine
+              rast serve --data DIR             run one node on 127.0.0.1:8001
+              rast put greeting hello           write a key; `rast get greeting` reads it
+              rast lock nightly -- ./job        run a job on one machine at a time
+              rast status --watch               show the leader and the progress of all members
+              rast backup FILE                  save the store; `rast restore` creates a new cluster from it
+              rast bench                        measure throughput and latency
+              rast log DIR | jq                 print the replicated log of a node
 
-            COMPLETIONS for your shell come from the program itself:
+            SHELL COMPLETIONS:
               rast --generate-completion-script bash > ~/.local/share/bash-completion/completions/rast
               rast --generate-completion-script zsh > ~/.zfunc/_rast
               rast --generate-completion-script fish > ~/.config/fish/completions/rast.fish
@@ -28,60 +28,68 @@ struct Rast: ParsableCommand {
             """,
         version: version,
         subcommands: [
-            Dev.self, Serve.self, Get.self, Put.self, Delete.self, List.self, Watch.self, Txn.self,
-            Lock.self, Status.self, Health.self, TransferLeader.self, Backup.self, Restore.self, Log.self,
-            Bench.self, Simulate.self,
+            DevCommand.self, ServeCommand.self, GetCommand.self, PutCommand.self, DeleteCommand.self,
+            ListCommand.self, WatchCommand.self, TxnCommand.self,
+            LockCommand.self, StatusCommand.self, HealthCommand.self, TransferLeaderCommand.self,
+            BackupCommand.self, RestoreCommand.self, LogCommand.self,
+            BenchCommand.self, SimulateCommand.self,
         ])
 
-    /// Like the parser's own `main`, with our exit status for usage errors, and errors in one line.
+    /// Replaces the parser's own `main`: usage errors exit with 2, and each error takes one line.
     static func main() {
         do {
             var arguments = Array(CommandLine.arguments.dropFirst())
             if arguments.first == "serve" { arguments = try ServeOptions.completed(arguments) }
+            arguments = try CommandLineWords.prepared(
+                arguments, commands: configuration.subcommands.compactMap { $0.configuration.commandName })
             var command = try parseAsRoot(arguments)
             try command.run()
         } catch {
             let code = exitCode(for: error)
             switch error {
             case let usage as UsageError:
-                complain(usage.description)
+                printError(usage.description)
                 Glibc.exit(2)
             case let failure as StartFailure:
-                complain(failure.description)
+                printError(failure.description)
                 Glibc.exit(1)
             case let exit as ExitCode:
                 Glibc.exit(exit.rawValue)
             default:
                 if code.isSuccess {
-                    put(fullMessage(for: error))
+                    printLine(fullMessage(for: error))
                     Glibc.exit(0)
                 }
-                complain(oneLine(error))
+                printError(oneLine(error))
                 Glibc.exit(code == .validationFailure ? 2 : 1)
             }
         }
     }
 
-    /// What the parser has against the arguments, and which help to read, without the usage of the whole
-    /// command between them.
+    /// The parser's error and a hint at the right `--help`, without the usage text.
     private static func oneLine(_ error: any Error) -> String {
         let lines = message(for: error).split(separator: "\n").map { String($0) }
-        let text = lines.joined(separator: " ")
+        let words = Array(CommandLine.arguments.dropFirst())
+        let problem = lines.joined(separator: " ")
+        if let correction = CommandLineWords.correction(of: problem, words) { return correction }
+        let text = CommandLineWords.completed(problem, words)
         let hint = fullMessage(for: error).split(separator: "'").last { $0.hasSuffix(" --help") }
         guard let hint else { return text }
+        if text.hasSuffix("?") { return "\(text) See `\(hint)`." }
         return "\(text.hasSuffix(".") ? String(text.dropLast()) : text); see `\(hint)`."
     }
 }
 
-/// Says on standard error what is wrong, in one line.
-func complain(_ text: String) {
-    write("rast: \(text.hasPrefix("Error: ") ? String(text.dropFirst(7)) : text)\n", to: 2)
+/// Prints an error on standard error.
+func printError(_ text: String) {
+    writeText("rast: \(text.hasPrefix("Error: ") ? String(text.dropFirst(7)) : text)\n", to: STDERR_FILENO)
 }
 
-/// Writes to standard output, at once.
-func put(_ text: String) { write(text + "\n", to: 1) }
+/// Prints a line on standard output, and ignores errors.
+func printLine(_ text: String) { writeText(text + "\n", to: STDOUT_FILENO) }
 
-private func write(_ text: String, to descriptor: Int32) {
+/// Writes text without buffering, and ignores errors.
+func writeText(_ text: String, to descriptor: Int32) {
     var text = text
     text.withUTF8 { bytes in
         var done = 0

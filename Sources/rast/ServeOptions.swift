@@ -1,21 +1,25 @@
-// Where the options of `rast serve` come from: flags, then the environment, then a file.
+// Adds options of `rast serve` from the environment and from a file to the command line.
+internal import Client
 internal import Glibc
-internal import JSON
+internal import Network
 internal import Server
 
-/// The options of `serve` that may also stand in the environment and in `--config FILE`.
+/// The options of `serve` that the environment and `--config FILE` can set.
 enum ServeOptions {
     static let valued = [
         "id", "listen", "advertise", "peers", "data", "heartbeat", "election-timeout", "max-value-size",
         "segment-size", "snapshot-bytes", "snapshot-entries", "log-tail", "disk-reserve", "history-events",
-        "history-bytes", "max-connections",
+        "history-bytes", "max-store-bytes", "max-connections",
         "max-connection-memory", "head-time", "idle-time", "allow-origin", "allow-host", "redirect",
-        "slow-request", "log-level", "log-format",
+        "slow-request", "log-level", "log-format", "drain-time",
     ]
     static let flags = ["insecure-peers"]
 
-    /// The arguments of `serve`, with what they leave out and the environment or the file has.
+    /// Completes the arguments of `serve`. The command line overrides the environment, which overrides the
+    /// file.
     static func completed(_ arguments: [String]) throws(UsageError) -> [String] {
+        // SIGHUP must not end a node, not even before it handles signals.
+        holdHangUpSignal()
         var all = arguments
         for name in valued + flags + ["config"] where !isGiven(name, in: all) {
             let variable = "RAST_" + name.uppercased().map { $0 == "-" ? "_" : String($0) }.joined()
@@ -34,9 +38,9 @@ enum ServeOptions {
     }
 
     private static func value(of name: String, in arguments: [String]) -> String? {
-        for (place, argument) in arguments.enumerated() {
+        for (index, argument) in arguments.enumerated() {
             if argument.hasPrefix("--\(name)=") { return String(argument.dropFirst(name.count + 3)) }
-            if argument == "--\(name)", place + 1 < arguments.count { return arguments[place + 1] }
+            if argument == "--\(name)", index + 1 < arguments.count { return arguments[index + 1] }
         }
         return nil
     }
@@ -55,52 +59,35 @@ enum ServeOptions {
         }
     }
 
-    /// The options in a file: one JSON object of strings, numbers and booleans.
+    /// Reads the options from a JSON object of strings, numbers and booleans.
     private static func file(_ path: String) throws(UsageError) -> [(name: String, value: String)] {
-        let bytes = try read(path)
-        var scanner = Scanner()
-        do {
-            guard case .objectStart = try scanner.next(in: bytes.span) else {
-                throw UsageError("--config \(path) expects one JSON object of options.")
-            }
-            var found: [(name: String, value: String)] = []
-            while case .name(let text) = try scanner.next(in: bytes.span) {
-                let name = string(text, in: bytes)
-                guard valued.contains(name) || flags.contains(name) else {
-                    throw UsageError("--config \(path): there is no option \"\(name)\" for a file.")
-                }
-                guard !found.contains(where: { $0.name == name }) else {
-                    throw UsageError("--config \(path): \"\(name)\" is there twice.")
-                }
-                found.append((name, try option(name, &scanner, bytes, path)))
-            }
-            _ = try scanner.next(in: bytes.span)
-            return found
-        } catch let error as SyntaxError {
-            throw UsageError("--config \(path) is no JSON: \(error.problem.message) at byte \(error.offset).")
-        } catch let error as UsageError {
-            throw error
-        } catch {
-            throw UsageError("--config \(path): \(error).")
+        let file = JSONFile(try read(path), name: "--config \(path)")
+        if let error = file.syntaxError { throw UsageError(error) }
+        guard let document = JSONValue(file.text), case .object(let members) = document.variant else {
+            throw UsageError("--config \(path) expects a JSON object of options.")
         }
+        var found: [(name: String, value: String)] = []
+        for member in members {
+            func wrong(_ problem: String) -> UsageError {
+                UsageError(file.located("At byte \(member.value.range.lowerBound): \(problem)."))
+            }
+            guard valued.contains(member.name) || flags.contains(member.name) else {
+                throw wrong("unknown option \"\(member.name)\"")
+            }
+            guard !found.contains(where: { $0.name == member.name }) else {
+                throw wrong("\"\(member.name)\" appears twice")
+            }
+            guard let value = text(member.value) else {
+                throw wrong("\"\(member.name)\" expects a string, a number or a boolean")
+            }
+            found.append((member.name, value))
+        }
+        return found
     }
 
-    private static func option(
-        _ name: String, _ scanner: inout Scanner, _ bytes: [UInt8], _ path: String
-    ) throws -> String {
-        switch try scanner.next(in: bytes.span) {
-        case .string(let text): return string(text, in: bytes)
-        case .number(let range): return String(decoding: bytes[range], as: UTF8.self)
-        case .boolean(let value): return value ? "true" : "false"
-        case .objectStart, .objectEnd, .arrayStart, .arrayEnd, .name, .null, .end:
-            throw UsageError("--config \(path): \"\(name)\" expects a string, a number or a boolean.")
-        }
-    }
-
-    private static func string(_ text: Text, in bytes: [UInt8]) -> String {
-        var decoded: [UInt8] = []
-        text.append(from: bytes.span, to: &decoded)
-        return String(decoding: decoded, as: UTF8.self)
+    /// The value as on the command line; nil for other types.
+    private static func text(_ value: JSONValue) -> String? {
+        value.string ?? value.digits ?? value.boolean.map { $0 ? "true" : "false" }
     }
 
     private static func read(_ path: String) throws(UsageError) -> [UInt8] {
@@ -122,6 +109,6 @@ enum ServeOptions {
             if got == 0 { return Array(bytes[..<count]) }
             count += got
         }
-        throw UsageError("--config \(path) is larger than any file of options.")
+        throw UsageError("--config \(path) is larger than 64 KiB.")
     }
 }

@@ -1,22 +1,22 @@
-// How other programs are started: with no signal blocked, whatever this process has blocked for itself.
+// Starts other programs, with no signals blocked.
 internal import Glibc
 
-/// Why a program could not be started: an error number.
+/// Why a program could not be started.
 struct SpawnFailure: Error {
     let code: Int32
     var reason: String { String(cString: strerror(code)) }
 }
 
-/// Starts a program; one without a slash is looked for in the PATH.
+/// Starts a program. A name without a slash is searched in the PATH.
 ///
 /// - Parameters:
-///   - program: its file.
-///   - arguments: its name first.
-///   - isGroup: whether it begins a process group of its own, so that Ctrl-C does not reach it by itself.
-/// - Returns: the process.
-/// - Throws: what the system says.
+///   - program: the file to run.
+///   - arguments: the arguments, with the program's name first.
+///   - group: its process group; 0 for a new one, which Ctrl-C does not reach. Nil for that of this process.
+/// - Returns: the process id.
+/// - Throws: `SpawnFailure` with the errno.
 func spawn(
-    _ program: String, _ arguments: [String], asGroup isGroup: Bool = false
+    _ program: String, _ arguments: [String], inGroup group: pid_t? = nil
 ) throws(SpawnFailure) -> pid_t {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
@@ -24,8 +24,14 @@ func spawn(
     var none = sigset_t()
     sigemptyset(&none)
     posix_spawnattr_setsigmask(&attributes, &none)
-    posix_spawnattr_setpgroup(&attributes, 0)
-    let flags = POSIX_SPAWN_SETSIGMASK | (isGroup ? POSIX_SPAWN_SETPGROUP : 0)
+    // `rast lock` ignores this signal, and the program would inherit that.
+    var defaults = sigset_t()
+    sigemptyset(&defaults)
+    sigaddset(&defaults, SIGTTOU)
+    posix_spawnattr_setsigdefault(&attributes, &defaults)
+    posix_spawnattr_setpgroup(&attributes, group ?? 0)
+    let flags =
+        POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | (group == nil ? 0 : POSIX_SPAWN_SETPGROUP)
     posix_spawnattr_setflags(&attributes, Int16(flags))
     var pointers: [UnsafeMutablePointer<CChar>?] = arguments.map { strdup($0) } + [nil]
     defer { for pointer in pointers { free(pointer) } }

@@ -1,134 +1,143 @@
-// The table of `rast status`: which columns, what stands in them, and in which colour.
+// The text of `rast status`: a summary with the health first, a row for each member, and notes.
 internal import Client
 internal import Glibc
 
-/// A look at the cluster as lines of text.
+/// The status of a cluster as lines of text.
 struct StatusTable {
-    private enum Colour: String {
-        case none = ""
-        case bold = "\u{1B}[1m"
-        case green = "\u{1B}[32m"
-        case yellow = "\u{1B}[33m"
-        case red = "\u{1B}[31m"
-    }
-    private struct Cell {
-        let text: String
-        var colour = Colour.none
-        var isNumber = false
-    }
-
+    private typealias Cell = StatusGrid.Cell
     private let view: ClusterView
+    /// Without the endpoints that no member names.
+    private let members: [ClusterView.MemberRow]
     private let isColoured: Bool
 
     init(_ view: ClusterView, isColoured: Bool) {
         self.view = view
+        members = view.rows.filter { $0.id != nil }
         self.isColoured = isColoured
     }
 
-    /// A terminal that takes colours, and nobody who asks for none (no-color.org).
+    /// Whether standard output is a terminal with colours, and NO_COLOR is not set (no-color.org).
     static var mayColour: Bool {
         let terminal = getenv("TERM").map { String(cString: $0) } ?? "dumb"
         let refusal = getenv("NO_COLOR").map { String(cString: $0) } ?? ""
         return isatty(1) == 1 && terminal != "dumb" && refusal.isEmpty
     }
 
-    /// The lines, each cut to so many columns.
-    func lines(columns: Int) -> [String] {
-        let rows = [header] + view.rows.map(cells)
-        let widths = header.indices.map { column in rows.map { $0[column].text.count }.max() ?? 0 }
-        return [painted([Cell(text: summary)], widths: [0], columns: columns)]
-            + rows.map { painted($0, widths: widths, columns: columns) }
+    /// The usual width of a terminal.
+    private static let widthUsual = 80
+
+    /// The lines of the text.
+    ///
+    /// - Parameter width: the width of the terminal. Without one (nil), programs may read the text: each row
+    ///   is complete, and only the space between columns depends on the usual width.
+    /// - Returns: the lines, at most `width` wide.
+    func lines(width: Int?) -> [String] {
+        var grid = StatusGrid(members.map { row in { cell($0, of: row) } })
+        if let width { grid.fit(width) }
+        let separator = grid.width(separator: 2) <= width ?? Self.widthUsual ? 2 : 1
+        let table =
+            members.isEmpty
+            ? [] : grid.lines(separator: separator, width: width ?? .max, isColoured: isColoured)
+        func cut(_ text: String) -> String { width.map { String(text.prefix($0)) } ?? text }
+        return [cut(summary)] + table + (view.rows.compactMap(note) + [cluster]).map(cut)
+    }
+
+    // Text around the table -------------------------------------------------------------------------------
+
+    /// The status with the latest figures.
+    private var latest: NodeStatus? {
+        view.leader ?? view.rows.compactMap(\.status).max { $0.term < $1.term }
     }
 
     private var summary: String {
-        guard let status = view.leader ?? view.rows.compactMap(\.status).max(by: { $0.term < $1.term }) else {
-            return "No member answers."
+        guard let latest else { return "No member answers." }
+        let reports = members.compactMap { $0.member?.isHealthy }
+        let health =
+            reports.isEmpty
+            ? "\(members.count { $0.status != nil }) of \(members.count) answer"
+            : "\(reports.count { $0 }) of \(members.count) healthy"
+        let leader = view.leaderID.map { "led by node \($0)" } ?? "NO LEADER"
+        return
+            "\(health), \(leader), term \(latest.term), revision \(latest.revision), \(keyCount(latest.keys))"
+    }
+
+    private var cluster: String { latest?.clusterID.map { "Cluster \(clean($0))" } ?? "No cluster yet" }
+
+    /// Why a member, or an endpoint that no member names, has not responded to this client.
+    private func note(_ row: ClusterView.MemberRow) -> String? {
+        if row.status != nil { return nil }
+        let node = row.id.map { "Node \($0)" } ?? clean(row.url)
+        let reason = clean(row.errorText ?? "unknown")
+        if row.endpoint == nil { return "\(node) was not asked: \(reason)" }
+        // The leader may reach it all the same.
+        let place = row.member?.isHealthy == true ? " from here" : ""
+        return "\(node) is unreachable\(place): \(reason)"
+    }
+
+    // Cells -----------------------------------------------------------------------------------------------
+
+    private func cell(_ column: StatusGrid.Column, of row: ClusterView.MemberRow) -> StatusGrid.Cell {
+        switch column {
+        case .id: Cell(text: row.id.map(String.init) ?? "?")
+        case .health: health(row)
+        case .role: role(row)
+        case .condition: condition(row)
+        case .url: Cell(text: clean(row.url))
+        case .term: number(row.status?.term)
+        case .commit: number(row.status?.commitIndex)
+        case .applied: number(row.status?.appliedIndex)
+        case .lag: lag(row)
+        case .roundTrip: Cell(text: roundTrip(row) ?? "-")
         }
-        let cluster = status.clusterID.map { "Cluster \(clean($0))" } ?? "No cluster yet"
-        let leader = view.leader.map { "led by node \($0.id)" } ?? "NO LEADER"
-        let keys = status.keys == 1 ? "1 key" : "\(status.keys) keys"
-        return "\(cluster), \(leader), term \(status.term), revision \(status.revision), \(keys)"
     }
 
-    private var header: [Cell] {
-        ["ID", "ROLE", "URL"].map { Cell(text: $0, colour: .bold) }
-            + ["TERM", "COMMIT", "APPLIED", "LAG", "RTT"].map {
-                Cell(text: $0, colour: .bold, isNumber: true)
-            } + ["CONDITION", "HEALTHY"].map { Cell(text: $0, colour: .bold) }
+    /// The leader's report.
+    private func health(_ row: ClusterView.MemberRow) -> Cell {
+        guard let isHealthy = row.member?.isHealthy else { return Cell(text: "-") }
+        return Cell(text: isHealthy ? "yes" : "no", colour: isHealthy ? .green : .red)
     }
 
-    private func cells(_ row: ClusterView.Row) -> [Cell] {
-        let isLeader = row.id != nil && row.id == view.leader?.id
-        let lag = isLeader ? nil : row.member?.lag
-        return [
-            Cell(text: row.id.map(String.init) ?? "?"),
-            role(row, isLeader: isLeader),
-            Cell(text: clean(row.url)),
-            number(row.status?.term),
-            number(row.status?.commitIndex),
-            number(row.status?.appliedIndex),
-            number(lag, colour: (lag ?? 0) > 0 ? .yellow : .none),
-            Cell(text: roundTrip(row).map { "\(clean($0)) ms" } ?? "-", isNumber: true),
-            condition(row),
-            health(row),
-        ]
-    }
-
-    private func role(_ row: ClusterView.Row, isLeader: Bool) -> Cell {
-        guard let status = row.status else { return Cell(text: "unreachable", colour: .red) }
-        // The leader's word goes before its own: it may not have heard yet.
-        if row.member?.isVoter == false || status.role == "learner" {
+    private func role(_ row: ClusterView.MemberRow) -> Cell {
+        let isLeader = row.id != nil && row.id == view.leaderID
+        // The leader knows first that a member is a learner.
+        if row.member?.isVoter == false || row.status?.role == "learner" {
             return Cell(text: "learner", colour: .yellow)
         }
-        return Cell(text: clean(status.role), colour: isLeader ? .green : .none)
+        if let status = row.status {
+            return Cell(text: clean(status.role), colour: isLeader ? .green : .none)
+        }
+        if isLeader { return Cell(text: "leader", colour: .green) }
+        return Cell(text: row.member?.isHealthy == true ? "follower" : "-")
     }
 
-    /// Of one that does not answer the leader, the last one says nothing.
-    private func roundTrip(_ row: ClusterView.Row) -> String? {
-        row.member?.isHealthy == false ? nil : row.member?.roundTrip
-    }
-
-    /// Its own word, and that its disk is full as the leader knows it: a node may lack more than one thing.
-    private func condition(_ row: ClusterView.Row) -> Cell {
+    /// The node's own condition, and a full disk if only the leader reports it. Several can apply.
+    private func condition(_ row: ClusterView.MemberRow) -> Cell {
         var words = [row.status?.condition].compactMap { $0 }.filter { $0 != "whole" }
+        if row.status?.isStoreFull == true { words.append("store_full") }
         if row.member?.isFull == true, !words.contains("disk_full") { words.append("disk_full") }
-        guard words.isEmpty else { return Cell(text: clean(words.joined(separator: ", ")), colour: .red) }
+        guard words.isEmpty else { return Cell(text: clean(words.joined(separator: ",")), colour: .red) }
         return Cell(text: row.status?.condition == nil ? "-" : "whole")
     }
 
-    /// The leader's word; where a node does not answer us, why.
-    private func health(_ row: ClusterView.Row) -> Cell {
-        if let isHealthy = row.member?.isHealthy {
-            let reason = row.status == nil ? row.trouble.map { " (\(clean($0)))" } ?? "" : ""
-            return Cell(text: (isHealthy ? "yes" : "no") + reason, colour: isHealthy ? .green : .red)
-        }
-        return Cell(text: row.trouble.map { "- (\(clean($0)))" } ?? "-")
+    /// The number of entries that the member lacks. A new leader does not know it before the member answers.
+    private func lag(_ row: ClusterView.MemberRow) -> Cell {
+        let lag = row.id == view.leaderID ? nil : row.member?.lag
+        return number(lag, colour: (lag ?? 0) > 0 ? .yellow : .none)
     }
 
-    private func number(_ number: UInt64?, colour: Colour = .none) -> Cell {
-        Cell(text: number.map(String.init) ?? "-", colour: colour, isNumber: true)
+    /// Milliseconds, with one decimal below 10. Nil if the member does not respond to the leader, because the
+    /// last value is out of date.
+    private func roundTrip(_ row: ClusterView.MemberRow) -> String? {
+        guard row.member?.isHealthy != false, let digits = row.member?.roundTrip else { return nil }
+        guard let time = Double(digits), time >= 0, time < 1e9 else { return clean(digits) }
+        let tenths = Int((time * 10).rounded())
+        return tenths < 100 ? "\(tenths / 10).\(tenths % 10)" : "\(Int(time.rounded()))"
     }
 
-    /// What a node sent must not move the cursor.
+    private func number(_ number: UInt64?, colour: StatusGrid.Colour = .none) -> Cell {
+        Cell(text: number.map(String.init) ?? "-", colour: colour)
+    }
+
+    /// Escapes control characters in text from a node.
     private func clean(_ text: String) -> String { printable(Array(text.utf8)) }
-
-    private func painted(_ cells: [Cell], widths: [Int], columns: Int) -> String {
-        var line = ""
-        var used = 0
-        for (place, cell) in cells.enumerated() {
-            let isLast = place == cells.count - 1
-            let filling = String(repeating: " ", count: max(0, widths[place] - cell.text.count))
-            let before = (place > 0 ? "  " : "") + (cell.isNumber ? filling : "")
-            let after = cell.isNumber || isLast ? "" : filling
-            let start = String(before.prefix(columns - used))
-            used += start.count
-            let text = String(cell.text.prefix(columns - used))
-            used += text.count
-            let end = String(after.prefix(columns - used))
-            used += end.count
-            let isPainted = isColoured && cell.colour != .none && !text.isEmpty
-            line += start + (isPainted ? "\(cell.colour.rawValue)\(text)\u{1B}[0m" : text) + end
-        }
-        return line
-    }
 }

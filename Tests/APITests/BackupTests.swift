@@ -1,19 +1,19 @@
-// Backups (Interface §8): what is asked, and the head of the answer.
+// Backups: the request, and the head of the response (Interface §8).
 import API
 import KeyValue
 import Testing
 
-@Test("a backup is asked like a list of everything, and takes none of a list's parameters")
-func askedBackup() throws {
-    let plain = try Asked("GET /backup").request
+@Test("a backup has the consistency of a list, but not its other parameters")
+func backupRequest() throws {
+    let plain = try ParsedRequest("GET /backup").request
     #expect(plain.action == .backup && plain.consistency == .linearizable && plain.mayRedirect)
-    #expect(try Asked("HEAD /backup").request.action == .backup)
-    let local = try Asked(
+    #expect(try ParsedRequest("HEAD /backup").request.action == .backup)
+    let local = try ParsedRequest(
         "GET /backup?consistency=local&min-revision=7&timeout=2s&redirect=no"
     ).request
     #expect(local.consistency == .local && local.revisionMin == Revision(7))
     #expect(local.timeoutMilliseconds == 2_000 && !local.mayRedirect)
-    #expect(!(try Asked("GET /backup", "Authorization: Bearer x|").request.mayRedirect))
+    #expect(!(try ParsedRequest("GET /backup", "Authorization: Bearer x|").request.mayRedirect))
     for parameter in ["prefix=a", "limit=3", "keys", "cursor=x", "format=json", "verbose", "wait=1s"] {
         #expect(try refusal("GET /backup?\(parameter)")?.code == .unknownParameter, "\(parameter)")
     }
@@ -21,11 +21,12 @@ func askedBackup() throws {
     #expect(try refusal("POST /backup")?.allowing == .backup)
 }
 
-@Test("the head names a gzip file, and the revision that it is of")
+@Test("the head has a name for the gzip file, and its revision")
 func backupHead() throws {
-    func head(_ age: Age?) -> String {
+    func head(_ staleness: Staleness?) -> String {
         var head: [UInt8] = []
-        Answer(context, Manner()).appendBackupHead(storeRevision: Revision(9), age: age, to: &head)
+        ResponseWriter(commonFields, ResponseOptions()).appendBackupHead(
+            storeRevision: Revision(9), staleness: staleness, to: &head)
         return String(decoding: head, as: UTF8.self)
     }
     let text = head(nil)
@@ -35,6 +36,6 @@ func backupHead() throws {
         "Rast-Revision: 9", "Content-Disposition: attachment; filename=\"rast-9.ndjson.gz\"",
     ] { #expect(text.contains("\r\n\(line)\r\n"), "\(line)") }
     #expect(!text.contains("Content-Encoding") && !text.contains("Rast-Applied-Index"))
-    let aged = head(Age(appliedIndex: 12, leaderContactMilliseconds: 30))
+    let aged = head(Staleness(appliedIndex: 12, leaderContactMilliseconds: 30))
     #expect(aged.contains("\r\nRast-Applied-Index: 12\r\n"))
 }

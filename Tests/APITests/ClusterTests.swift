@@ -1,4 +1,4 @@
-// The cluster's routes and what the node tells of itself: leadership, members, metrics, documents.
+// The routes of the cluster, and the node's members, metrics and documents.
 import API
 import Foundation
 import HTTP
@@ -7,57 +7,62 @@ import KeyValue
 import Testing
 
 @Test(
-    "to whom leadership is to go",
-    arguments: [("", nil), ("{}", nil), (" { } ", nil), ("{\"id\":2}", 2), ("{ \"\\u0069d\" : 7 }\n", 7)]
-        as [(String, UInt64?)])
-func wishes(content: String, id: UInt64?) throws {
-    #expect(try LeaderWish(Array(content.utf8).span).id == id)
+    "valid requests to transfer leadership",
+    arguments: [
+        ("", nil), ("{}", nil), (" { } ", nil), ("{\"id\":2}", 2), ("{\"id\":2.0}", 2),
+        ("{ \"\\u0069d\" : 7 }\n", 7),
+    ] as [(String, UInt64?)])
+func transferRequests(content: String, id: UInt64?) throws {
+    #expect(try TransferRequest(Array(content.utf8).span).id == id)
 }
 
 @Test(
-    "what is no wish is refused, with its place",
+    "invalid requests to transfer leadership are refused with their position",
     arguments: [
-        "{", "null", "[]", "2", "{\"id\":null}", "{\"id\":0}", "{\"id\":-1}", "{\"id\":1.0}",
+        "{", "null", "[]", "2", "{\"id\":null}", "{\"id\":0}", "{\"id\":-1}", "{\"id\":1.5}",
         "{\"id\":\"2\"}",
-        "{\"id\":2,\"id\":2}", "{\"id\":2,}", "{\"to\":2}", "{\"id\":2}x", "\u{FEFF}{}", " ", "{\"id\":[2]}",
+        "{\"id\":2,\"id\":2}", "{\"id\":2,}", "{\"to\":2}", "{\"id\":2}x", "\u{FEFF}\u{FEFF}{}", " ",
+        "{\"id\":[2]}",
         "{\"id\":9007199254740992}",
     ])
-func noWishes(content: String) throws {
+func invalidTransferRequests(content: String) throws {
     do {
-        _ = try LeaderWish(Array(content.utf8).span)
+        _ = try TransferRequest(Array(content.utf8).span)
         Issue.record("\(content) was taken")
     } catch {
         #expect(error.status == 400 && error.code == .badJSON && error.detail.hasPrefix("At byte "))
     }
 }
 
-@Test("what may be redirected: not with redirect=no, credentials, or a node that says so")
+@Test("requests are not redirected with redirect=no, with credentials, or if the node forbids it")
 func redirects() throws {
     for line in ["GET /kv", "GET /kv/a", "DELETE /kv/a", "POST /cluster/leader"] {
-        #expect(try Asked(line).request.mayRedirect)
-        #expect(try !Asked("\(line)?redirect=no").request.mayRedirect)
-        #expect(try !Asked(line, "Authorization: Bearer x|").request.mayRedirect)
+        #expect(try ParsedRequest(line).request.mayRedirect)
+        #expect(try !ParsedRequest("\(line)?redirect=no").request.mayRedirect)
+        #expect(try !ParsedRequest(line, "Authorization: Bearer x|").request.mayRedirect)
     }
     let bytes = wire("GET /kv/a?redirect=yes HTTP/1.1|Host: a||")
     var parser = RequestParser()
-    guard case .head(let head) = try parser.parse(bytes.span, limits: Limits()) else { throw Unfinished() }
+    guard case .head(let head) = try parser.parse(bytes.span, limits: HeadLimits()) else {
+        throw Unfinished()
+    }
     var scratch: [UInt8] = []
     let limits = RequestLimits(mayRedirect: false)
     #expect(try !Request(head, in: bytes.span, limits: limits, scratch: &scratch).mayRedirect)
 }
 
-@Test("what is built, and what a list, a wait for a revision and an idempotency key are refused on")
+@Test("routes accept only their own parameters and header fields")
 func edges() throws {
-    #expect(try Asked("GET /kv").request.action == .list)
-    #expect(try Asked("GET /cluster/members?timeout=1s&redirect=no").request.action == .members)
-    #expect(try Asked("POST /cluster/leader", "Content-Length: 0|").request.action == .transfer)
-    #expect(try Asked("GET /metrics").request.action == .metrics)
-    #expect(try Asked("GET /openapi.yaml").request.action == .openapi)
-    #expect(try Asked("GET /").request.action == .dashboard)
-    #expect(try Asked("GET /watch?prefix=a").request.action == .watch)
+    #expect(try ParsedRequest("GET /kv").request.action == .list)
+    #expect(try ParsedRequest("GET /cluster/members?timeout=1s&redirect=no").request.action == .members)
+    #expect(try ParsedRequest("POST /cluster/leader", "Content-Length: 0|").request.action == .transfer)
+    #expect(try ParsedRequest("GET /metrics").request.action == .metrics)
+    #expect(try ParsedRequest("GET /openapi.yaml").request.action == .openapi)
+    #expect(try ParsedRequest("GET /").request.action == .dashboard)
+    #expect(try ParsedRequest("GET /watch?prefix=a").request.action == .watch)
     #expect(try refusal("POST /cluster/members", "Content-Length: 0|")?.code == .notImplemented)
-    #expect(try Asked("GET /kv/a?min-revision=9").request.revisionMin == Revision(9))
-    #expect(try Asked("GET /kv?min-revision=9&consistency=local").request.revisionMin == Revision(9))
+    #expect(try ParsedRequest("GET /kv/a?min-revision=9").request.revisionMin == Revision(9))
+    #expect(try ParsedRequest("GET /kv?min-revision=9&consistency=local").request.revisionMin == Revision(9))
     #expect(try refusal("PUT /kv/a?min-revision=9", "Content-Length: 0|")?.code == .unknownParameter)
     #expect(try refusal("GET /kv", "Idempotency-Key: k|")?.status == 400)
     #expect(try refusal("GET /status", "Idempotency-Key: k|")?.status == 400)
@@ -66,7 +71,7 @@ func edges() throws {
     #expect(try refusal("GET /metrics?timeout=1s")?.code == .unknownParameter)
 }
 
-@Test("members as an object of their own")
+@Test("the members are an object of their own")
 func members() throws {
     var second = Status.Member(id: 2, url: "http://b", peerURL: "http://b:1")
     second.matchIndex = 7
@@ -85,7 +90,7 @@ func members() throws {
     #expect(object == expected)
 }
 
-@Test("documents have their types, and the page its policy")
+@Test("documents have their content types, and the dashboard has its policy")
 func documents() throws {
     let yaml = try response { $0.append(.openapi, Array("openapi: 3".utf8).span, to: &$1) }
     #expect(yaml["Content-Type"] == "application/yaml" && yaml.content.count == 10)
@@ -98,25 +103,27 @@ func documents() throws {
     #expect(page["Cache-Control"] == "no-store" && page["X-Content-Type-Options"] == "nosniff")
 }
 
-@Test("an answer that is passed on says what this node is, and keeps the rest")
+@Test("a forwarded response gets this node's fields, and keeps the rest")
 func forwarded() throws {
     var inner: [UInt8] = []
-    Answer(.bare, Manner()).append(.overloaded, to: &inner)
+    ResponseWriter(.bare, ResponseOptions()).append(.overloaded, to: &inner)
     let direct = try response { $0.append(.overloaded, to: &$1) }
     let passed = try response { #expect($0.append(forwarded: inner.span, to: &$1) == 429) }
     #expect(passed.fields == direct.fields && passed.content == direct.content)
-    let closing = try response(Manner().closing) { _ = $0.append(forwarded: inner.span, to: &$1) }
+    let closing = try response(ResponseOptions().closing) { _ = $0.append(forwarded: inner.span, to: &$1) }
     #expect(closing["Connection"] == "close" && closing["Rast-Node"] == "1")
     for text in [
         "", "HTTP/1.1 200 OK", "HTTP/1.1 2x0 OK|a: b||", "HTTP/1.0 200 OK|||||", "HTTP/1.1 100 Continue||",
     ] {
         var out: [UInt8] = []
-        #expect(Answer(context, Manner()).append(forwarded: wire(text).span, to: &out) == nil)
+        #expect(
+            ResponseWriter(commonFields, ResponseOptions()).append(forwarded: wire(text).span, to: &out)
+                == nil)
         #expect(out.isEmpty)
     }
 }
 
-@Test("a duration falls below the first bound that is not smaller, and what is too long is counted too")
+@Test("a duration is counted at the first bound that is not smaller, or above all bounds")
 func buckets() {
     for index in 0..<Histogram.boundsCount {
         let bound = Histogram.bound(index)
@@ -133,7 +140,7 @@ func buckets() {
     #expect(histogram.count(upTo: 0) == 2 && histogram.count == 3)
 }
 
-@Test("metrics: help and type once a name, samples of one name together, labels, sums, buckets that rise")
+@Test("metrics have one help and type per name, grouped samples, labels, sums and rising buckets")
 func metrics() throws {
     var requests = RequestCounts()
     for _ in 0..<3 { requests.observe(.key, .put, status: 201, nanoseconds: 1_500_000) }

@@ -1,13 +1,16 @@
-// Leases, lives of keys and idempotency keys as HTTP has them (Interface §2, §4, §6).
+// Leases, TTLs and idempotency keys over HTTP (Interface §2, §4, §6).
 import API
 import Foundation
 import HTTP
 import KeyValue
 import Testing
 
-private func once(_ line: String, _ fields: String, _ content: String = "x") throws -> Once? {
-    let asked = try Asked(line, fields)
-    return asked.request.once(asked.head, in: asked.bytes.span, content: Array(content.utf8).span)
+private func idempotencyKey(
+    _ line: String, _ fields: String, _ content: String = "x"
+) throws -> IdempotencyKey? {
+    let parsed = try ParsedRequest(line, fields)
+    return parsed.request.idempotencyKey(
+        parsed.head, in: parsed.bytes.span, content: Array(content.utf8).span)
 }
 
 private func answer(
@@ -15,56 +18,59 @@ private func answer(
 ) throws -> Response {
     var out: [UInt8] = []
     let revision = Revision(9)
-    Answer(context, Manner(), now: ClusterTime(milliseconds: now)).appendReply(
+    ResponseWriter(commonFields, ResponseOptions(), now: ClusterTime(milliseconds: now)).appendReply(
         reply, key: Array(key.utf8).span, route: route, storeRevision: revision, isKeyed: isKeyed, to: &out)
     return try Response(out)
 }
 
 @Suite("Leases over HTTP")
 struct LeaseTests {
-    @Test("a PUT says how long its key is to live")
+    @Test("a PUT can set a TTL or a lease")
     func lifetimes() throws {
         for (query, lifetime): (String, Lifetime) in [
             ("", .unbounded), ("?ttl=30s", .ttl(milliseconds: 30_000)), ("?ttl=1", .ttl(milliseconds: 1_000)),
             ("?ttl=1.5s", .ttl(milliseconds: 1_500)), ("?ttl=87600h", .ttl(milliseconds: 315_360_000_000)),
             ("?lease=7&timeout=1s", .lease(7)), ("?lease=9223372036854775807", .lease(Lease.idMax)),
         ] {
-            #expect(try Asked("PUT /kv/a\(query)", "Content-Length: 1|").request.lifetime == lifetime)
+            #expect(try ParsedRequest("PUT /kv/a\(query)", "Content-Length: 1|").request.lifetime == lifetime)
         }
     }
 
-    @Test("the id of a lease is in its path; what is none is no lease")
+    @Test("the id of a lease is in the path, and invalid ids belong to no lease")
     func ids() throws {
         for (path, id): (String, UInt64) in [
             ("7", 7), ("7?timeout=1s", 7), ("9223372036854775807", Lease.idMax), ("0", 0), ("07", 0),
             ("a", 0),
             ("9223372036854775808", 0), ("%37", 0),
         ] {
-            #expect(try Asked("GET /leases/\(path)").request.lease == id)
-            #expect(try Asked("DELETE /leases/\(path)").request.action == .revoke)
+            #expect(try ParsedRequest("GET /leases/\(path)").request.lease == id)
+            #expect(try ParsedRequest("DELETE /leases/\(path)").request.action == .revoke)
         }
-        #expect(try Asked("POST /leases/12/keepalive").request.lease == 12)
-        #expect(try Asked("POST /leases/12/keepalive").request.action == .keepAlive)
+        #expect(try ParsedRequest("POST /leases/12/keepalive").request.lease == 12)
+        #expect(try ParsedRequest("POST /leases/12/keepalive").request.action == .keepAlive)
     }
 
-    @Test("the content of POST /leases")
-    func wishes() throws {
+    @Test("valid and invalid bodies of POST /leases")
+    func leaseRequests() throws {
         for (text, id, ttl): (String, UInt64?, UInt64) in [
             (#"{"ttl":"30s"}"#, nil, 30_000), (#"{"ttl":1.5}"#, nil, 1_500),
-            (#"{"ttl":"24h"}"#, nil, 86_400_000),
+            (#"{"ttl":"24h"}"#, nil, 86_400_000), (#"{"ttl":1e1}"#, nil, 10_000),
+            (#"{"ttl":0.864E5}"#, nil, 86_400_000), (#"{"ttl":30.00099999999}"#, nil, 30_000),
             (#" { "id" : "7" , "ttl" : 1 } "#, 7, 1_000),
         ] {
-            let wish = try LeaseWish(reading: Array(text.utf8).span)
+            let wish = try LeaseRequest(reading: Array(text.utf8).span)
             #expect(wish.id == id && wish.ttlMilliseconds == ttl, "\(text)")
         }
         for (text, place) in [
             ("", "byte 0"), ("[]", "byte 0"), ("{}", "ttl is missing"), (#"{"ttl":"1s"}{}"#, "byte 12"),
-            (#"{"ttl":"1s","ttl":"1s"}"#, "/ttl"), (#"{"ttl":0.5}"#, "/ttl"), (#"{"ttl":"25h"}"#, "/ttl"),
+            (#"{"ttl":"1s","ttl":"1s"}"#, "/ttl"), (#"{"ttl":0.5}"#, "/ttl"), (#"{"ttl":1e5}"#, "/ttl"),
+            (#"{"ttl":"1e1"}"#, "/ttl"),
+            (#"{"ttl":"25h"}"#, "/ttl"),
             (#"{"ttl":null}"#, "/ttl"), (#"{"ttl":"1s","id":7}"#, "/id"), (#"{"ttl":"1s","id":"0"}"#, "/id"),
             (#"{"ttl":"1s","keys":[]}"#, "/keys"), (#"{"ttl":"\u0031s"}"#, "/ttl"),
         ] {
             do {
-                _ = try LeaseWish(reading: Array(text.utf8).span)
+                _ = try LeaseRequest(reading: Array(text.utf8).span)
                 Issue.record("\(text) is a lease")
             } catch {
                 #expect(error.status == 400 && error.code == .badJSON, "\(text)")
@@ -81,12 +87,15 @@ struct LeaseTests {
             #expect(try refusal(line) == nil, "\(line)")
             for field in ["If-Match: \"5\"|", "If-Match: *|", "If-None-Match: *|", "If-None-Match: W/\"5\"|"]
             {
-                #expect(try refusal(line, field)?.code == .badRequest, "\(line) \(field)")
+                // A read may name copies that the client has.
+                let isTaken =
+                    field.hasPrefix("If-None-Match") && (line.hasPrefix("GET") || line.hasPrefix("HEAD"))
+                #expect(try refusal(line, field)?.code == (isTaken ? nil : .badRequest), "\(line) \(field)")
             }
         }
     }
 
-    @Test("what is answered about leases")
+    @Test("responses about leases")
     func answers() throws {
         let granted = try answer(.granted(lease: 7, ttlMilliseconds: 30_000), .leases, key: "")
         #expect(
@@ -119,9 +128,9 @@ struct LeaseTests {
         var path = "/leases?limit=2"
         var found: [String] = []
         while true {
-            let listing = try #require(try Asked("GET \(path)").request.listing)
+            let listing = try #require(try ParsedRequest("GET \(path)").request.listing)
             let page = try response {
-                let content = $0.leasesContent(listing, of: store, remainingMilliseconds: { $0 * 300 })
+                let content = $0.leasesBody(listing, of: store, remainingMilliseconds: { $0 * 300 })
                 $0.append(.leases(store.revision), content.span, to: &$1)
             }
             #expect(page["Vary"] == "Accept-Encoding" && page["Rast-Revision"] == "\(store.revision)")
@@ -136,20 +145,21 @@ struct LeaseTests {
         #expect(try refusal("GET /kv?limit=2&cursor=\(path.split(separator: "=").last ?? "")")?.status == 400)
     }
 
-    @Test("what is left of a key's life, in seconds, rounded up")
+    @Test("the remaining TTL of a key is in seconds, rounded up")
     func remaining() throws {
         let record = Record(
             key: Array("a".utf8).span, value: Array("x".utf8).span, contentType: Span(),
             revision: Revision(5), createdRevision: Revision(5), version: 1,
-            hold: Hold(end: ClusterTime(milliseconds: 10_000)))
+            expiry: KeyExpiry(end: ClusterTime(milliseconds: 10_000)))
         for (now, left): (UInt64, Int) in [
             (0, 10), (8_999, 2), (9_000, 1), (9_999, 1), (10_000, 0), (20_000, 0),
         ] {
             for query in ["", "?format=json"] {
-                let asked = try Asked("GET /kv/a\(query)")
+                let parsed = try ParsedRequest("GET /kv/a\(query)")
                 var out: [UInt8] = []
-                Answer(context, Manner(), now: ClusterTime(milliseconds: now)).appendRead(
-                    record, for: asked.request, storeRevision: Revision(5), to: &out)
+                ResponseWriter(commonFields, ResponseOptions(), now: ClusterTime(milliseconds: now))
+                    .appendRead(
+                        record, for: parsed.request, storeRevision: Revision(5), to: &out)
                 let answer = try Response(out)
                 #expect(answer["Rast-TTL"] == "\(left)" && answer["Rast-Lease"] == nil)
                 if !query.isEmpty { #expect(try answer.object["ttl"] as? Int == left) }
@@ -159,33 +169,33 @@ struct LeaseTests {
 }
 
 @Suite("Idempotency keys over HTTP")
-struct OnceTests {
+struct IdempotencyTests {
     private let length = "Content-Length: 1|"
 
-    @Test("K and \"K\" are the same; the name has 1 to 128 printable ASCII characters")
+    @Test("an idempotency key has 1 to 128 printable ASCII characters, without the quotes around it")
     func names() throws {
-        let plain = try #require(try once("PUT /kv/a", length + "Idempotency-Key: K k|"))
+        let plain = try #require(try idempotencyKey("PUT /kv/a", length + "Idempotency-Key: K k|"))
         #expect(plain.key == Array("K k".utf8))
-        #expect(try once("PUT /kv/a", length + "Idempotency-Key: \"K k\"|") == plain)
-        #expect(try once("PUT /kv/a", length) == nil)
+        #expect(try idempotencyKey("PUT /kv/a", length + "Idempotency-Key: \"K k\"|") == plain)
+        #expect(try idempotencyKey("PUT /kv/a", length) == nil)
         let longest = String(repeating: "k", count: 128)
-        #expect(try once("PUT /kv/a", length + "Idempotency-Key: \(longest)|")?.key.count == 128)
+        #expect(try idempotencyKey("PUT /kv/a", length + "Idempotency-Key: \(longest)|")?.key.count == 128)
         #expect(try refusal("PUT /kv/a", length + "Idempotency-Key: \(longest)k|")?.status == 400)
         for line in ["GET /leases", "GET /kv", "POST /leases/7/keepalive", "GET /leases/7"] {
             #expect(try refusal(line, "Idempotency-Key: k|")?.status == 400)
         }
     }
 
-    @Test("what makes another request, and what does not")
+    @Test("the parts of a request that its hash covers")
     func fingerprints() throws {
         let key = "Content-Length: 1|Idempotency-Key: K|"
-        let first = try #require(try once("PUT /kv/a?ttl=5s", key + "If-Match: \"5\"|"))
+        let first = try #require(try idempotencyKey("PUT /kv/a?ttl=5s", key + "If-Match: \"5\"|"))
         for (line, fields) in [
             ("PUT /kv/a?ttl=5s&timeout=1s", "If-Match: \"5\"|"),
             ("PUT /kv/a?redirect=no&ttl=5s", "If-Match: \"5\"|"),
             ("PUT /kv/a?ttl=5s", "If-Match: \"5\"|User-Agent: other|"),
         ] {
-            #expect(try once(line, key + fields) == first, "\(line) \(fields)")
+            #expect(try idempotencyKey(line, key + fields) == first, "\(line) \(fields)")
         }
         for (line, fields, content) in [
             ("PUT /kv/b?ttl=5s", "If-Match: \"5\"|", "x"), ("PUT /kv/a?ttl=6s", "If-Match: \"5\"|", "x"),
@@ -197,12 +207,29 @@ struct OnceTests {
             ("PUT /kv/a?ttl=5s", "If-Match: \"5\"|", "y"), ("PUT /kv/a?ttl=5s", "If-Match: \"5\"|", ""),
             ("PUT /kv/a?ttl=5s", "If-Match: \"5\"|", "\0x"),
         ] {
-            let other = try #require(try once(line, key + fields, content))
+            let other = try #require(try idempotencyKey(line, key + fields, content))
             #expect(other.key == first.key && other.request != first.request, "\(line) \(fields) \(content)")
         }
     }
 
-    @Test("what was answered before is answered again, and says so")
+    @Test(
+        "a request's hash is the same in every version, because the log contains it",
+        arguments: [
+            (0, 0xA307_679F_CF0D_F9E2, 0x11FD_862A_D019_3CCC),
+            (1, 0xF5F3_C06C_DD29_7DB6, 0x6274_68C6_3B68_36DC),
+            (7, 0xDFA6_2745_7A6C_9858, 0x8244_3B47_2073_38D9),
+            (8, 0xAE10_191A_F3ED_D8FE, 0x27A6_6828_28F4_A00B),
+            (9, 0x42F0_B8A7_80DF_93A3, 0xBF67_DC1C_79F1_AD6D),
+            (16, 0xB00D_BE10_9D78_08E1, 0x086B_D3B5_B577_7651),
+            (23, 0xF1B1_3D7A_7E07_78A5, 0x9E5C_EF1D_42C4_1DFF),
+        ] as [(Int, UInt64, UInt64)])
+    func knownFingerprints(count: Int, high: UInt64, low: UInt64) throws {
+        let content = String("0123456789abcdefghijklmnop".prefix(count))
+        let found = try idempotencyKey("PUT /kv/a", "Content-Length: \(count)|Idempotency-Key: K|", content)
+        #expect(found?.request == IdempotencyKey.Fingerprint(high: high, low: low))
+    }
+
+    @Test("a stored reply is sent again, and marked as replayed")
     func replays() throws {
         let written = Reply.written(
             created: true, revision: Revision(5), createdRevision: Revision(5), version: 1)
@@ -215,7 +242,7 @@ struct OnceTests {
             .replayed(.conditionFailed(current: Revision(3)), revision: Revision(4)), isKeyed: true)
         #expect(failed.status == 412 && failed["ETag"] == "\"3\"" && failed["Rast-Revision"] == "4")
         #expect(failed["Idempotency-Replayed"] == "true")
-        let place = Transaction.Place(isThen: true, number: 2, .get)
+        let place = Transaction.OperationPosition(isThen: true, number: 2, .get)
         let large = try answer(.answerTooLarge(at: place), .transaction, key: "", isKeyed: true)
         #expect(try (large.object["detail"] as? String)?.contains("65536") == true)
     }

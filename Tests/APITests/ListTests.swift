@@ -1,4 +1,4 @@
-// Lists: ranges, order, limits, folding, cursors, pages and streams, against a plain filter over all keys.
+// Lists: ranges, order, limits, delimiters, cursors, pages and streams.
 import API
 import Foundation
 import HTTP
@@ -6,7 +6,7 @@ import JSON
 import KeyValue
 import Testing
 
-/// A store with these keys, each with its own name as value, written in this order.
+/// A store with these keys, written in this order. By default, each value is its key.
 private func store(_ keys: [String], value: [UInt8]? = nil) -> Store {
     var store = Store()
     for (index, key) in keys.enumerated() { put(key, value ?? Array(key.utf8), at: index + 1, in: &store) }
@@ -31,14 +31,14 @@ private struct Page {
 }
 
 private func page(_ query: String, _ store: Store) throws -> Page {
-    let asked = try Asked("GET /kv\(query)")
-    let listing = try #require(asked.request.listing)
+    let parsed = try ParsedRequest("GET /kv\(query)")
+    let listing = try #require(parsed.request.listing)
     #expect(!listing.isStream)
     let answer = try response { $0.appendPage(listing, of: store, to: &$1) }
     #expect(answer.status == 200 && answer["Content-Type"] == "application/json")
-    #expect(answer["Vary"] == "Accept, Accept-Encoding" && answer["Cache-Control"] == "no-store")
+    #expect(answer["Vary"] == "Accept, Accept-Encoding" && answer["Cache-Control"] == "no-cache")
     #expect(answer["Rast-Revision"] == "\(store.revision)")
-    let head = try response(Manner(isHead: true)) { $0.appendPage(listing, of: store, to: &$1) }
+    let head = try response(ResponseOptions(isHead: true)) { $0.appendPage(listing, of: store, to: &$1) }
     #expect(head.head == answer.head)
     let object = try answer.object
     let entries = try #require(object["entries"] as? [[String: Any]])
@@ -60,7 +60,7 @@ private func pages(_ query: String, _ store: Store) throws -> [Page] {
 
 private let some = ["a", "a/1", "a/2", "a/b/1", "a/b/2", "a/c", "aa", "b/", "b/x", "c", "é/1", "😀"]
 
-@Test("a page has what lies in the range, in order, with count and revision")
+@Test("a page has the keys of the range in order, with their number and the revision")
 func pageOfAll() throws {
     let all = try page("", store(some))
     #expect(all.keys == some && all.count == 12 && all.revision == 13)
@@ -86,7 +86,7 @@ func pageOfAll() throws {
         ])
 }
 
-@Test("a delimiter folds what follows it into prefixes, each once, and a fold counts as one")
+@Test("a delimiter folds keys into distinct prefixes, each of which counts as one item")
 func folding() throws {
     let folded = try page("?delimiter=/", store(some))
     #expect(folded.keys == ["a", "aa", "c", "😀"] && folded.prefixes == ["a/", "b/", "é/"])
@@ -97,7 +97,7 @@ func folding() throws {
     #expect(try page("?delimiter=/b/", store(some)).prefixes == ["a/b/"])
 }
 
-@Test("a delimiter is found where it first stands, however it repeats itself")
+@Test("the first occurrence of a delimiter counts, even if the delimiter repeats itself")
 func delimiters() throws {
     // All words of up to seven letters of two.
     var words = [""]
@@ -123,7 +123,7 @@ func delimiters() throws {
     }
 }
 
-@Test("a delimiter that almost stands everywhere costs no more than another")
+@Test("a delimiter that almost matches everywhere takes no longer than others")
 func costlyDelimiter() throws {
     let name = String(repeating: "a", count: 1_000)
     let store = store((0..<1_000).map { "\(name)\($0)" }, value: [])
@@ -133,12 +133,12 @@ func costlyDelimiter() throws {
     }
     let plain = try (0..<3).map { _ in try time("b") }.min() ?? .zero
     let costly = try (0..<3).map { _ in try time(near) }.min() ?? .zero
-    // It was thirty times as much.
+    // A naive search takes thirty times as long.
     #expect(costly < plain * 6, "\(costly) and \(plain)")
 }
 
 @Test(
-    "pages of any size put together are the whole list, each item once",
+    "pages of any size add up to the whole list",
     arguments: ["", "prefix=a/", "delimiter=/", "delimiter=/&prefix=a/", "start=a/2&end=c", "keys"],
     [1, 2, 3, 5, 12])
 func cursors(query: String, limit: Int) throws {
@@ -159,7 +159,7 @@ func cursors(query: String, limit: Int) throws {
     }
 }
 
-@Test("writes between two pages: what was there throughout comes once, and nothing twice")
+@Test("with writes between pages, keys that always exist are listed once, and none twice")
 func changesBetween() throws {
     var store = store((10..<60).map { "k\($0)" })
     var seen: [String] = []
@@ -179,7 +179,7 @@ func changesBetween() throws {
     #expect(Set((10..<60).map { "k\($0)" }).isSubset(of: seen))
 }
 
-@Test("a cursor belongs to its parameters, and a garbled one is refused")
+@Test("a cursor is valid only with its parameters, and a corrupted one is refused")
 func boundCursors() throws {
     let next = try #require(try page("?limit=2&prefix=a", store(some)).next)
     #expect(next.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-" || $0 == "_") })
@@ -198,11 +198,11 @@ func boundCursors() throws {
 }
 
 @Test(
-    "bad parameters of lists are refused",
+    "invalid parameters of lists are refused",
     arguments: [
         "limit=0", "limit=10001", "limit=x", "limit=", "limit=-1", "limit", "limit=1&limit=2", "keys=3",
         "reverse=maybe", "delimiter=", "delimiter", "delimiter=%ff", "prefix=%zz", "min-revision=x",
-        "min-revision", "min-revision=9007199254740992", "format=json", "wait=1s", "unknown", "timeout=0s",
+        "min-revision", "min-revision=9007199254740992", "format=json", "after=1", "unknown", "timeout=0s",
         "timeout=61s", "consistency=none",
     ])
 func badParameters(query: String) throws {
@@ -231,8 +231,8 @@ private enum Tests {
 @Test("a stream has a line for each entry and prefix, in chunks, and the last chunk at its end only")
 func stream() throws {
     let store = store((0..<5_000).map { "k\($0)" })
-    let asked = try Asked("GET /kv?prefix=k1", "Accept: application/x-ndjson|")
-    let listing = try #require(asked.request.listing)
+    let parsed = try ParsedRequest("GET /kv?prefix=k1", "Accept: application/x-ndjson|")
+    let listing = try #require(parsed.request.listing)
     #expect(listing.isStream)
     var walk = ListWalk(listing)
     var content: [UInt8] = []
@@ -247,7 +247,7 @@ func stream() throws {
         chunks += 1
     }
     #expect(chunks > 10)
-    var decoder = ContentDecoder(.chunked, contentBytesMax: .max)
+    var decoder = BodyDecoder(.chunked, bodyBytesMax: .max)
     var plain: [UInt8] = []
     var offset = 0
     while case .content(let range) = try decoder.next(content.span, at: &offset) { plain += content[range] }
@@ -260,7 +260,7 @@ func stream() throws {
             == (0..<5_000).map { "k\($0)" }.filter { $0.hasPrefix("k1") }.sorted())
 
     var head: [UInt8] = []
-    Answer(context, Manner()).appendStreamHead(storeRevision: Revision(9), to: &head)
+    ResponseWriter(commonFields, ResponseOptions()).appendStreamHead(listing.tag(at: Revision(9)), to: &head)
     let text = String(decoding: head, as: UTF8.self)
     #expect(text.hasPrefix("HTTP/1.1 200 OK\r\n") && text.hasSuffix("Transfer-Encoding: chunked\r\n\r\n"))
     for line in [
@@ -270,14 +270,14 @@ func stream() throws {
     }
 }
 
-@Test("a stream ends at the limit that was asked for, whatever follows in the store")
+@Test("a stream ends at its limit, even if more keys follow")
 func limitedStream() throws {
     let store = store((0..<100).map { "k\($0 + 100)" } + ["z/a", "z/b"])
     for (query, count) in [
         ("?limit=3", 3), ("?limit=102", 102), ("?limit=7&reverse", 7), ("?delimiter=/&limit=101", 101),
     ] {
-        let asked = try Asked("GET /kv\(query)", "Accept: application/x-ndjson|")
-        var walk = ListWalk(try #require(asked.request.listing))
+        let parsed = try ParsedRequest("GET /kv\(query)", "Accept: application/x-ndjson|")
+        var walk = ListWalk(try #require(parsed.request.listing))
         var lines: [UInt8] = []
         var turns = 0
         while !walk.isOver, turns < 200 {
@@ -288,15 +288,15 @@ func limitedStream() throws {
     }
 }
 
-@Test("an empty stream is the last chunk alone")
+@Test("an empty stream has only the last chunk")
 func emptyStream() throws {
-    let asked = try Asked("GET /kv?delimiter=/", "Accept: application/x-ndjson|")
-    var walk = ListWalk(try #require(asked.request.listing))
+    let parsed = try ParsedRequest("GET /kv?delimiter=/", "Accept: application/x-ndjson|")
+    var walk = ListWalk(try #require(parsed.request.listing))
     var lines: [UInt8] = []
     var out: [UInt8] = []
     walk.appendChunk(from: Store(), now: .zero, bytesMax: 100, lines: &lines, to: &out)
     #expect(walk.isOver && out == Array("0\r\n\r\n".utf8))
-    walk = ListWalk(try #require(asked.request.listing))
+    walk = ListWalk(try #require(parsed.request.listing))
     out = []
     walk.appendChunk(from: store(["a/b", "a/c"]), now: .zero, bytesMax: 100, lines: &lines, to: &out)
     #expect(String(decoding: out, as: UTF8.self) == "10\r\n{\"prefix\":\"a/\"}\n\r\n0\r\n\r\n")
@@ -318,16 +318,16 @@ func emptyStream() throws {
         (",,;,application/x-ndjson;;q=1", true), ("application/x-ndjson;q=0.5, application/x-ndjson", true),
     ])
 func accept(value: String, isStream: Bool) throws {
-    let asked = try Asked("GET /kv", value.isEmpty ? "" : "Accept: \(value)|")
-    #expect(asked.request.listing?.isStream == isStream)
+    let parsed = try ParsedRequest("GET /kv", value.isEmpty ? "" : "Accept: \(value)|")
+    #expect(parsed.request.listing?.isStream == isStream)
 }
 
-@Test("a page that would be larger than there is room for is given up: 429; a small one is given")
+@Test("a page that exceeds the available memory is refused with 429, and a small one is not")
 func noRoom() throws {
     let keys = (100..<400).map { "k\($0)" }
     let store = store(keys, value: [UInt8](repeating: 0x61, count: 1_000))
     func status(_ query: String, bytesMax: Int) throws -> Int {
-        let listing = try #require(try Asked("GET /kv\(query)").request.listing)
+        let listing = try #require(try ParsedRequest("GET /kv\(query)").request.listing)
         let answer = try response { $0.appendPage(listing, of: store, bytesMax: bytesMax, to: &$1) }
         if answer.status == 429 {
             #expect(answer["Retry-After"] == "1" && answer.content.count < 1_000)

@@ -1,11 +1,11 @@
-// Requests: routes and methods, keys, parameters, conditions, what a PUT brings (Interface §1, §2, §5).
+// Requests: routes, methods, keys, parameters, conditions and header fields (Interface §1, §2, §5).
 import API
 import HTTP
 import JSON
 import KeyValue
 import Testing
 
-/// Every path, its route, and the methods that it takes.
+/// All paths, with their routes and methods.
 private let routes: [(String, Route, Set<String>)] =
     [
         ("/kv/a", .key, ["GET", "HEAD", "PUT", "DELETE"]),
@@ -32,20 +32,20 @@ private let routes: [(String, Route, Set<String>)] =
     ] + PeerCall.allCases.map { ("/raft/\($0.rawValue)", .peer($0), ["POST"]) }
 
 @Test(
-    "every route takes its methods, and refuses the others with the Allow field",
+    "every route accepts its methods, and refuses others with the Allow field",
     arguments: routes.indices)
 func methods(index: Int) throws {
     let (path, route, methods) = routes[index]
     for method in ["GET", "HEAD", "PUT", "POST", "DELETE", "PATCH"] {
         let fields = "Content-Length: 0|Content-Type: application/json|"
-        // A range delete must say what.
+        // A range delete needs a range.
         let target = method == "DELETE" && path == "/kv" ? "/kv?prefix=a" : path
         let refused = try refusal("\(method) \(target)", fields)
         if !methods.contains(method) {
             #expect(refused?.code == .methodNotAllowed)
             #expect(refused?.status == 405)
             #expect(refused?.allowing == route)
-        } else if route.isBuilt(
+        } else if route.isImplemented(
             for: method == "GET"
                 ? .get
                 : method == "HEAD" ? .head : method == "PUT" ? .put : method == "POST" ? .post : .delete)
@@ -59,38 +59,41 @@ func methods(index: Int) throws {
     for method in ["TRACE", "get", "LINK"] {
         #expect(try refusal("\(method) \(path)")?.code == .noMethod)
     }
-    let asked = try Asked("OPTIONS \(path)")
-    #expect(asked.request.action == .options(route))
+    let parsed = try ParsedRequest("OPTIONS \(path)")
+    #expect(parsed.request.action == .options(route))
     let allowed = try response { $0.appendOptions(route, to: &$1) }
     #expect(allowed.status == 204)
+    let works = methods.filter {
+        route.isImplemented(for: $0 == "POST" ? .post : $0 == "DELETE" ? .delete : .get)
+    }
     #expect(
         Set(allowed["Allow"]?.split(separator: ", ").map(String.init) ?? [])
-            == methods.union(["OPTIONS"]))
+            == works.union(["OPTIONS"]))
     #expect(allowed["Content-Length"] == nil)
 }
 
-@Test("what this version answers")
+@Test("requests lead to their actions")
 func built() throws {
-    #expect(try Asked("GET /kv/a").request.action == .read)
-    #expect(try Asked("HEAD /kv/a").request.action == .read)
-    #expect(try Asked("PUT /kv/a", "Content-Length: 0|").request.action == .put)
-    #expect(try Asked("DELETE /kv/a").request.action == .delete)
-    #expect(try Asked("GET /livez").request.action == .live)
-    #expect(try Asked("GET /healthz").request.action == .live)
-    #expect(try Asked("GET /readyz").request.action == .ready(isVerbose: false))
-    #expect(try Asked("GET /readyz?verbose").request.action == .ready(isVerbose: true))
-    #expect(try Asked("GET /readyz?verbose=false").request.action == .ready(isVerbose: false))
-    #expect(try Asked("GET /status").request.action == .status)
-    #expect(try Asked("OPTIONS *").request.action == .options(.server))
+    #expect(try ParsedRequest("GET /kv/a").request.action == .read)
+    #expect(try ParsedRequest("HEAD /kv/a").request.action == .read)
+    #expect(try ParsedRequest("PUT /kv/a", "Content-Length: 0|").request.action == .put)
+    #expect(try ParsedRequest("DELETE /kv/a").request.action == .delete)
+    #expect(try ParsedRequest("GET /livez").request.action == .live)
+    #expect(try ParsedRequest("GET /healthz").request.action == .live)
+    #expect(try ParsedRequest("GET /readyz").request.action == .ready(isVerbose: false))
+    #expect(try ParsedRequest("GET /readyz?verbose").request.action == .ready(isVerbose: true))
+    #expect(try ParsedRequest("GET /readyz?verbose=false").request.action == .ready(isVerbose: false))
+    #expect(try ParsedRequest("GET /status").request.action == .status)
+    #expect(try ParsedRequest("OPTIONS *").request.action == .options(.server))
     for call in [PeerCall.hello, .append, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex] {
-        let asked = try Asked(
+        let parsed = try ParsedRequest(
             "POST /raft/\(call.rawValue)", "Content-Type: application/json|Content-Length: 2|")
-        #expect(asked.request.action == .peer(call))
+        #expect(parsed.request.action == .peer(call))
     }
 }
 
 @Test(
-    "paths that lead nowhere",
+    "unknown paths are refused",
     arguments: [
         "/kvs", "/k", "/livez/", "/LIVEZ", "//", "/raft/", "/raft/x", "/raft/append/x", "/leases/",
         "/leases/7/x",
@@ -116,12 +119,12 @@ func noRoute(path: String) throws {
     ])
 func keys(path: String, key: String) throws {
     let escaped = path.replacing("|", with: "%7C")
-    #expect(try Asked("GET \(escaped)").key == Array(key.utf8))
-    #expect(try Asked("GET http://h:1\(escaped)").key == Array(key.utf8))
+    #expect(try ParsedRequest("GET \(escaped)").key == Array(key.utf8))
+    #expect(try ParsedRequest("GET http://h:1\(escaped)").key == Array(key.utf8))
 }
 
 @Test(
-    "bad keys are refused",
+    "invalid keys are refused",
     arguments: [
         "", "%", "%2", "%2g", "a%", "%ff", "%C3", "%ED%A0%80", String(repeating: "a", count: 1025),
         String(repeating: "%61", count: 1025),
@@ -131,16 +134,16 @@ func badKeys(key: String) throws {
     #expect(try refusal("PUT /kv/\(key)", "Content-Length: 0|")?.status == 400)
 }
 
-@Test("the longest key is taken")
+@Test("the longest key is accepted")
 func longestKey() throws {
-    #expect(try Asked("GET /kv/" + String(repeating: "a", count: 1024)).key.count == 1024)
-    #expect(try Asked("GET /kv/" + String(repeating: "%61", count: 1024)).key.count == 1024)
+    #expect(try ParsedRequest("GET /kv/" + String(repeating: "a", count: 1024)).key.count == 1024)
+    #expect(try ParsedRequest("GET /kv/" + String(repeating: "%61", count: 1024)).key.count == 1024)
 }
 
 @Test(
-    "parameters are known, of their kind, and given once",
+    "unknown, invalid and repeated parameters are refused",
     arguments: [
-        ("GET /kv/a?x", Code.unknownParameter), ("GET /kv/a?Timeout=1s", .unknownParameter),
+        ("GET /kv/a?x", ErrorCode.unknownParameter), ("GET /kv/a?Timeout=1s", .unknownParameter),
         ("GET /kv/a?timeout=1s&timeout=1s", .unknownParameter),
         ("GET /kv/a?timeout=1s&%74imeout=2s", .unknownParameter),
         ("GET /kv/a?=1", .unknownParameter), ("PUT /kv/a?format=json", .unknownParameter),
@@ -160,42 +163,42 @@ func longestKey() throws {
         ("GET /kv/a?ttl=1s", .unknownParameter), ("DELETE /kv/a?lease=1", .unknownParameter),
         ("GET /kv/a?after=1", .badRequest), ("GET /kv/a?min-revision=", .badRequest),
     ])
-func badParameters(line: String, code: Code) throws {
+func badParameters(line: String, code: ErrorCode) throws {
     #expect(try refusal(line, "Content-Length: 0|")?.code == code)
 }
 
-@Test("good parameters are understood")
+@Test("valid parameters are parsed")
 func goodParameters() throws {
-    let plain = try Asked("GET /kv/a?").request
+    let plain = try ParsedRequest("GET /kv/a?").request
     #expect(plain.timeoutMilliseconds == 5_000)
     #expect(plain.consistency == .linearizable)
     #expect(!plain.wantsJSON)
     #expect(plain.mayRedirect)
-    let all = try Asked("GET /kv/a?timeout=1.5s&consistency=local&&format=json&redirect=no").request
+    let all = try ParsedRequest("GET /kv/a?timeout=1.5s&consistency=local&&format=json&redirect=no").request
     #expect(all.timeoutMilliseconds == 1_500)
     #expect(all.consistency == .local)
     #expect(all.wantsJSON)
     #expect(!all.mayRedirect)
-    #expect(try Asked("GET /kv/a?t%69meout=1%6ds").request.timeoutMilliseconds == 1)
-    #expect(try Asked("DELETE /kv/a?timeout=60").request.timeoutMilliseconds == 60_000)
-    #expect(try Asked("DELETE /kv/a?timeout=1m").request.timeoutMilliseconds == 60_000)
-    #expect(try !Asked("GET /kv/a", "Authorization: Bearer x|").request.mayRedirect)
+    #expect(try ParsedRequest("GET /kv/a?t%69meout=1%6ds").request.timeoutMilliseconds == 1)
+    #expect(try ParsedRequest("DELETE /kv/a?timeout=60").request.timeoutMilliseconds == 60_000)
+    #expect(try ParsedRequest("DELETE /kv/a?timeout=1m").request.timeoutMilliseconds == 60_000)
+    #expect(try !ParsedRequest("GET /kv/a", "Authorization: Bearer x|").request.mayRedirect)
 }
 
-@Test("conditions are read, from several lines too")
+@Test("conditions are parsed, also from several lines")
 func conditions() throws {
-    let asked = try Asked(
+    let parsed = try ParsedRequest(
         "PUT /kv/a",
         "If-Match: \"5\"|Content-Length: 0|If-Match: W/\"6\", \"x\"|If-None-Match: W/\"7\"|")
-    #expect(asked.request.precondition.ifMatch == .one(Revision(5)))
-    #expect(asked.request.precondition.ifNoneMatch == .one(Revision(7)))
-    let any = try Asked("DELETE /kv/a", "If-Match: *|If-None-Match: \"1\", \"2\"|").request
+    #expect(parsed.request.precondition.ifMatch == .one(Revision(5)))
+    #expect(parsed.request.precondition.ifNoneMatch == .one(Revision(7)))
+    let any = try ParsedRequest("DELETE /kv/a", "If-Match: *|If-None-Match: \"1\", \"2\"|").request
         .precondition
     #expect(any.ifMatch == .any)
     #expect(any.ifNoneMatch == .list([Revision(1), Revision(2)]))
-    #expect(try Asked("GET /kv/a").request.precondition.isEmpty)
+    #expect(try ParsedRequest("GET /kv/a").request.precondition.isEmpty)
     // A tag that this store never gave matches nothing.
-    #expect(try Asked("GET /kv/a", "If-Match: \"x\"|").request.precondition.ifMatch == .list([]))
+    #expect(try ParsedRequest("GET /kv/a", "If-Match: \"x\"|").request.precondition.ifMatch == .list([]))
 }
 
 @Test(
@@ -211,9 +214,9 @@ func malformedConditions(fields: String) throws {
 }
 
 @Test(
-    "what a PUT must not bring",
+    "invalid header fields of a PUT are refused",
     arguments: [
-        ("", 411, Code.lengthRequired), ("Content-Length: 101|", 413, .tooLarge),
+        ("", 411, ErrorCode.lengthRequired), ("Content-Length: 101|", 413, .tooLarge),
         ("Content-Length: 1|Content-Encoding: gzip|", 415, .unsupportedEncoding),
         ("Content-Length: 1|Content-Range: bytes 0-1/2|", 400, .badRequest),
         ("Content-Length: 1|Expect: tea|", 417, .badExpect),
@@ -228,20 +231,20 @@ func malformedConditions(fields: String) throws {
         ("Content-Length: 1|Content-Type: text/plain; a=\"\t\"|", 400, .badRequest),
         ("Content-Length: 1|Content-Type: a/\(String(repeating: "b", count: 254))|", 400, .badRequest),
     ])
-func badPuts(fields: String, status: Int, code: Code) throws {
+func badPuts(fields: String, status: Int, code: ErrorCode) throws {
     let refused = try refusal("PUT /kv/a", fields)
     #expect(refused?.status == status)
     #expect(refused?.code == code)
 }
 
-@Test("an Idempotency-Key does not belong to a read")
+@Test("a read with an Idempotency-Key is refused")
 func idempotencyKey() throws {
     #expect(try refusal("GET /kv/a", "Idempotency-Key: k|")?.code == .badRequest)
     #expect(try refusal("DELETE /kv/a", "Idempotency-Key: k|") == nil)
 }
 
 @Test(
-    "content types are kept as they are, and curl's own is none",
+    "content types are stored unchanged, and curl's default is ignored",
     arguments: [
         ("", ""), ("Content-Type: text/plain; charset=utf-8|", "text/plain; charset=utf-8"),
         ("Content-Type:  application/vnd.x+json |", "application/vnd.x+json"),
@@ -252,12 +255,12 @@ func idempotencyKey() throws {
         ),
     ])
 func contentTypes(fields: String, type: String) throws {
-    let asked = try Asked("PUT /kv/a", fields + "Transfer-Encoding: chunked|")
-    #expect(asked.contentType == type)
-    #expect(asked.request.contentBytesMax == 100)
+    let parsed = try ParsedRequest("PUT /kv/a", fields + "Transfer-Encoding: chunked|")
+    #expect(parsed.contentType == type)
+    #expect(parsed.request.bodyBytesMax == 100)
 }
 
-@Test("a peer's message has a type that no web page can send")
+@Test("a peer's message needs a content type that no web page can send")
 func peerTypes() throws {
     for type in ["application/json", "Application/X-NDJSON"] {
         #expect(try refusal("POST /raft/vote", "Content-Type: \(type)|Content-Length: 1|") == nil)
@@ -269,7 +272,7 @@ func peerTypes() throws {
     }
 }
 
-@Test("a page of another origin is refused, whatever it asks for")
+@Test("requests from other origins are refused on all routes")
 func origins() throws {
     for line in ["GET /kv/a", "DELETE /kv/a", "GET /status", "OPTIONS /kv/a"] {
         #expect(try refusal(line, "Origin: http://h:1|") == nil)
@@ -282,17 +285,17 @@ func origins() throws {
     }
 }
 
-/// What the places that a node accepts make of a request: the code of the refusal, or nil.
+/// The error of a request to a node that accepts these origins and hosts, or nil.
 private func refusal(
-    host: String, origin: String? = nil, by places: AcceptedPlaces?, target: String = "/kv/a"
-) throws -> Code? {
+    host: String, origin: String? = nil, by originPolicy: OriginPolicy?, target: String = "/kv/a"
+) throws -> ErrorCode? {
     let fields = origin.map { "Origin: \($0)|" } ?? ""
     let bytes = wire("GET \(target) HTTP/1.1|Host: \(host)|\(fields)|")
     var parser = RequestParser()
-    let progress = try parser.parse(bytes.span, limits: Limits())
+    let progress = try parser.parse(bytes.span, limits: HeadLimits())
     guard case .head(let head) = progress else { throw Unfinished() }
     var limits = RequestLimits()
-    limits.places = places
+    limits.originPolicy = originPolicy
     var scratch: [UInt8] = []
     do throws(Refusal) {
         _ = try Request(head, in: bytes.span, limits: limits, scratch: &scratch)
@@ -303,31 +306,31 @@ private func refusal(
     }
 }
 
-@Test("origins that were named are accepted besides the node's own, and no others")
+@Test("configured origins are accepted besides the node's own, and no others")
 func acceptedOrigins() throws {
     let named = ["https://kv.Example.com", "http://b:8080"]
-    let places = AcceptedPlaces(origins: named, hosts: [])
-    for origin in named { #expect(AcceptedPlaces.isOrigin(origin)) }
+    let originPolicy = OriginPolicy(origins: named, hosts: [])
+    for origin in named { #expect(OriginPolicy.isOrigin(origin)) }
     for origin in ["https://kv.example.com", "HTTPS://KV.Example.COM", "http://b:8080", "http://h:1"] {
-        #expect(try refusal(host: "h:1", origin: origin, by: places) == nil, "\(origin)")
+        #expect(try refusal(host: "h:1", origin: origin, by: originPolicy) == nil, "\(origin)")
     }
     for origin in [
         "http://kv.example.com", "https://kv.example.com:443", "https://kv.example.com.evil", "http://b",
         "https://h:1", "null", "",
     ] {
-        #expect(try refusal(host: "h:1", origin: origin, by: places) == .crossOrigin, "\(origin)")
+        #expect(try refusal(host: "h:1", origin: origin, by: originPolicy) == .crossOrigin, "\(origin)")
     }
     for text in ["", "null", "*", "b", "http://", "https://a/", "ftp://a", "https://a b", "http://u@a"] {
-        #expect(!AcceptedPlaces.isOrigin(text), "\(text)")
+        #expect(!OriginPolicy.isOrigin(text), "\(text)")
     }
 }
 
-@Test("once a host is named, others are refused; addresses and localhost are always accepted")
+@Test("with configured hosts, others are refused, except addresses and localhost")
 func acceptedHosts() throws {
     let named = ["KV.example.com", "b:8080"]
-    let places = AcceptedPlaces(origins: [], hosts: named)
-    for host in named { #expect(AcceptedPlaces.isHost(host)) }
-    for any in [nil, AcceptedPlaces(origins: ["http://b"], hosts: [])] {
+    let originPolicy = OriginPolicy(origins: [], hosts: named)
+    for host in named { #expect(OriginPolicy.isHost(host)) }
+    for any in [nil, OriginPolicy(origins: ["http://b"], hosts: [])] {
         #expect(try refusal(host: "evil.example", by: any) == nil)
     }
     for host in [
@@ -335,31 +338,31 @@ func acceptedHosts() throws {
         "[fe80::1]",
         "localhost", "LOCALHOST:1",
     ] {
-        #expect(try refusal(host: host, by: places) == nil, "\(host)")
+        #expect(try refusal(host: host, by: originPolicy) == nil, "\(host)")
     }
     for host in [
         "evil.example", "kv.example.com.evil", "xkv.example.com", "b", "b:80", "1.2.3.4.evil", "1.2.3",
         "1.2.3.x",
         "1234.1.1.1", "localhost.evil", "", "a:1:2",
     ] {
-        #expect(try refusal(host: host, by: places) == .crossOrigin, "\(host)")
+        #expect(try refusal(host: host, by: originPolicy) == .crossOrigin, "\(host)")
     }
-    // The host of an absolute target is what counts.
-    #expect(try refusal(host: "kv.example.com", by: places, target: "http://evil/kv/a") == .crossOrigin)
-    #expect(try refusal(host: "evil", by: places, target: "http://kv.example.com/kv/a") == nil)
-    // A page that was made to lead here names itself as both.
-    #expect(try refusal(host: "evil", origin: "http://evil", by: places) == .crossOrigin)
+    // The host of an absolute target takes precedence.
+    #expect(try refusal(host: "kv.example.com", by: originPolicy, target: "http://evil/kv/a") == .crossOrigin)
+    #expect(try refusal(host: "evil", by: originPolicy, target: "http://kv.example.com/kv/a") == nil)
+    // In a DNS rebinding attack, both fields have the attacker's name.
+    #expect(try refusal(host: "evil", origin: "http://evil", by: originPolicy) == .crossOrigin)
     for text in ["", "a/b", "http://a", "a b", "*"] {
-        #expect(!AcceptedPlaces.isHost(text), "\(text)")
+        #expect(!OriginPolicy.isHost(text), "\(text)")
     }
 }
 
-@Test("CONNECT is refused: this is no proxy")
+@Test("CONNECT is refused, because this is not a proxy")
 func connect() throws {
     #expect(try refusal("CONNECT h:1")?.code == .noMethod)
 }
 
-@Test("random changes to requests never crash, and whatever is accepted has a key that may be stored")
+@Test("randomly changed requests never trap, and accepted ones have a valid key")
 func mutations() throws {
     var state: UInt64 = 7
     func random(_ bound: Int) -> Int {
@@ -379,7 +382,7 @@ func mutations() throws {
         var bytes = wire(seeds[round % seeds.count])
         for _ in 0...random(3) { bytes[random(bytes.count)] = UInt8(random(128)) }
         var parser = RequestParser()
-        guard case .head(let head)? = try? parser.parse(bytes.span, limits: Limits()),
+        guard case .head(let head)? = try? parser.parse(bytes.span, limits: HeadLimits()),
             let request = try? Request(head, in: bytes.span, limits: RequestLimits(), scratch: &scratch)
         else { continue }
         accepted += 1

@@ -1,4 +1,4 @@
-// What these tests share: requests from text, and responses taken apart by a parser that API does not use.
+// Shared helpers: requests from text, and responses that are parsed without API's code.
 import API
 import Foundation
 import HTTP
@@ -13,7 +13,7 @@ func wire(_ text: String) -> [UInt8] {
 struct Unfinished: Error {}
 
 /// A request with its bytes.
-struct Asked {
+struct ParsedRequest {
     let bytes: [UInt8]
     let head: RequestHead
     let request: Request
@@ -22,7 +22,7 @@ struct Asked {
     init(_ line: String, _ fields: String = "", host: String = "h:1") throws {
         let text = wire("\(line) HTTP/1.1|Host: \(host)|\(fields)|")
         var parser = RequestParser()
-        let progress = try parser.parse(text.span, limits: Limits())
+        let progress = try parser.parse(text.span, limits: HeadLimits())
         guard case .head(let read) = progress else { throw Unfinished() }
         var scratch: [UInt8] = []
         let limits = RequestLimits(valueBytesMax: 100)
@@ -45,24 +45,24 @@ struct Asked {
     }
 }
 
-/// Why a request is refused, or nil.
+/// The error of a request, or nil.
 func refusal(_ line: String, _ fields: String = "") throws -> Refusal? {
     do {
-        _ = try Asked(line, fields)
+        _ = try ParsedRequest(line, fields)
         return nil
     } catch let refusal as Refusal {
         return refusal
     }
 }
 
-/// A response, taken apart.
+/// A parsed response.
 struct Response {
     let status: Int
     let fields: [String: String]
     let content: [UInt8]
     let head: String
 
-    /// The only response in `bytes`; `isHead` where it must not have content.
+    /// Parses the only response in `bytes`. With `isHead`, it must not have a body.
     init(_ bytes: [UInt8], isHead: Bool = false) throws {
         let text = String(decoding: bytes, as: UTF8.self)
         guard let end = text.range(of: "\r\n\r\n") else { throw Unfinished() }
@@ -90,7 +90,7 @@ struct Response {
         }
     }
 
-    /// The content as an object.
+    /// The body as an object.
     var object: NSDictionary {
         get throws {
             let value = try JSONSerialization.jsonObject(with: Foundation.Data(content))
@@ -102,19 +102,19 @@ struct Response {
     subscript(field: String) -> String? { fields[field] }
 }
 
-let context: Context = {
-    var context = Context(node: 1)
-    context.setTime(secondsSince1970: 784_111_777)
-    return context
+let commonFields: CommonFields = {
+    var commonFields = CommonFields(node: 1)
+    commonFields.setTime(secondsSince1970: 784_111_777)
+    return commonFields
 }()
 
-/// The response that `body` appends, to a GET if nothing else is said.
+/// The response that `body` writes, by default to a GET.
 func response(
-    _ manner: Manner = Manner(), _ body: (Answer, inout [UInt8]) throws -> Void
+    _ options: ResponseOptions = ResponseOptions(), _ body: (ResponseWriter, inout [UInt8]) throws -> Void
 ) throws -> Response {
     var out: [UInt8] = []
-    try body(Answer(context, manner), &out)
-    return try Response(out, isHead: manner.isHead)
+    try body(ResponseWriter(commonFields, options), &out)
+    return try Response(out, isHead: options.isHead)
 }
 
 func record(
@@ -124,6 +124,6 @@ func record(
     Record(
         key: Array(key.utf8).span, value: value.span, contentType: Array(type.utf8).span,
         revision: Revision(revision), createdRevision: Revision(created), version: version,
-        hold: lease == 0 ? .none : Hold(lease: lease)
+        expiry: lease == 0 ? .none : KeyExpiry(lease: lease)
     )
 }

@@ -1,4 +1,4 @@
-// POST /txn and DELETE /kv: what is read, what is refused and where, what is answered (Interface §1, §2).
+// POST /txn and DELETE /kv: parsing, errors with their positions, and responses (Interface §1, §2).
 import API
 import Foundation
 import HTTP
@@ -23,7 +23,7 @@ private func key(_ text: String) -> [UInt8] { Array(text.utf8) }
 
 @Suite("Transactions as clients send them")
 struct TransactionTests {
-    @Test("all that there is: conditions, operations, both branches")
+    @Test("all conditions and operations, in both branches")
     func whole() throws {
         #expect(try read("{}") == Transaction())
         #expect(try read(#" {"else":[],"if":[],"then":[]} "#) == Transaction())
@@ -61,10 +61,10 @@ struct TransactionTests {
         #expect(transaction.otherwise == [.delete(key: a), .deleteAll(prefix: key("a/"))])
     }
 
-    /// What is wrong, its code, and the place that the answer names.
-    static let flaws: [(String, Code, String)] = [
+    /// Invalid transactions, with the code and the position of their errors.
+    static let flaws: [(String, ErrorCode, String)] = [
         ("", .badJSON, "byte 0:"), ("[]", .badJSON, "byte 0:"), ("null", .badJSON, "byte 0:"),
-        ("{} x", .badJSON, "byte 3:"), ("\u{FEFF}{}", .badJSON, "byte 0:"),
+        ("{} x", .badJSON, "byte 3:"), ("\u{FEFF}[]", .badJSON, "byte 3:"),
         (#"{"then":[}"#, .badJSON, "byte 9:"),
         (#"{"then":[{"put":{"key":"\ud800","value":""}}]}"#, .badJSON, "byte 24:"),
         (#"{"do":[]}"#, .badJSON, "/do:"), (#"{"a/b~c":[]}"#, .badJSON, "/a~1b~0c:"),
@@ -106,7 +106,10 @@ struct TransactionTests {
         (#"{"if":[{"key":"a","exists":1}]}"#, .badJSON, "/if/0/exists:"),
         (#"{"if":[{"key":"a","exists":true,"version":1}]}"#, .badJSON, "/if/0/version:"),
         (#"{"if":[{"key":"a","version":-1}]}"#, .badJSON, "/if/0/version:"),
-        (#"{"if":[{"key":"a","version":1.0}]}"#, .badJSON, "/if/0/version:"),
+        (#"{"if":[{"key":"a","version":1.5}]}"#, .badJSON, "/if/0/version:"),
+        (#"{"if":[{"key":"a","version":{"ge":1e-1}}]}"#, .badJSON, "/if/0/version/ge:"),
+        (#"{"then":[{"list":{"prefix":"","limit":2.5}}]}"#, .badJSON, "/then/0/list/limit:"),
+        (#"{"then":[{"put":{"key":"a","value":"","ttl":1e-1}}]}"#, .badJSON, "/then/0/put/ttl:"),
         (#"{"if":[{"key":"a","version":"1"}]}"#, .badJSON, "/if/0/version:"),
         (#"{"if":[{"key":"a","version":{}}]}"#, .badJSON, "/if/0/version:"),
         (#"{"if":[{"key":"a","version":{"is":1}}]}"#, .badJSON, "/if/0/version/is:"),
@@ -133,7 +136,7 @@ struct TransactionTests {
         ),
     ]
 
-    @Test("every flaw is refused with its code and its place", arguments: flaws.indices)
+    @Test("every invalid transaction is refused with its code and position", arguments: flaws.indices)
     func flaw(index: Int) {
         let (text, code, place) = Self.flaws[index]
         let refusal = problem(text)
@@ -142,7 +145,7 @@ struct TransactionTests {
         #expect(refusal?.detail.hasPrefix("At \(place) ") ?? false, "\(text): \(refusal?.detail ?? "")")
     }
 
-    @Test("every cut of a transaction is refused")
+    @Test("every truncated transaction is refused")
     func cuts() {
         let text = #"{"if":[{"key":"a","value":{"ne":"x"}}],"then":[{"put":{"key":"a","value":"x"}}]}"#
         for count in 0..<text.utf8.count { #expect(problem(String(text.prefix(count)))?.code == .badJSON) }
@@ -168,11 +171,57 @@ struct TransactionTests {
         #expect(problem(#"{"then":[{"get":{"key":"\#(long)k"}}]}"#)?.code == .badKey)
     }
 
-    @Test("the head of a transaction: content is needed, conditions of one key are not taken")
+    @Test("the first excess condition or operation is refused before the rest is read")
+    func refusedEarly() {
+        let conditions = String(repeating: #"{"key":"a","exists":true},"#, count: 1_000)
+        #expect(problem(#"{"if":[\#(conditions){ no JSON"#)?.detail.hasPrefix("At /if/1000: ") ?? false)
+        func many(_ count: Int) -> String { String(repeating: #"{"get":{"key":"a"}},"#, count: count) }
+        #expect(problem(#"{"then":[\#(many(1_000)){ no JSON"#)?.detail.hasPrefix("At /then/1000: ") ?? false)
+        let rest = #"{"get":{"key":"a"}}]"#
+        for (first, second) in [("then", "else"), ("else", "then")] {
+            let text = #"{"\#(first)":[\#(many(699))\#(rest),"\#(second)":[\#(many(300)){ no JSON"#
+            #expect(problem(text)?.detail.hasPrefix("At /\(second)/300: ") ?? false)
+        }
+    }
+
+    @Test("errors show at most 64 characters of an unknown name")
+    func longNames() {
+        for (part, shown, count) in [
+            ("n", "n", 100_000), (#"\n"#, "\n", 200), (#"\ud83d\ude00"#, "😀", 200),
+            ("e\u{301}", "e\u{301}", 200),
+        ] {
+            let name = String(repeating: part, count: count)
+            let detail = problem(#"{"\#(name)":[]}"#)?.detail ?? ""
+            let scalars = String(repeating: shown, count: 64).unicodeScalars.prefix(64)
+            #expect(detail == "At /\(String(scalars)): the name is unknown; allowed are if, then, else.")
+        }
+    }
+
+    @Test("a string that is too long is refused before it is read to its end")
+    func longStrings() {
+        // The invalid JSON at the end is not reached.
+        func long(_ count: Int, _ part: String = #"\n"#) -> String { String(repeating: part, count: count) }
+        for part in [#"\n"#, #"\u0000"#, "ü"] {
+            let key = #"{"then":[{"get":{"key":"\#(long(1_100, part))\u{1}"#
+            #expect(problem(key)?.code == .badKey)
+            #expect(problem(key)?.detail == "At /then/0/get/key: a string has more than 1024 bytes.")
+            let value = #"{"then":[{"put":{"key":"a","value":"\#(long(30, part))\u{1}"#
+            #expect(problem(value)?.code == .tooLarge && problem(value)?.status == 413)
+            #expect(problem(value)?.detail == "At /then/0/put/value: a string has more than 10 bytes.")
+        }
+        #expect(problem(#"{"\#(long(1_100))\u{1}"#)?.code == .badJSON)
+        // A key of 1,024 bytes may have six times as many in JSON; prefixes and compared values may be long.
+        #expect(problem(#"{"then":[{"get":{"key":"\#(long(1_024, #"\u0000"#))"}}]}"#) == nil)
+        #expect(problem(#"{"then":[{"list":{"prefix":"\#(long(5_000))"}}]}"#) == nil)
+        #expect(problem(#"{"if":[{"key":"a","value":"\#(long(5_000))"}]}"#) == nil)
+        #expect(problem(#"{"if":[{"key":"a","value":{"ne":"\#(long(5_000))"}}]}"#) == nil)
+    }
+
+    @Test("a transaction needs a body, and refuses conditions in its head")
     func head() throws {
-        let asked = try Asked("POST /txn?timeout=2s&redirect=no", "Content-Length: 4194304|")
-        #expect(asked.request.action == .transaction && !asked.request.mayRedirect)
-        #expect(asked.request.timeoutMilliseconds == 2_000)
+        let parsed = try ParsedRequest("POST /txn?timeout=2s&redirect=no", "Content-Length: 4194304|")
+        #expect(parsed.request.action == .transaction && !parsed.request.mayRedirect)
+        #expect(parsed.request.timeoutMilliseconds == 2_000)
         #expect(try refusal("POST /txn", "Content-Length: 4194305|")?.status == 413)
         #expect(try refusal("POST /txn")?.code == .lengthRequired)
         let length = "Content-Length: 2|"
@@ -180,13 +229,35 @@ struct TransactionTests {
         #expect(try refusal("POST /txn", length + "If-Match: *|")?.code == .badRequest)
         #expect(try refusal("POST /txn?prefix=a", length)?.code == .unknownParameter)
         #expect(try refusal("POST /txn", length + "Idempotency-Key: a|") == nil)
-        #expect(try Asked("POST /txn", length + "Authorization: Bearer x|").request.mayRedirect == false)
+        #expect(
+            try ParsedRequest("POST /txn", length + "Authorization: Bearer x|").request.mayRedirect == false)
     }
 
-    @Test("a range delete says what; everything only when it is said")
+    @Test("a number is the same in all notations of JSON")
+    func numbers() throws {
+        let content = #"""
+            {"if":[{"key":"a","version":1.0},{"key":"a","revision":{"ge":2e0}}],
+             "then":[{"put":{"key":"a","value":"","ttl":1e1}},{"list":{"prefix":"","limit":1.0E2}}]}
+            """#
+        let transaction = try Transaction(reading: Array(content.utf8).span, valueBytesMax: 10)
+        #expect(
+            transaction
+                == Transaction(
+                    comparisons: [
+                        Comparison(key: key("a"), .number(.version, [Comparison.Bound(.eq, 1)])),
+                        Comparison(key: key("a"), .number(.revision, [Comparison.Bound(.ge, 2)])),
+                    ],
+                    then: [
+                        .put(
+                            key: key("a"), value: [], contentType: [], lifetime: .ttl(milliseconds: 10_000)),
+                        .list(prefix: [], limit: 100),
+                    ]))
+    }
+
+    @Test("a range delete needs a range, or all=true")
     func ranges() throws {
         func range(_ query: String) throws -> KeyRange? {
-            let request = try Asked("DELETE /kv?\(query)").request
+            let request = try ParsedRequest("DELETE /kv?\(query)").request
             #expect(request.action == .deleteRange)
             return request.listing?.range
         }
@@ -198,7 +269,8 @@ struct TransactionTests {
         #expect(try range("all&start=") == .all)
         for query in [
             "", "?all=true", "?prefix=", "?prefix", "?start=", "?prefix=&all=false", "?start=%00", "?end=z",
-            "?prefix=&start=a", "?start=&end=b",
+            "?prefix=&start=a", "?start=&end=b", "?start=a&end=", "?start=a&end", "?prefix=a&end=",
+            "?prefix=a&start=", "?prefix=&start=a&end=b", "?end=", "?end=&all=true", "?start=a&end=&all=true",
         ] {
             #expect(try refusal("DELETE /kv\(query)")?.code == .badRequest, "\(query)")
         }
@@ -209,7 +281,7 @@ struct TransactionTests {
         #expect(try refusal("DELETE /kv?prefix=a", "If-Match: \"5\"|")?.code == .badRequest)
     }
 
-    @Test("the answer has a result for each operation, and the store's revision")
+    @Test("the response has a result for each operation, and the store's revision")
     func answers() throws {
         let reply = TransactionReply(
             succeeded: true, revision: Revision(11), at: .zero,
@@ -243,10 +315,10 @@ struct TransactionTests {
     }
 
     @Test(
-        "an operation that could not be done is named by its place, and keys that are too many by their count"
+        "errors name the failed operation, and say how many keys are too many"
     )
     func places() throws {
-        typealias Place = Transaction.Place
+        typealias OperationPosition = Transaction.OperationPosition
         let missing = "there is no such lease: it has expired, or was revoked. Nothing was changed."
         let full = "the lease holds 10000 keys already; nothing was changed."
         let many =
@@ -255,31 +327,35 @@ struct TransactionTests {
         for (reply, status, detail, count): (Reply, Int, String, Int?) in [
             (.tooManyKeys(count: 12_345, at: nil), 422, many, 12_345),
             (
-                .tooManyKeys(count: 12_345, at: Place(isThen: true, number: 2, .deleteAll)), 422,
+                .tooManyKeys(count: 12_345, at: OperationPosition(isThen: true, number: 2, .deleteAll)), 422,
                 "At /then/2/delete/prefix: " + many, 12_345
             ),
             (
-                .tooManyKeys(count: 12_345, at: Place(isThen: false, number: 0, .delete)), 422,
+                .tooManyKeys(count: 12_345, at: OperationPosition(isThen: false, number: 0, .delete)), 422,
                 "At /else/0/delete/key: " + many, 12_345
             ),
             (
-                .tooManyKeys(count: 12_345, at: Place(isThen: true, number: 999, .put)), 422,
+                .tooManyKeys(count: 12_345, at: OperationPosition(isThen: true, number: 999, .put)), 422,
                 "At /then/999/put/key: " + many, 12_345
             ),
             (
-                .leaseFull(at: Place(isThen: true, number: 1, .put)), 422,
+                .leaseFull(at: OperationPosition(isThen: true, number: 1, .put)), 422,
                 "At /then/1/put/lease: " + full, 10_001
             ),
             (.leaseFull(at: nil), 422, "T" + full.dropFirst(), 10_001),
             (
-                .leaseNotFound(at: Place(isThen: true, number: 1, .put)), 409,
+                .leaseNotFound(at: OperationPosition(isThen: true, number: 1, .put)), 409,
                 "At /then/1/put/lease: " + missing, nil
             ),
             (
-                .answerTooLarge(at: Place(isThen: false, number: 3, .list)), 400, "At /else/3/list: " + large,
+                .answerTooLarge(at: OperationPosition(isThen: false, number: 3, .list)), 400,
+                "At /else/3/list: " + large,
                 nil
             ),
-            (.answerTooLarge(at: Place(isThen: true, number: 0, .get)), 400, "At /then/0/get: " + large, nil),
+            (
+                .answerTooLarge(at: OperationPosition(isThen: true, number: 0, .get)), 400,
+                "At /then/0/get: " + large, nil
+            ),
         ] {
             let refused = try response {
                 $0.appendReply(

@@ -1,4 +1,4 @@
-// Watches and waiting reads: what is asked for, and the bytes of both forms of a stream (Interface §2, §3).
+// Watches and waiting reads: requests, and the bytes of both formats (Interface §2, §3).
 import API
 import Foundation
 import HTTP
@@ -12,7 +12,7 @@ private func text(_ body: (inout [UInt8]) -> Void) -> String {
     return String(decoding: out, as: UTF8.self)
 }
 
-/// The events of a store that did these commands.
+/// The events of a store that has applied these commands.
 private func events(_ commands: [String]) -> [Event] {
     var store = Store()
     for (place, command) in commands.enumerated() {
@@ -30,51 +30,52 @@ private func id(_ text: String) -> EventID? { EventID(text: Array(text.utf8).spa
 
 @Suite("Watches")
 struct WatchTests {
-    @Test("keys, since and the form are understood")
+    @Test("keys, start and format are parsed")
     func requests() throws {
-        let all = try #require(try Asked("GET /watch").request.watch)
-        #expect(all.keys == .prefix([]) && all.since == nil && all.form == .events)
-        let prefix = try Asked("GET /watch?prefix=a%2Fb+c&since=11").request
+        let all = try #require(try ParsedRequest("GET /watch").request.watch)
+        #expect(all.keys == .prefix([]) && all.start == .now && all.form == .events)
+        let prefix = try ParsedRequest("GET /watch?prefix=a%2Fb+c&since=11").request
         #expect(prefix.action == .watch && !prefix.mayRedirect)
         #expect(prefix.watch?.keys == .prefix(Array("a/b c".utf8)))
-        #expect(prefix.watch?.since == .end(of: Revision(11)))
-        let key = try Asked("HEAD /watch?key=%C3%A9&timeout=2s&since=11.3").request
+        #expect(prefix.watch?.start == .after(.end(of: Revision(11))))
+        let key = try ParsedRequest("HEAD /watch?key=%C3%A9&timeout=2s&since=11.3").request
         #expect(key.watch?.keys == .key(Array("é".utf8)) && key.timeoutMilliseconds == 2_000)
-        #expect(key.watch?.since == EventID(Revision(11), place: 3))
-        #expect(try Asked("GET /watch?prefix=").request.watch?.keys == .prefix([]))
-        #expect(try Asked("GET /watch?prefix=%FF").request.watch?.keys == .prefix([0xFF]))
+        #expect(key.watch?.start == .after(EventID(Revision(11), place: 3)))
+        #expect(try ParsedRequest("GET /watch?prefix=").request.watch?.keys == .prefix([]))
+        #expect(try ParsedRequest("GET /watch?prefix=%FF").request.watch?.keys == .prefix([0xFF]))
         // There is nothing before revision 1.
-        #expect(try Asked("GET /watch?since=0").request.watch?.since == .end(of: Revision(1)))
+        #expect(try ParsedRequest("GET /watch?since=0").request.watch?.start == .after(.end(of: Revision(1))))
     }
 
-    @Test("Last-Event-ID goes before since")
+    @Test("Last-Event-ID takes precedence over since")
     func lastEventID() throws {
         let field = "Last-Event-ID: 12.0|"
         #expect(
-            try Asked("GET /watch?since=3", field).request.watch?.since == EventID(Revision(12), place: 0))
+            try ParsedRequest("GET /watch?since=3", field).request.watch?.start
+                == .resume(after: EventID(Revision(12), place: 0)))
         #expect(
-            try Asked("GET /watch?since=3", "Last-Event-ID: |").request.watch?.since
-                == .end(of: Revision(3)))
+            try ParsedRequest("GET /watch?since=3", "Last-Event-ID: |").request.watch?.start
+                == .after(.end(of: Revision(3))))
         #expect(try refusal("GET /watch?since=3", "Last-Event-ID: x|")?.code == .badRequest)
     }
 
     @Test(
-        "the form goes by Accept; server-sent events unless lines are liked better",
+        "Accept selects the format, with server-sent events as the default",
         arguments: [
-            ("", WatchForm.events), ("*/*", .events), ("text/event-stream", .events),
+            ("", WatchFormat.events), ("*/*", .events), ("text/event-stream", .events),
             ("application/x-ndjson", .lines), ("application/x-ndjson, text/event-stream", .events),
             ("text/event-stream;q=0.5, application/x-ndjson", .lines), ("text/html", .events),
             ("application/*;q=0.9, */*;q=0.1", .lines),
         ])
-    func forms(accept: String, form: WatchForm) throws {
+    func forms(accept: String, form: WatchFormat) throws {
         let field = accept.isEmpty ? "" : "Accept: \(accept)|"
-        #expect(try Asked("GET /watch", field).request.watch?.form == form)
+        #expect(try ParsedRequest("GET /watch", field).request.watch?.form == form)
     }
 
     @Test(
-        "what no watch has is refused",
+        "invalid parameters of a watch are refused",
         arguments: [
-            ("GET /watch?prefix=a&key=b", Code.badRequest), ("GET /watch?prefix=&key=b", .badRequest),
+            ("GET /watch?prefix=a&key=b", ErrorCode.badRequest), ("GET /watch?prefix=&key=b", .badRequest),
             ("GET /watch?key=", .badKey), ("GET /watch?key", .badKey), ("GET /watch?key=%FF", .badKey),
             ("GET /watch?key=" + String(repeating: "k", count: 1_025), .badKey),
             ("GET /watch?since=", .badRequest), ("GET /watch?since=a", .badRequest),
@@ -87,45 +88,29 @@ struct WatchTests {
             ("GET /kv?key=a", .unknownParameter), ("GET /kv/a?since=1", .unknownParameter),
             ("GET /watch?since=1&since=2", .unknownParameter), ("POST /watch", .methodNotAllowed),
         ])
-    func refused(line: String, code: Code) throws {
+    func refused(line: String, code: ErrorCode) throws {
         #expect(try refusal(line)?.code == code)
     }
 
-    @Test("a stream needs HTTP/1.1")
-    func version() throws {
-        let bytes = wire("GET /watch HTTP/1.0|Host: a||")
-        var parser = RequestParser()
-        guard case .head(let head) = try parser.parse(bytes.span, limits: Limits()) else {
-            throw Unfinished()
-        }
-        var scratch: [UInt8] = []
-        do {
-            _ = try Request(head, in: bytes.span, limits: RequestLimits(), scratch: &scratch)
-            Issue.record("it was taken")
-        } catch {
-            #expect(error.status == 505 && error.code == .badVersion)
-        }
-    }
-
-    @Test("a read waits for a time, and for changes after a revision")
+    @Test("a read can wait for a change after a revision, with a time limit")
     func waits() throws {
-        #expect(try Asked("GET /kv/a").request.wait == nil)
-        let wait = try #require(try Asked("GET /kv/a?wait=30s&after=7").request.wait)
+        #expect(try ParsedRequest("GET /kv/a").request.wait == nil)
+        let wait = try #require(try ParsedRequest("GET /kv/a?wait=30s&after=7").request.wait)
         #expect(wait.milliseconds == 30_000 && wait.after == Revision(7))
-        let now = try #require(try Asked("HEAD /kv/a?wait=10m&format=json").request.wait)
+        let now = try #require(try ParsedRequest("HEAD /kv/a?wait=10m&format=json").request.wait)
         #expect(now.milliseconds == 600_000 && now.after == nil)
-        #expect(try Asked("GET /kv/a?wait=0").request.wait?.milliseconds == 0)
+        #expect(try ParsedRequest("GET /kv/a?wait=0").request.wait?.milliseconds == 0)
         for (line, code) in [
-            ("GET /kv/a?wait=601s", Code.badRequest), ("GET /kv/a?wait=", .badRequest),
+            ("GET /kv/a?wait=601s", ErrorCode.badRequest), ("GET /kv/a?wait=", .badRequest),
             ("GET /kv/a?wait=x", .badRequest), ("GET /kv/a?after=7", .badRequest),
-            ("GET /kv/a?wait=1s&after=x", .badRequest), ("GET /kv?wait=1s", .unknownParameter),
+            ("GET /kv/a?wait=1s&after=x", .badRequest), ("DELETE /kv?prefix=a&wait=1s", .unknownParameter),
             ("PUT /kv/a?wait=1s", .unknownParameter),
         ] {
             #expect(try refusal(line, "Content-Length: 0|")?.code == code, "\(line)")
         }
     }
 
-    @Test("ids are a revision, or a revision and a place")
+    @Test("an id is a revision, or a revision and a position")
     func ids() {
         #expect(id("11") == .end(of: Revision(11)))
         #expect(id("11.0") == EventID(Revision(11), place: 0))
@@ -148,7 +133,7 @@ struct WatchTests {
             #"{"event":"put","id":"3.0","revision":3,"key":"b","value":"/w==","encoding":"base64","#
             + #""contentType":"application/octet-stream","createdRevision":3,"version":1}"#
         let last = #"{"event":"delete","id":"3","revision":3,"key":"a\n"}"#
-        for form in WatchForm.allCases {
+        for form in WatchFormat.allCases {
             let got = text { out in
                 form.append(all[0], isLast: true, now: .zero, to: &out)
                 form.append(all[1], isLast: false, now: .zero, to: &out)
@@ -162,32 +147,32 @@ struct WatchTests {
             case .lines: #expect(got == "\(put)\n\(first)\n\(last)\n")
             }
         }
-        // A delete that another watcher sees before the put's end has an id of its own.
-        let delete = text { WatchForm.lines.append(all[2], isLast: false, now: .zero, to: &$0) }
+        // If another event of the revision follows in a stream, the delete has an id of its own.
+        let delete = text { WatchFormat.lines.append(all[2], isLast: false, now: .zero, to: &$0) }
         #expect(delete.contains(#""id":"3.1""#))
     }
 
-    @Test("progress and lagging say how far the stream is")
+    @Test("progress and lagging events have the stream's position")
     func progress() {
         let whole = EventID.end(of: Revision(9))
         let part = EventID(Revision(9), place: 4)
         #expect(
-            text { WatchForm.events.appendProgress(whole, isOpening: true, to: &$0) }
+            text { WatchFormat.events.appendProgress(whole, isOpening: true, to: &$0) }
                 == "retry: 1000\nid: 9\nevent: progress\n"
                 + "data: {\"event\":\"progress\",\"id\":\"9\",\"revision\":9}\n\n")
         #expect(
-            text { WatchForm.lines.appendProgress(part, isOpening: true, to: &$0) }
+            text { WatchFormat.lines.appendProgress(part, isOpening: true, to: &$0) }
                 == "{\"event\":\"progress\",\"id\":\"9.4\",\"revision\":8}\n")
         #expect(
-            text { WatchForm.events.appendLagging(part, oldest: Revision(20), to: &$0) }
+            text { WatchFormat.events.appendLagging(part, oldest: Revision(20), to: &$0) }
                 == "event: lagging\n"
                 + "data: {\"event\":\"lagging\",\"id\":\"9.4\",\"revision\":8,\"oldest\":20}\n\n")
     }
 
-    @Test("the head of a stream, and the answer where events are gone")
+    @Test("the head of a stream, and the error for trimmed events")
     func heads() throws {
         for (form, type) in [
-            (WatchForm.events, "text/event-stream"), (.lines, "application/x-ndjson"),
+            (WatchFormat.events, "text/event-stream"), (.lines, "application/x-ndjson"),
         ] {
             let head = try response { $0.appendWatchHead(form, storeRevision: Revision(4), to: &$1) }
             #expect(head.status == 200)

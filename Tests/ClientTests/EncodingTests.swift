@@ -1,11 +1,11 @@
-// Keys in paths, endpoints, and text on terminals.
+// Percent-encoded keys, endpoint URLs, and escaped text for terminals.
 import Client
 import Testing
 
 @Suite("Keys, URLs and text")
 struct EncodingTests {
     @Test(
-        "a key's path: slashes stay, everything else but unreserved characters is escaped",
+        "escapes everything in a key's path except slashes and unreserved characters",
         arguments: [
             ("a", "/kv/a"), ("config/app", "/kv/config/app"), ("a b", "/kv/a%20b"), ("a+b", "/kv/a%2Bb"),
             ("100%", "/kv/100%25"), ("a?b#c&d=e", "/kv/a%3Fb%23c%26d%3De"), ("é", "/kv/%C3%A9"),
@@ -14,7 +14,7 @@ struct EncodingTests {
     func paths(key: String, path: String) { #expect(text(keyPath(bytes(key))) == path) }
 
     @Test(
-        "what a normaliser of paths would fold away is not there to fold",
+        "leaves no segment that path normalisation would remove",
         arguments: [
             ("a/../b", "/kv/a%2F..%2Fb"), ("a/./b", "/kv/a%2F.%2Fb"), ("../x/y", "/kv/..%2Fx/y"),
             ("a//b", "/kv/a%2F%2Fb"), ("/a", "/kv/%2Fa"), ("a/", "/kv/a%2F"), (".", "/kv/%2E"),
@@ -22,7 +22,7 @@ struct EncodingTests {
         ])
     func dots(key: String, path: String) { #expect(text(keyPath(bytes(key))) == path) }
 
-    @Test("every byte of a key comes back when the path is decoded once")
+    @Test("keeps every byte of a key when the path is decoded once")
     func everyByte() {
         for byte in UInt8.min...UInt8.max {
             let path = keyPath([byte, UInt8(ascii: "x")]).dropFirst(4)
@@ -40,7 +40,7 @@ struct EncodingTests {
         }
     }
 
-    @Test("a query's parameters are joined, and a plus in them is no space")
+    @Test("joins query parameters, and escapes the plus sign")
     func query() {
         var query: [UInt8] = []
         appendParameter("prefix", bytes("a b+c/d&e"), to: &query)
@@ -49,7 +49,7 @@ struct EncodingTests {
     }
 
     @Test(
-        "endpoints are read as URLs",
+        "parses endpoint URLs",
         arguments: [
             ("http://127.0.0.1:8001", "127.0.0.1", 8001), ("http://node-1.example/", "node-1.example", 80),
             ("http://[::1]:9000", "::1", 9000), ("http://[::1]", "::1", 80),
@@ -60,7 +60,7 @@ struct EncodingTests {
     }
 
     @Test(
-        "what is no endpoint is refused, with what was expected",
+        "rejects invalid endpoints, and says what is expected",
         arguments: [
             "", "127.0.0.1:8001", "http://", "http://:80", "http://a:0", "http://a:65536", "http://a:+1",
             "http://a/b", "http://u:p@a", "http://a b", "http://::1:80", "http://a\r\nX: y", "http://a?b",
@@ -69,17 +69,17 @@ struct EncodingTests {
         #expect { try Endpoint(url) } throws: { "\($0)".contains("http://127.0.0.1:8001") }
     }
 
-    @Test("a list of endpoints: each once, spaces after commas allowed, none left out")
+    @Test("parses a list of endpoints without duplicates, and with spaces after commas")
     func endpointList() throws {
         #expect(
             try Endpoint.list("http://a:1, http://b:2,http://a:1").map(\.description) == [
                 "http://a:1", "http://b:2",
             ])
-        #expect(throws: Endpoint.Flaw.self) { try Endpoint.list("http://a:1,") }
+        #expect(throws: Endpoint.InvalidURL.self) { try Endpoint.list("http://a:1,") }
         #expect { try Endpoint("https://a") } throws: { "\($0)".contains("TLS") }
     }
 
-    @Test("text for terminals: one line, no controls, no bytes that are no text, no reordering")
+    @Test("escapes control characters, invalid UTF-8 and directional marks for terminals")
     func terminals() {
         #expect(printable(bytes("a\tb\nc\\d\r")) == "a\\tb\\nc\\\\d\\r")
         #expect(printable(bytes("\u{1B}[2Jé😀")) == "\\x1b[2Jé😀")
@@ -88,7 +88,7 @@ struct EncodingTests {
         #expect(printable([0xF0, 0x9F, 0x98]) == "\\xf0\\x9f\\x98")
     }
 
-    @Test("a preview is cut at a character, and says so")
+    @Test("cuts a preview at a character boundary, and marks the cut")
     func previews() {
         #expect(printable(bytes("ééé"), charactersMax: 2) == "éé…")
         #expect(printable(bytes("ééé"), charactersMax: 3) == "ééé")

@@ -1,10 +1,10 @@
-// What several suites use: a stand-in for the length of a test, and calls.
+// Fixtures of several suites: scripted servers, requests and clients.
 import Client
 import Glibc
 
-/// Runs `body` against a stand-in that plays that script, and ends it.
-func withStandIn<R>(_ script: StandIn.Answer..., body: (StandIn) throws -> R) throws -> R {
-    let server = try StandIn(script)
+/// Runs `body` with a server that follows a script.
+func withServer<R>(_ script: ScriptedServer.Reply..., body: (ScriptedServer) throws -> R) throws -> R {
+    let server = try ScriptedServer(script)
     defer { server.stop() }
     return try body(server)
 }
@@ -12,42 +12,42 @@ func withStandIn<R>(_ script: StandIn.Answer..., body: (StandIn) throws -> R) th
 func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
 func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
 
-let read = Call(.get, path: "/kv/a")
+let read = ClientRequest(.get, path: "/kv/a")
 
-func write(_ content: String) -> Call {
-    var call = Call(.put, path: "/kv/a")
-    call.content = bytes(content)
-    return call
+func write(_ body: String) -> ClientRequest {
+    var request = ClientRequest(.put, path: "/kv/a")
+    request.body = bytes(body)
+    return request
 }
 
-func cluster(_ urls: String..., seconds: Double = 5) throws -> Cluster {
-    Cluster(try urls.map { try Endpoint($0) }, timeoutNanoseconds: UInt64(seconds * 1e9))
+func client(_ urls: String..., seconds: Double = 5) throws -> ClusterClient {
+    ClusterClient(try urls.map { try Endpoint($0) }, timeoutNanoseconds: UInt64(seconds * 1e9))
 }
 
-/// What a call that must fail fails with.
-func whyNot(_ call: Call, in cluster: Cluster) -> CallFailure? {
-    var cluster = cluster
-    do throws(CallFailure) {
-        _ = try cluster.call(call)
+/// The error of a request; nil if it succeeds.
+func errorSending(_ request: ClientRequest, in client: ClusterClient) -> ClientError? {
+    var client = client
+    do throws(ClientError) {
+        _ = try client.send(request)
         return nil
     } catch {
         return error
     }
 }
 
-/// What a call fails with that is refused for as long as it may take. A process or a node that rests during
-/// the last attempt spoils it, rightly: then the call is made anew, up to five times in all.
-func whyNotToTheEnd(_ call: Call, in cluster: Cluster) -> CallFailure? {
+/// The error of a request that is refused until its timeout. On a busy machine the last attempt may get no
+/// response at all, which gives another error. Then the request is sent again, up to five times.
+func errorAfterRetries(_ request: ClientRequest, in client: ClusterClient) -> ClientError? {
     for _ in 0..<4 {
-        guard let failure = whyNot(call, in: cluster) else { return nil }
+        guard let failure = errorSending(request, in: client) else { return nil }
         if case .outcomeUnknown = failure { continue }
         if !failure.description.contains(": no answer") { return failure }
     }
-    return whyNot(call, in: cluster)
+    return errorSending(request, in: client)
 }
 
-/// Looks again and again, for ten seconds at most: a stand-in may note a request late.
-func comesTrue(_ isTrue: () -> Bool) -> Bool {
+/// Polls a condition for up to ten seconds, because a scripted server may record a request late.
+func becomesTrue(_ isTrue: () -> Bool) -> Bool {
     let end = secondsNow() + 10
     while !isTrue() && secondsNow() < end { poll(nil, 0, 1) }
     return isTrue()

@@ -1,23 +1,22 @@
-// What survives a crash, what disks are asked to do, and how a member starts from them.
+// Simulated disks: their durable state, pending work, crashes, and recovery.
 import Consensus
 
-/// What survives a crash.
+/// The state that survives a crash.
 struct Durable {
-    var hard = HardState(term: .zero, vote: nil, count: 0)
+    var hardState = HardState(term: .zero, vote: nil, count: 0)
     var log = LogShape()
-    /// What the entries stand for, from the first ever on.
+    /// The payloads of all entries from the first one on.
     var payloads: [UInt64] = []
     var commit: LogIndex = .zero
-    var isDamaged = false
-    /// Its vote is lost.
-    var isWiped = false
+    var isCorrupted = false
+    /// Term and vote are lost.
+    var hasLostData = false
     var snapshot: Snapshot?
-    /// Which entries hold a membership, where a test says so.
-    var named: [Configuration] = []
+    /// Configurations in the log, for tests that start a node with a given state.
+    var named: [ClusterConfiguration] = []
 
-    /// Log and payloads as a start finds them (rule 26): a log that has not the snapshot's last entry is
-    /// discarded.
-    var found: (log: LogShape, payloads: [UInt64]) {
+    /// Log and payloads after recovery (rule 26). A log without the snapshot's last entry is discarded.
+    var recovered: (log: LogShape, payloads: [UInt64]) {
         guard let snapshot, log.term(at: snapshot.last.index) != snapshot.last.term else {
             return (log, payloads)
         }
@@ -25,19 +24,19 @@ struct Durable {
     }
 
     func holds(_ payload: UInt64, at index: Int) -> Bool {
-        let found = found.payloads
-        return found.count >= index && found[index - 1] == payload
+        let payloads = recovered.payloads
+        return payloads.count >= index && payloads[index - 1] == payload
     }
 }
 
-/// The state after an entry, and who belonged to the cluster there.
+/// The state and the configuration after an entry.
 struct Snapshot {
     let last: EntryID
-    let configuration: Configuration
+    let configuration: ClusterConfiguration
     let payloads: [UInt64]
 }
 
-/// Something that a disk was asked to do and has not done yet.
+/// An operation that was submitted to a disk and is not finished.
 enum DiskWork {
     case vote(HardState)
     case entries(WriteID, log: LogShape, payloads: [UInt64], commit: LogIndex)
@@ -52,36 +51,41 @@ enum DiskWork {
 }
 
 extension Cluster {
-    func born(_ id: NodeID, boot: UInt64, _ durable: Durable) -> Raft {
-        let (log, payloads) = durable.found
-        let first = durable.snapshot?.configuration ?? Configuration(index: .zero, membership: membership)
+    func makeRaft(_ id: NodeID, incarnation: UInt64, _ durable: Durable) -> Raft {
+        let (log, payloads) = durable.recovered
+        let first =
+            durable.snapshot?.configuration ?? ClusterConfiguration(index: .zero, membership: membership)
         let covered = durable.snapshot?.last.index ?? .zero
-        let later = ledger.configurations(in: payloads[Int(covered.rawValue)...], after: covered)
-        let standing: Raft.Standing =
-            durable.isWiped ? .wiped(until: nil) : durable.isDamaged ? .damaged : .whole
+        let later = invariants.configurations(in: payloads[Int(covered.rawValue)...], after: covered)
+        let votingStatus: Raft.VotingStatus =
+            durable.hasLostData ? .lostData(until: nil) : durable.isCorrupted ? .corrupted : .healthy
         return Raft(
-            settings: Raft.Settings(id: id), configurations: [first] + later, boot: Boot(boot),
-            hard: durable.hard, log: log, commit: max(durable.commit, covered), standing: standing,
-            seed: seed &* 1_000_003 &+ id.rawValue &* 997 &+ boot)
+            settings: Raft.Settings(id: id), configurations: [first] + later,
+            incarnation: Incarnation(incarnation),
+            hardState: durable.hardState, log: log, commit: max(durable.commit, covered),
+            votingStatus: votingStatus,
+            seed: seed &* 1_000_003 &+ id.rawValue &* 997 &+ incarnation)
     }
 
-    /// The disk finishes its oldest work of the kind, if there is some.
+    /// Completes the oldest pending operation of this kind, if there is one.
     @discardableResult
-    mutating func persist(_ id: NodeID, vote: Bool, isTold: Bool = true, endsTurn: Bool = true) -> [Output] {
+    mutating func persist(
+        _ id: NodeID, vote: Bool, isReported: Bool = true, endsTurn: Bool = true
+    ) -> [RaftOutput] {
         guard let at = self[id].disk.firstIndex(where: { $0.isVote == vote }) else { return [] }
         switch self[id].disk.remove(at: at) {
-        case .vote(let hard):
-            self[id].durable.hard = hard
-            if let count = self[id].rejoinsWith, hard.count >= count {
-                self[id].durable.isWiped = false
+        case .vote(let hardState):
+            self[id].durable.hardState = hardState
+            if let count = self[id].rejoinsWith, hardState.count >= count {
+                self[id].durable.hasLostData = false
                 self[id].rejoinsWith = nil
             }
-            return isTold ? step(id, .persistedVote(hard), endsTurn: endsTurn) : []
+            return isReported ? step(id, .persistedVote(hardState), endsTurn: endsTurn) : []
         case .entries(let write, let log, let payloads, let commit):
             self[id].durable.log = log
             self[id].durable.payloads = payloads
             self[id].durable.commit = min(commit, log.lastIndex)
-            return isTold ? step(id, .persisted(write), endsTurn: endsTurn) : []
+            return isReported ? step(id, .persisted(write), endsTurn: endsTurn) : []
         case .install(let write, let snapshot, let discardsLog):
             self[id].durable.snapshot = snapshot
             if discardsLog {
@@ -89,31 +93,31 @@ extension Cluster {
                 self[id].durable.payloads = snapshot.payloads
                 self[id].durable.commit = snapshot.last.index
             }
-            guard isTold else { return [] }
+            guard isReported else { return [] }
             return step(id, .persisted(write), endsTurn: false) + finishIncoming(id, endsTurn: endsTurn)
         }
     }
 
-    /// The process ends and a new one starts from what is durable.
+    /// Restarts the process from its durable state.
     mutating func restart(_ id: NodeID) {
-        self[id].boot += 1
+        self[id].incarnation += 1
         self[id].disk = []
         self[id].incoming = nil
         self[id].rejoinsWith = nil
         self[id].admissions = []
-        let found = self[id].durable.found
-        self[id].durable.log = found.log
-        self[id].durable.payloads = found.payloads
-        self[id].payloads = found.payloads
-        self[id].raft = born(id, boot: self[id].boot, self[id].durable)
+        let recovered = self[id].durable.recovered
+        self[id].durable.log = recovered.log
+        self[id].durable.payloads = recovered.payloads
+        self[id].payloads = recovered.payloads
+        self[id].raft = makeRaft(id, incarnation: self[id].incarnation, self[id].durable)
         self[id].durable.commit = self[id].raft.commit
         self[id].committed = self[id].raft.commit
         self[id].raft.checkInvariants()
-        ledger.compareConfiguration(of: self[id])
+        invariants.compareConfiguration(of: self[id])
     }
 
-    /// The disk loses what it held after `index`, and the next start finds that out.
-    mutating func damage(_ id: NodeID, after index: LogIndex) {
+    /// Removes everything after `index` from the disk. The next start detects the corruption.
+    mutating func corrupt(_ id: NodeID, after index: LogIndex) {
         var durable = self[id].durable
         let base = durable.log.base
         if index >= base.index {
@@ -122,44 +126,56 @@ extension Cluster {
             durable.payloads = Array(durable.payloads.prefix(Int(index.rawValue)))
             durable.commit = min(durable.commit, index)
         } else {
-            // What the log begins after is lost: nothing of it can be used.
+            // The snapshot before the log's first entry is lost, so the log is useless.
             durable.snapshot = nil
             durable.log = LogShape()
             durable.payloads = []
             durable.commit = .zero
         }
-        durable.isDamaged = true
+        durable.isCorrupted = true
         self[id].durable = durable
         restart(id)
     }
 
-    /// The disk loses everything, term and vote too. Boots of the new life follow no order (rule 2).
-    mutating func wipe(_ id: NodeID, boot: UInt64) {
+    /// Removes everything from the disk, including term and vote. The new incarnation is unrelated to the
+    /// earlier ones (rule 2).
+    mutating func wipe(_ id: NodeID, incarnation: UInt64) {
         self[id].durable = Durable()
-        self[id].durable.isWiped = true
-        self[id].life += 1
+        self[id].durable.hasLostData = true
+        self[id].diskGeneration += 1
         restart(id)
-        self[id].boot = boot
-        self[id].raft = born(id, boot: boot, self[id].durable)
+        self[id].incarnation = incarnation
+        self[id].raft = makeRaft(id, incarnation: incarnation, self[id].durable)
     }
 
-    /// Starts anew with this on disk.
+    /// Restores the disk to an earlier copy. The node forgets later votes and acknowledgements without
+    /// noticing it.
+    mutating func rollBack(_ id: NodeID, incarnation: UInt64) {
+        guard let copy = self[id].copy else { preconditionFailure("there is no copy of the disk") }
+        self[id].durable = copy
+        self[id].diskGeneration += 1
+        restart(id)
+        self[id].incarnation = incarnation
+        self[id].raft = makeRaft(id, incarnation: incarnation, self[id].durable)
+    }
+
+    /// Starts the node with this durable state.
     mutating func start(_ id: NodeID, from durable: Durable) {
         var durable = durable
         for configuration in durable.named {
             let payload = durable.payloads[Int(configuration.index.rawValue) - 1]
-            ledger.define(payload, as: configuration.membership)
+            invariants.define(payload, as: configuration.membership)
         }
         let base = durable.log.base
         if base.index > .zero {
-            let first = Configuration(index: .zero, membership: membership)
+            let first = ClusterConfiguration(index: .zero, membership: membership)
             durable.snapshot = Snapshot(
                 last: base, configuration: durable.named.last { $0.index <= base.index } ?? first,
                 payloads: Array(durable.payloads.prefix(Int(base.index.rawValue))))
         }
         self[id].durable = durable
         restart(id)
-        self[id].boot = 1
-        self[id].raft = born(id, boot: 1, durable)
+        self[id].incarnation = 1
+        self[id].raft = makeRaft(id, incarnation: 1, durable)
     }
 }

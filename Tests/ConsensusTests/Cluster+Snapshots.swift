@@ -1,24 +1,24 @@
-// The replica's part in snapshots and admissions, as little of it as consensus needs.
+// The replica's part in snapshots and admissions, reduced to what consensus needs.
 import Consensus
 
-/// A snapshot that is being received: so many of its pieces are here.
+/// A snapshot that is being received, and the number of received chunks.
 struct Incoming {
     let snapshot: Snapshot
     var next: UInt64 = 0
-    /// The last piece, which is answered when the snapshot is installed.
-    var question: (exchange: Exchange, message: Message)?
+    /// The last chunk, which is answered when the snapshot is installed.
+    var pendingAnswer: (exchange: Exchange, message: Message)?
 }
 
-/// A wiped node that asked to be let in, the entry for it, and where it may begin.
+/// A node without data that asked to be admitted, the entry proposed for it, and the committed entry.
 struct Admission {
     let node: NodeID
-    let boot: Boot
+    let incarnation: Incarnation
     var entry: LogIndex?
     var index: LogIndex?
 }
 
 extension Member {
-    /// The state after the last entry that is applied.
+    /// The state after the last applied entry.
     var snapshotNow: Snapshot? {
         guard committed > .zero, let term = raft.log.term(at: committed) else { return nil }
         return Snapshot(
@@ -26,7 +26,7 @@ extension Member {
             payloads: Array(payloads.prefix(Int(committed.rawValue))))
     }
 
-    mutating func admit(under configuration: Configuration) {
+    mutating func admit(under configuration: ClusterConfiguration) {
         for at in admissions.indices {
             guard let entry = admissions[at].entry, entry <= configuration.index,
                 !configuration.membership.isVoter(admissions[at].node)
@@ -37,21 +37,21 @@ extension Member {
 }
 
 extension Cluster {
-    /// Every snapshot is a file of so many bytes, and every piece one of them.
-    static var pieces: UInt64 { 3 }
+    /// The number of chunks of each snapshot. Each chunk is one byte.
+    static var chunkCount: UInt64 { 3 }
 
-    /// Takes a snapshot of what is applied; it is durable at once.
+    /// Takes a snapshot of the applied state, which is durable at once.
     mutating func takeSnapshot(_ id: NodeID) {
         guard let snapshot = self[id].snapshotNow else { return }
         if let last = self[id].durable.snapshot?.last, last.index >= snapshot.last.index { return }
         self[id].durable.snapshot = snapshot
     }
 
-    /// The log up to `index` is removed, as far as a snapshot covers it.
+    /// Removes the log up to `index`, as far as a snapshot covers it.
     @discardableResult
-    mutating func compact(_ id: NodeID, through index: LogIndex, endsTurn: Bool = true) -> [Output] {
+    mutating func compact(_ id: NodeID, through index: LogIndex, endsTurn: Bool = true) -> [RaftOutput] {
         let covered = self[id].durable.snapshot?.last.index ?? .zero
-        // An install that is not durable yet may stand on what the disk still has.
+        // The disk may still need entries for an installation that is not durable yet.
         let index = min(index, covered, self[id].committed)
         let out = step(id, .compacted(through: index), endsTurn: endsTurn)
         let log = self[id].durable.log
@@ -62,24 +62,24 @@ extension Cluster {
         return out
     }
 
-    mutating func sendPiece(by at: Int, to peer: NodeID, at offset: UInt64) {
+    mutating func sendChunk(by at: Int, to peer: NodeID, at offset: UInt64) {
         let member = members[at]
         guard let snapshot = member.durable.snapshot, member.raft.role == .leader else { return }
-        let piece = Message.Piece(
+        let chunk = Message.Chunk(
             snapshot: snapshot.last, sum: UInt32(truncatingIfNeeded: member.raft.id.rawValue),
-            bytes: Self.pieces, offset: min(offset, Self.pieces - 1))
-        members[at].sent[peer] = piece.offset
+            bytes: Self.chunkCount, offset: min(offset, Self.chunkCount - 1))
+        members[at].sent[peer] = chunk.offset
         let message = Message(
-            from: member.raft.id, to: peer, boot: member.raft.boot, term: member.raft.term,
-            body: .piece(piece))
-        ledger.sends(message, by: member)
+            from: member.raft.id, to: peer, incarnation: member.raft.incarnation, term: member.raft.term,
+            body: .chunk(chunk))
+        invariants.sends(message, by: member)
         send(Packet(message: message, snapshot: snapshot))
     }
 
-    /// The next piece, at once where the last one was taken.
-    mutating func goOnSending(by at: Int, to peer: NodeID, at next: UInt64) {
-        if let last = members[at].sent[peer], next == last + 1, next < Self.pieces {
-            sendPiece(by: at, to: peer, at: next)
+    /// Sends the next chunk at once if the last one was accepted, otherwise at the next tick.
+    mutating func continueSnapshot(by at: Int, to peer: NodeID, at next: UInt64) {
+        if let last = members[at].sent[peer], next == last + 1, next < Self.chunkCount {
+            sendChunk(by: at, to: peer, at: next)
         } else {
             members[at].stalled.append((peer, next))
         }
@@ -90,58 +90,60 @@ extension Cluster {
         guard !stalled.isEmpty else { return }
         self[id].stalled = []
         for one in stalled where self[id].raft.needsSnapshot(one.peer) {
-            sendPiece(by: Int(id.rawValue) - 1, to: one.peer, at: one.next)
+            sendChunk(by: Int(id.rawValue) - 1, to: one.peer, at: one.next)
         }
     }
 
-    mutating func takePiece(
-        _ exchange: Exchange, _ message: Message, _ packet: Packet?, by at: Int, _ out: inout [Output]
+    mutating func receiveChunk(
+        _ exchange: Exchange, _ message: Message, _ packet: Packet?, by at: Int, _ out: inout [RaftOutput]
     ) {
-        guard case .piece(let piece) = message.body else { return }
+        guard case .chunk(let chunk) = message.body else { return }
         let snapshot =
             packet?.snapshot
             ?? Snapshot(
-                last: piece.snapshot, configuration: Configuration(index: .zero, membership: membership),
-                payloads: Array(repeating: 0, count: Int(min(piece.snapshot.index.rawValue, 10_000))))
-        // While one is installed, no other begins.
-        if members[at].incoming?.question == nil, members[at].incoming?.snapshot.last != piece.snapshot {
+                last: chunk.snapshot,
+                configuration: ClusterConfiguration(index: .zero, membership: membership),
+                payloads: Array(repeating: 0, count: Int(min(chunk.snapshot.index.rawValue, 10_000))))
+        // Another snapshot must wait until this one is installed.
+        if members[at].incoming?.pendingAnswer == nil, members[at].incoming?.snapshot.last != chunk.snapshot {
             members[at].incoming = Incoming(snapshot: snapshot)
         }
-        guard let incoming = members[at].incoming, incoming.question == nil, piece.offset == incoming.next,
-            incoming.snapshot.last == piece.snapshot
+        guard let incoming = members[at].incoming, incoming.pendingAnswer == nil,
+            chunk.offset == incoming.next,
+            incoming.snapshot.last == chunk.snapshot
         else {
             let next = members[at].incoming?.next ?? 0
-            answerPiece(exchange, message, next: next, isInstalled: false, by: at, &out)
+            answerChunk(exchange, message, next: next, isInstalled: false, by: at, &out)
             return
         }
         members[at].incoming?.next += 1
-        if incoming.next + 1 < piece.bytes {
-            answerPiece(exchange, message, next: incoming.next + 1, isInstalled: false, by: at, &out)
+        if incoming.next + 1 < chunk.bytes {
+            answerChunk(exchange, message, next: incoming.next + 1, isInstalled: false, by: at, &out)
         } else {
-            members[at].incoming?.question = (exchange, message)
+            members[at].incoming?.pendingAnswer = (exchange, message)
             members[at].raft.step(.install(snapshot.last, snapshot.configuration), into: &out)
         }
     }
 
-    private mutating func answerPiece(
+    private mutating func answerChunk(
         _ exchange: Exchange, _ message: Message, next: UInt64, isInstalled: Bool, by at: Int,
-        _ out: inout [Output]
+        _ out: inout [RaftOutput]
     ) {
-        let answer = Input.answerPiece(exchange, message, next: next, isInstalled: isInstalled)
+        let answer = RaftInput.answerChunk(exchange, message, next: next, isInstalled: isInstalled)
         members[at].raft.step(answer, into: &out)
     }
 
-    mutating func dropIncoming(by at: Int, _ out: inout [Output]) {
-        let question = members[at].incoming?.question
+    mutating func dropIncoming(by at: Int, _ out: inout [RaftOutput]) {
+        let pendingAnswer = members[at].incoming?.pendingAnswer
         members[at].incoming = nil
-        guard let question else { return }
-        answerPiece(question.exchange, question.message, next: 0, isInstalled: false, by: at, &out)
+        guard let pendingAnswer else { return }
+        answerChunk(pendingAnswer.exchange, pendingAnswer.message, next: 0, isInstalled: false, by: at, &out)
     }
 
-    /// The state is the snapshot's from now on; the disk follows.
+    /// Replaces the state by the snapshot's. The disk follows later.
     mutating func install(_ write: WriteID, _ last: EntryID, discardsLog: Bool, by at: Int) {
         let received = members[at].incoming?.snapshot
-        // One that came by no pieces is made up.
+        // A snapshot that a test installs directly has no payloads, so they are invented.
         let snapshot =
             received.flatMap { $0.last == last ? $0 : nil }
             ?? Snapshot(
@@ -151,31 +153,32 @@ extension Cluster {
         members[at].payloads =
             discardsLog ? snapshot.payloads : snapshot.payloads + own.dropFirst(snapshot.payloads.count)
         members[at].committed = last.index
-        ledger.installed(snapshot, by: members[at], over: own, discardsLog: discardsLog)
+        invariants.installed(snapshot, by: members[at], over: own, discardsLog: discardsLog)
         members[at].disk.append(.install(write, snapshot, discardsLog: discardsLog))
     }
 
-    /// The installed snapshot is durable: its last piece is answered.
-    mutating func finishIncoming(_ id: NodeID, endsTurn: Bool) -> [Output] {
-        let question = self[id].incoming?.question
+    /// The installed snapshot is durable, so its last chunk is answered.
+    mutating func finishIncoming(_ id: NodeID, endsTurn: Bool) -> [RaftOutput] {
+        let pendingAnswer = self[id].incoming?.pendingAnswer
         self[id].incoming = nil
-        guard let question else { return endsTurn ? step(id, .turnEnded, endsTurn: false) : [] }
+        guard let pendingAnswer else { return endsTurn ? step(id, .iterationEnded, endsTurn: false) : [] }
         return step(
             id,
-            .answerPiece(question.exchange, question.message, next: Self.pieces, isInstalled: true),
+            .answerChunk(
+                pendingAnswer.exchange, pendingAnswer.message, next: Self.chunkCount, isInstalled: true),
             endsTurn: endsTurn)
     }
 
     // Admission --------------------------------------------------------------------------------------------
 
-    /// A wiped node asks `leader` to be let in, as often as it likes; who says what then: the leader, or the
-    /// node when it is told where it may begin.
+    /// A node without data asks `leader` to be admitted. Returns the outputs of the leader or, when the node
+    /// learns its index, those of the node.
     @discardableResult
-    mutating func hello(_ node: NodeID, to leader: NodeID) -> (NodeID, [Output]) {
+    mutating func hello(_ node: NodeID, to leader: NodeID) -> (NodeID, [RaftOutput]) {
         guard self[leader].raft.role == .leader else { return (leader, []) }
         let isMember = self[leader].raft.membership.all.contains(node)
-        let boot = self[node].raft.boot
-        self[leader].admissions.removeAll { $0.node == node && $0.boot != boot }
+        let incarnation = self[node].raft.incarnation
+        self[leader].admissions.removeAll { $0.node == node && $0.incarnation != incarnation }
         if let index = self[leader].admissions.first(where: { $0.node == node })?.index {
             let entry = EntryID(term: self[leader].raft.term, index: index)
             return (node, step(node, .admitted(at: entry)))
@@ -183,10 +186,13 @@ extension Cluster {
         guard !self[leader].admissions.contains(where: { $0.node == node && $0.entry != nil }) else {
             return (leader, [])
         }
-        let change = isMember ? Change.readmit(node, boot: boot) : .admit(node, boot: boot)
-        let out = step(leader, .change(change))
-        for case .configured(let configuration, _) in out {
-            let admission = Admission(node: node, boot: boot, entry: configuration.index)
+        let change =
+            isMember
+            ? MembershipChange.readmit(node, incarnation: incarnation)
+            : .admit(node, incarnation: incarnation)
+        let out = step(leader, .changeMembership(change))
+        for case .configurationAppended(let configuration, _) in out {
+            let admission = Admission(node: node, incarnation: incarnation, entry: configuration.index)
             self[leader].admissions.append(admission)
             break
         }

@@ -1,20 +1,21 @@
-// The scenario language: commands to a small cluster, and what its members then say, as text.
+// Scenario files: commands for a small cluster, and the expected outputs of its members.
 import Consensus
 
-/// A scenario that cannot be read: which line, and why.
+/// An invalid line of a scenario, and the reason.
 struct ScenarioError: Error, CustomStringConvertible {
     let line: String
     let problem: String
     var description: String { "\(problem) in “\(line)”" }
 }
 
-/// The text of one file: comments, and commands followed by `----`, what is expected, and an empty line.
+/// The blocks of one file. Each has comments and commands, then `----`, the expected outputs, and an empty
+/// line.
 struct Scenario {
     struct Block {
-        /// Lines above the answer as they stand: comments, empty lines and commands.
+        /// Comments, empty lines and commands, unchanged.
         var lines: [Substring] = []
         var expected: [Substring] = []
-        /// Without `----`, nothing is said about what follows from the commands.
+        /// Without `----`, the outputs of the commands are not compared.
         var isAnswered = false
     }
     var blocks: [Block] = []
@@ -36,12 +37,12 @@ struct Scenario {
         if block.isAnswered || block.lines.contains(where: { !$0.isEmpty }) { blocks.append(block) }
     }
 
-    /// The first comment: what the scenario shows, and where the paper says so.
+    /// The first comment, which cites the paper or a rule.
     var title: Substring { blocks.first?.lines.first { $0.hasPrefix("# ") }?.dropFirst(2) ?? "" }
 
-    /// Runs it; the same text with the answers that were given.
+    /// Runs the scenario. Returns its text with the actual outputs, and violated invariants.
     func played() throws(ScenarioError) -> (text: String, problems: [String]) {
-        var stage = Stage()
+        var runner = ScenarioRunner()
         var text: [String] = []
         for block in blocks {
             for line in block.lines {
@@ -49,17 +50,17 @@ struct Scenario {
                 let command = line.drop { $0 == " " }
                 guard !command.isEmpty, !command.hasPrefix("#") else { continue }
                 do {
-                    try stage.play(command)
+                    try runner.run(command)
                 } catch {
-                    // Where it stands is what its writer needs to see.
+                    // Adds the outputs so far, which show the writer where the scenario stopped.
                     throw ScenarioError(
-                        line: error.line, problem: "\(error.problem), after \(stage.takeSaid())")
+                        line: error.line, problem: "\(error.problem), after \(runner.takeOutput())")
                 }
             }
             guard block.isAnswered else { continue }
-            text += ["----"] + stage.takeSaid() + [""]
+            text += ["----"] + runner.takeOutput() + [""]
         }
         while text.last?.isEmpty == true { text.removeLast() }
-        return (text.joined(separator: "\n") + "\n", stage.cluster.ledger.problems)
+        return (text.joined(separator: "\n") + "\n", runner.cluster.invariants.problems)
     }
 }

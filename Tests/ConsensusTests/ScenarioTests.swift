@@ -1,4 +1,4 @@
-// Plays the files of `Scenarios`: what members say must be what is written there.
+// Runs the files in `Scenarios`, and compares the outputs.
 import Consensus
 import Foundation
 import Testing
@@ -14,13 +14,13 @@ struct ScenarioTests {
         return all.filter { $0.hasSuffix(".scenario") }.sorted()
     }
 
-    /// With `RAST_REWRITE=1` the answers are written anew; the difference is then to be reviewed.
-    @Test("A scenario plays as it is written", arguments: names)
+    /// `RAST_REWRITE=1` replaces the expected outputs. The difference must then be reviewed.
+    @Test("A scenario has the expected outputs", arguments: names)
     func plays(_ name: String) throws {
         let file = Self.folder.appending(path: name)
         let text = try String(contentsOf: file, encoding: .utf8)
         let scenario = Scenario(text)
-        let cites = ["§", "Rules", "Figure"].contains { scenario.title.contains($0) }
+        let cites = ["§", "Rule", "Figure"].contains { scenario.title.contains($0) }
         #expect(cites, "the title cites its section")
         let played = try scenario.played()
         #expect(played.problems == [])
@@ -30,11 +30,11 @@ struct ScenarioTests {
         }
         let lines = zip(played.text.split(separator: "\n"), text.split(separator: "\n"))
         if let (plays, written) = lines.first(where: { $0 != $1 }) {
-            Issue.record("it plays as “\(plays)”, where “\(written)” is written")
+            Issue.record("the output is “\(plays)”, expected “\(written)”")
         }
         #expect(played.text.split(separator: "\n").count == text.split(separator: "\n").count)
     }
 
-    @Test("There are scenarios to play")
+    @Test("The scenarios are found")
     func exist() { #expect(Self.names.count >= 100) }
 }

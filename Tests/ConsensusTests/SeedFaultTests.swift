@@ -1,50 +1,52 @@
-// The known faults of the seed design, each with the test that it would fail.
+// Faults of the original design, each with a test that detects it.
 import Consensus
 import Testing
 
-/// A cluster in which messages are made up, and one member watched.
-private struct Witness {
+/// A member under test in a cluster with forged messages.
+private struct ObservedMember {
     var cluster: Cluster
     let id = NodeID(1)
 
     init(nodes: UInt64 = 3, _ durable: Durable = Durable()) {
         cluster = Cluster(nodes: nodes)
-        cluster.ledger.isForged = true
+        cluster.invariants.isForged = true
         cluster.start(id, from: durable)
     }
 
     var raft: Raft { cluster[id].raft }
 
-    /// What `from` says to the watched member, in the words of a scenario.
+    /// Sends a message from `from` to the member, written as in a scenario.
     @discardableResult
-    mutating func hear(_ from: UInt64, _ words: String) throws -> [Output] {
-        var words = Words("\(from)→1 \(words)")
-        let message = try words.message()
+    mutating func receive(_ from: UInt64, _ tokens: String) throws -> [RaftOutput] {
+        var tokens = ScenarioTokenizer("\(from)→1 \(tokens)")
+        let message = try tokens.message()
         return cluster.step(id, .received(message, exchange: Exchange(1)))
     }
 
-    /// What it answers once its disk has done all that was asked.
-    mutating func settleDisk() -> [Output] {
-        var out: [Output] = []
+    /// Completes all disk work, and returns the resulting outputs.
+    mutating func settleDisk() -> [RaftOutput] {
+        var out: [RaftOutput] = []
         while let work = cluster[id].disk.first { out += cluster.persist(id, vote: work.isVote) }
         return out
     }
 }
 
-private func durable(_ words: String) throws -> Durable {
-    var words = Words(Substring(words))
-    return try words.durable()
+private func durable(_ tokens: String) throws -> Durable {
+    var tokens = ScenarioTokenizer(Substring(tokens))
+    return try tokens.durable()
 }
 
-extension [Output] {
-    /// The bodies of the messages that leave.
+extension [RaftOutput] {
+    /// The bodies of all sent messages.
     fileprivate var bodies: [Message.Body] {
         compactMap { output in
             switch output {
             case .send(let message), .answer(_, let message): message.body
             case .appended, .refused, .truncated, .accepted, .persist, .persistVote, .replicate, .commit,
-                .readable, .unreadable, .became, .transferred, .whole, .admitted, .needsSnapshot, .piece,
-                .pieced, .installed, .stale, .configured, .unchanged, .reconfigured:
+                .readable, .unreadable, .became, .transferred, .recovered, .rejoined, .needsSnapshot, .chunk,
+                .chunkReceived, .installed, .staleSnapshot, .configurationAppended, .changeRefused,
+                .configurationChanged, .rolledBack,
+                .commitContradicted:
                 nil
             }
         }
@@ -63,41 +65,41 @@ extension [Output] {
 struct SeedFaultTests {
     @Test("§5.4.1 a vote compares logs")
     func votesWithoutComparingLogs() throws {
-        var node = Witness(try durable("term 2 log [1.1 2.2]"))
+        var node = ObservedMember(try durable("term 2 log [1.1 2.2]"))
         for last in ["0.0", "1.1", "1.9", "2.1"] {
-            let out = try node.hear(2, "term 3: vote last \(last)") + node.settleDisk()
+            let out = try node.receive(2, "term 3: vote last \(last)") + node.settleDisk()
             #expect(out.bodies == [.voted(granted: false)], "\(last) is behind 2.2")
         }
-        let out = try node.hear(2, "term 3: vote last 2.2") + node.settleDisk()
+        let out = try node.receive(2, "term 3: vote last 2.2") + node.settleDisk()
         #expect(out.bodies == [.voted(granted: true)])
     }
 
     @Test("§5.4.2 an entry of an older term is not committed by counting")
     func commitsOlderTermByCounting() throws {
-        var node = Witness(try durable("term 2 log [1.1 2.2]"))
+        var node = ObservedMember(try durable("term 2 log [1.1 2.2]"))
         node.cluster.elect(node.id)
-        // A new leader with 2.2 on every disk and nothing of its own anywhere else.
-        var fresh = Witness(try durable("term 2 log [1.1 2.2]"))
+        // A new leader with 2.2 on every disk, whose own first entry is on no other disk.
+        var fresh = ObservedMember(try durable("term 2 log [1.1 2.2]"))
         fresh.cluster.tick(fresh.id, 1)
         fresh.cluster.tick(fresh.id, 1000)
-        try fresh.hear(2, "term 3: pre-voted yes")
+        try fresh.receive(2, "term 3: pre-voted yes")
         _ = fresh.settleDisk()
-        try fresh.hear(2, "term 3: voted yes")
+        try fresh.receive(2, "term 3: voted yes")
         #expect(fresh.raft.role == .leader)
-        let counted = try fresh.hear(2, "term 3: appended 2") + fresh.hear(3, "term 3: appended 2")
+        let counted = try fresh.receive(2, "term 3: appended 2") + fresh.receive(3, "term 3: appended 2")
         #expect(counted.commits == [])
-        #expect(try fresh.hear(2, "term 3: appended 3").commits == [], "its own disk has not got 3.3")
+        #expect(try fresh.receive(2, "term 3: appended 3").commits == [], "its own disk does not have 3.3")
         #expect(fresh.settleDisk().commits == [LogIndex(3)])
     }
 
-    @Test("§5.1 term and vote are on disk before the vote leaves, and bind after a restart")
+    @Test("§5.1 term and vote are durable before the vote is sent, and hold after a restart")
     func votesTwiceAfterRestart() throws {
-        var node = Witness()
-        #expect(try node.hear(2, "term 5: vote last 0.0").bodies == [])
+        var node = ObservedMember()
+        #expect(try node.receive(2, "term 5: vote last 0.0").bodies == [])
         #expect(node.settleDisk().bodies == [.voted(granted: true)])
         node.cluster.restart(node.id)
         #expect(node.raft.term == Term(5))
-        #expect(try node.hear(3, "term 5: vote last 9.9").bodies == [.voted(granted: false)])
+        #expect(try node.receive(3, "term 5: vote last 9.9").bodies == [.voted(granted: false)])
     }
 
     @Test("§5.3 a rejected append walks the next index back until the logs agree")
@@ -110,18 +112,18 @@ struct SeedFaultTests {
         let leader = cluster[NodeID(1)].raft
         #expect(leader.role == .leader && leader.commit == leader.log.lastIndex)
         for member in cluster.members { #expect(member.raft.log == leader.log) }
-        #expect(cluster.ledger.problems == [])
+        #expect(cluster.invariants.problems == [])
     }
 
-    @Test("§5.2 a candidate that gets an append of its own term follows its sender")
+    @Test("§5.2 a candidate that receives an append of its own term follows the sender")
     func candidateIgnoresAppend() throws {
-        var node = Witness()
+        var node = ObservedMember()
         node.cluster.tick(node.id, 1)
         node.cluster.tick(node.id, 1000)
-        try node.hear(2, "term 1: pre-voted yes")
+        try node.receive(2, "term 1: pre-voted yes")
         _ = node.settleDisk()
         #expect(node.raft.role == .candidate)
-        let out = try node.hear(3, "term 1: append after 0.0 [1.1] commit 0") + node.settleDisk()
+        let out = try node.receive(3, "term 1: append after 0.0 [1.1] commit 0") + node.settleDisk()
         #expect(node.raft.role == .follower && node.raft.leader == NodeID(3))
         #expect(out.bodies == [.appended(match: LogIndex(1))])
     }
@@ -137,16 +139,16 @@ struct SeedFaultTests {
         for role in [Role.follower, .preCandidate, .candidate, .leader] {
             for term in 0...4 {
                 for answer in answers {
-                    var node = Witness()
+                    var node = ObservedMember()
                     node.cluster.tick(node.id, 1)
                     if role != .follower { node.cluster.tick(node.id, 1000) }
-                    if role == .candidate || role == .leader { try node.hear(2, "term 1: pre-voted yes") }
+                    if role == .candidate || role == .leader { try node.receive(2, "term 1: pre-voted yes") }
                     if role == .leader {
                         _ = node.settleDisk()
-                        try node.hear(2, "term 1: voted yes")
+                        try node.receive(2, "term 1: voted yes")
                     }
                     #expect(node.raft.role == role)
-                    for from in [2, 3, 9] as [UInt64] { try node.hear(from, "term \(term): \(answer)") }
+                    for from in [2, 3, 9] as [UInt64] { try node.receive(from, "term \(term): \(answer)") }
                     _ = node.settleDisk()
                     #expect(node.raft.commit == .zero, "\(answer) in term \(term) to a \(role)")
                 }
@@ -180,72 +182,73 @@ struct SeedFaultTests {
         cluster.tick(NodeID(1), 1000)
         let out = cluster.persist(NodeID(1), vote: true)
         let membership = Membership(voters: [NodeID(1)])
-        let configuration = Configuration(index: LogIndex(1), membership: membership)
-        #expect(out.contains(.configured(configuration, Term(1))))
+        let configuration = ClusterConfiguration(index: LogIndex(1), membership: membership)
+        #expect(out.contains(.configurationAppended(configuration, Term(1))))
         #expect(cluster.persist(NodeID(1), vote: false).commits == [LogIndex(1)])
     }
 
-    @Test("Figure 2: the commit index follows the last new entry, not the last one here")
+    @Test("Figure 2: the commit index is limited by the last new entry, not by the last one in the log")
     func commitFromOwnLast() throws {
-        var node = Witness(try durable("term 2 log [1.1 2.2–2.6]"))
-        let out = try node.hear(2, "term 3: append after 1.1 [2.2–2.3] commit 6")
+        var node = ObservedMember(try durable("term 2 log [1.1 2.2–2.6]"))
+        let out = try node.receive(2, "term 3: append after 1.1 [2.2–2.3] commit 6")
         #expect(out.commits == [LogIndex(3)])
         #expect(!out.truncates)
     }
 
     @Test("§5.3 entries are removed at a conflict, and only there")
     func truncatesOnEveryAppend() throws {
-        var node = Witness(try durable("term 2 log [1.1 2.2–2.6]"))
-        #expect(try !node.hear(2, "term 2: append after 1.1 [2.2] commit 0").truncates)
-        #expect(try !node.hear(2, "term 2: append after 2.3 [] commit 0").truncates)
+        var node = ObservedMember(try durable("term 2 log [1.1 2.2–2.6]"))
+        #expect(try !node.receive(2, "term 2: append after 1.1 [2.2] commit 0").truncates)
+        #expect(try !node.receive(2, "term 2: append after 2.3 [] commit 0").truncates)
         #expect(node.raft.log.lastIndex == LogIndex(6))
-        let out = try node.hear(3, "term 3: append after 2.3 [3.4] commit 0")
+        let out = try node.receive(3, "term 3: append after 2.3 [3.4] commit 0")
         #expect(out.contains(.truncated(after: LogIndex(3))))
         #expect(node.raft.log.last == EntryID(term: Term(3), index: LogIndex(4)))
     }
 
-    @Test("§5.2 a vote that comes twice counts once")
+    @Test("§5.2 a repeated vote counts once")
     func duplicateVotes() throws {
-        var node = Witness(nodes: 5)
+        var node = ObservedMember(nodes: 5)
         node.cluster.tick(node.id, 1)
         node.cluster.tick(node.id, 1000)
-        for _ in 0..<3 { try node.hear(2, "term 1: pre-voted yes") }
+        for _ in 0..<3 { try node.receive(2, "term 1: pre-voted yes") }
         #expect(node.raft.role == .preCandidate)
-        try node.hear(3, "term 1: pre-voted yes")
+        try node.receive(3, "term 1: pre-voted yes")
         _ = node.settleDisk()
-        for _ in 0..<3 { try node.hear(2, "term 1: voted yes") }
+        for _ in 0..<3 { try node.receive(2, "term 1: voted yes") }
         #expect(node.raft.role == .candidate)
-        try node.hear(3, "term 1: voted yes")
+        try node.receive(3, "term 1: voted yes")
         #expect(node.raft.role == .leader)
     }
 
-    @Test("Rules 14: a completion of an older term acknowledges nothing that has been replaced")
+    @Test("Rule 14: the completion of an earlier term's write acknowledges no replaced entry")
     func lateCompletion() throws {
-        var node = Witness(try durable("term 1 log [1.1]"))
-        try node.hear(2, "term 2: append after 1.1 [2.2–2.4] commit 0")
+        var node = ObservedMember(try durable("term 1 log [1.1]"))
+        try node.receive(2, "term 2: append after 1.1 [2.2–2.4] commit 0")
         #expect(node.cluster.persist(node.id, vote: true).bodies == [])
-        try node.hear(3, "term 3: append after 1.1 [3.2–3.4] commit 0")
+        try node.receive(3, "term 3: append after 1.1 [3.2–3.4] commit 0")
         #expect(
             node.cluster.persist(node.id, vote: true).bodies == [.rejected(after: LogIndex(4), hint: .zero)])
-        #expect(node.cluster.persist(node.id, vote: false).bodies == [], "the first write is of 2.2 to 2.4")
+        #expect(
+            node.cluster.persist(node.id, vote: false).bodies == [], "the first write contained 2.2 to 2.4")
         #expect(node.raft.durable == LogIndex(1))
         #expect(node.cluster.persist(node.id, vote: false).bodies == [.appended(match: LogIndex(4))])
     }
 
     @Test(
-        "Rules 18: a proposal is named by term and index; being cut is told before another takes its place"
+        "Rule 18: term and index identify a proposal, and its removal is reported first"
     )
     func futuresWokenByIndex() throws {
-        var node = Witness()
+        var node = ObservedMember()
         node.cluster.elect(node.id)
         let term = node.raft.term
         let first = node.raft.log.lastIndex.next
         let proposed = node.cluster.step(node.id, .propose(count: 1))
         #expect(proposed.first == .appended(first: first, count: 1, term: term))
-        let out = try node.hear(2, "term 9: append after \(term).1 [9.\(first)] commit \(first)")
+        let out = try node.receive(2, "term 9: append after \(term).1 [9.\(first)] commit \(first)")
         let cut = out.firstIndex(of: .truncated(after: first.previous))
         let commit = out.firstIndex(of: .commit(first))
-        // So whoever waits for (term, first) can see that the commit of `first` is not his.
+        // So a client that waits for (term, first) can tell that the commit of `first` is not its own.
         #expect(cut != nil && commit != nil && (cut ?? 0) < (commit ?? 0))
     }
 

@@ -1,11 +1,11 @@
-// `rast bench` against a real cluster: its sums, its keys, and what it says of a cluster that is not there.
+// `rast bench` on a real cluster: its figures, its keys, and its errors.
 import Foundation
 import Testing
 
 extension Failures {
     @Suite("Bench", .serialized)
     struct Bench {
-        /// The parts of a report that sums are made of.
+        /// The parts of a report that the tests compare.
         private struct Report: Decodable {
             struct Kind: Decodable {
                 let answered: Int
@@ -32,14 +32,14 @@ extension Failures {
             let cpu: [String: Double]
         }
 
-        private func bench(_ cluster: Cluster, _ arguments: String...) throws -> Run {
+        private func bench(_ cluster: TestCluster, _ arguments: String...) throws -> ProgramRun {
             let urls = cluster.urls.joined(separator: ",")
-            return try Run(
-                Cluster.program, ["bench", "--keys", "300", "--warm-up", "100ms"] + arguments,
+            return try ProgramRun(
+                TestCluster.program, ["bench", "--keys", "300", "--warm-up", "100ms"] + arguments,
                 environment: ["RAST_ENDPOINTS=\(urls)"], seconds: 40)
         }
 
-        private func report(_ run: Run) throws -> Report {
+        private func report(_ run: ProgramRun) throws -> Report {
             try #require(run.end == 0, "\(run)")
             let line = try #require(run.output.split(separator: "\n").first { $0.hasPrefix("{") }, "\(run)")
             return try JSONDecoder().decode(Report.self, from: Data(line.utf8))
@@ -58,15 +58,15 @@ extension Failures {
             }
         }
 
-        private func keys(_ cluster: Cluster, _ prefix: String) throws -> Int {
-            let list = try Run(
-                Cluster.program,
+        private func keys(_ cluster: TestCluster, _ prefix: String) throws -> Int {
+            let list = try ProgramRun(
+                TestCluster.program,
                 ["list", prefix, "--keys", "--endpoints", cluster.urls.joined(separator: ",")])
             try #require(list.end == 0, "\(list)")
             return list.output.split(separator: "\n").count
         }
 
-        @Test("a mixed closed loop as JSON, a fixed rate, local reads, and a table; no key is left")
+        @Test("reports of mixed, paced and local loads are consistent, and no keys remain")
         func sums() throws {
             try withCluster(electionTimeout: "3s") { cluster in
                 _ = try cluster.newLeader()
@@ -83,11 +83,12 @@ extension Failures {
                         cluster, "--duration", "2", "--rate", "200", "--reads", "0", "--connections", "8",
                         "--output", "json"))
                 expectSums(paced)
-                // Each moment of the rate is one request, answered or not; some are of the warm-up.
-                #expect(abs(paced.requests + paced.unsent - 400) <= 8, "\(paced)")
+                // Each scheduled time is one request, with or without a response. A response counts when it
+                // arrives after the warm-up, so a stall can add the 20 requests of those 100 ms.
+                #expect((392...428).contains(paced.requests + paced.unsent), "\(paced)")
                 #expect(paced.reads == nil)
 
-                // More than any cluster does: what is answered was due long before, and it is said.
+                // More than a cluster can serve: latencies count from the scheduled times.
                 let flooded = try report(
                     bench(
                         cluster, "--duration", "1", "--rate", "1000000", "--reads", "0", "--output", "json"))
@@ -110,7 +111,7 @@ extension Failures {
             }
         }
 
-        @Test("--keep leaves the keys, another run uses them, and nobody else's are touched")
+        @Test("--keep leaves the keys for another run, and other keys are not changed")
         func keeping() throws {
             try withCluster(electionTimeout: "3s") { cluster in
                 _ = try cluster.newLeader()
@@ -119,8 +120,8 @@ extension Failures {
                 #expect(try keys(cluster, "b/") == 300)
                 let refused = try bench(cluster, "--duration", "200ms", "--prefix", "b/")
                 #expect(refused.end == 1 && refused.output.contains("--no-preload"), "\(refused)")
-                let others = try Run(
-                    Cluster.program,
+                let others = try ProgramRun(
+                    TestCluster.program,
                     ["put", "b/mine", "1", "--endpoints", cluster.urls.joined(separator: ",")])
                 try #require(others.end == 0, "\(others)")
                 let again = try report(
@@ -132,19 +133,20 @@ extension Failures {
             }
         }
 
-        /// Starts it, and answers once it measures: its keys are there, and hundreds were written again.
+        /// Starts a benchmark, and returns once it has created its keys and rewritten some of them.
         private func begin(
-            _ cluster: Cluster, _ leader: Int, keys: Int, _ duration: String, _ prefix: String, log: String
-        ) throws -> Child {
-            var child = try Child(
-                Cluster.program,
+            _ cluster: TestCluster, _ leader: Int, keys: Int, _ duration: String, _ prefix: String,
+            log: String
+        ) throws -> ChildProcess {
+            var child = try ChildProcess(
+                TestCluster.program,
                 [
                     "bench", "--duration", duration, "--warm-up", "0s", "--output", "json", "--endpoints",
                     cluster.urls.joined(separator: ","), "--connections", "16", "--prefix", prefix, "--keys",
                     "\(keys)",
                 ], log: log)
             func store(_ name: String) -> Int { cluster.status(leader, "store", name) as? Int ?? 0 }
-            // A revision makes one key at most, so more revisions than keys were no first writes.
+            // Each revision creates at most one key, so additional revisions are updates.
             let hasBegun = Clock.poll(seconds: 20) {
                 store("keys") >= keys && store("revision") > store("keys") + 300
             }
@@ -153,11 +155,11 @@ extension Failures {
             return child
         }
 
-        @Test("the leader killed under way: it goes on with the next one, and counts what failed")
+        @Test("after the leader is killed, the benchmark continues with the next one and counts failures")
         func failover() throws {
             try withCluster { cluster in
                 let leader = try cluster.newLeader()
-                let folder = try Folder()
+                let folder = try TemporaryFolder()
                 defer { folder.remove() }
                 let log = folder.path + "/bench"
                 var child = try begin(cluster, leader, keys: 10_000, "6s", "b/", log: log)
@@ -170,7 +172,7 @@ extension Failures {
                 let report = try JSONDecoder().decode(Report.self, from: Data(line.utf8))
                 expectSums(report)
                 #expect(report.errors.contains { $0.code == "connection_lost" }, "\(report.errors)")
-                // Only the requests that were under way were lost, and those that met the election.
+                // Only requests in flight and requests during the election fail.
                 #expect(report.failed < report.answered / 10, "\(report)")
                 #expect(report.latencyMs["max"] ?? 0 > 100)
                 #expect(report.leader != report.leaderAtEnd)
@@ -178,7 +180,7 @@ extension Failures {
             }
         }
 
-        @Test("a node that says nothing costs a time-out, and the others are read from")
+        @Test("connections to a hanging node time out once, and then use other nodes")
         func silence() throws {
             try withCluster(electionTimeout: "3s") { cluster in
                 let leader = try cluster.newLeader()
@@ -191,16 +193,17 @@ extension Failures {
                         "local", "--timeout", "2s", "--connections", "9", "--output", "json"))
                 expectSums(report)
                 #expect(report.errors.map(\.code) == ["timed_out"], "\(report.errors)")
-                // A third of the connections led there, and each of them elsewhere after that.
+                // A third of the connections used that node, and each one moved to another after its
+                // time-out.
                 #expect(report.failed == 3, "\(report)")
             }
         }
 
-        @Test("Ctrl-C: the figures so far, and no key is left")
+        @Test("Ctrl-C prints the figures so far and removes the keys")
         func interrupted() throws {
             try withCluster { cluster in
                 let leader = try cluster.newLeader()
-                let folder = try Folder()
+                let folder = try TemporaryFolder()
                 defer { folder.remove() }
                 let log = folder.path + "/bench"
                 var child = try begin(cluster, leader, keys: 100, "60m", "bench/", log: log)
@@ -215,11 +218,11 @@ extension Failures {
             }
         }
 
-        @Test("nobody there, nobody leading, and what is not taken, each in one line")
+        @Test("missing nodes, a missing leader and invalid options are reported in one line each")
         func refusals() throws {
             let port = try Ports.free(1)[0]
-            let nobody = try Run(
-                Cluster.program,
+            let nobody = try ProgramRun(
+                TestCluster.program,
                 ["bench", "--endpoints", "http://127.0.0.1:\(port)", "--timeout", "500ms"])
             #expect(nobody.end == 3 && nobody.output.contains("no node answers"), "\(nobody)")
             for (arguments, word) in [
@@ -227,7 +230,7 @@ extension Failures {
                 (["--connections", "10000", "--pipeline", "1000"], "--pipeline"),
                 (["--no-preload"], "--prefix"), (["--duration", "soon"], "--duration"),
             ] {
-                let run = try Run(Cluster.program, ["bench"] + arguments)
+                let run = try ProgramRun(TestCluster.program, ["bench"] + arguments)
                 #expect(run.end == 2 && run.output.contains(word), "\(run)")
                 #expect(run.output.filter { $0 == "\n" }.count == 1, "\(run)")
             }
@@ -236,8 +239,8 @@ extension Failures {
                 let large = try bench(cluster, "--value-size", "2000000", "--connections", "1")
                 #expect(large.end == 1 && large.output.contains("too_large"), "\(large)")
                 for id in cluster.ids.dropFirst() { cluster.kill(id) }
-                let lone = try Run(
-                    Cluster.program, ["bench", "--endpoints", cluster[1].url, "--timeout", "1500ms"])
+                let lone = try ProgramRun(
+                    TestCluster.program, ["bench", "--endpoints", cluster[1].url, "--timeout", "1500ms"])
                 #expect(lone.end == 3 && lone.output.contains("no leader"), "\(lone)")
             }
         }

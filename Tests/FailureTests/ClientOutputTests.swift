@@ -1,4 +1,4 @@
-// What the client's commands print and exit with: transactions, watches, waits, JSON, and wrong usage.
+// Output and exit statuses of client commands: transactions, watches, waits, JSON, and wrong usage.
 import Foundation
 import Testing
 
@@ -8,26 +8,26 @@ extension Failures {
         /// `rast` for one cluster.
         private struct Rast {
             let environment: [String]
-            init(_ cluster: Cluster) {
+            init(_ cluster: TestCluster) {
                 environment = ["RAST_ENDPOINTS=\(cluster.urls.joined(separator: ","))"]
             }
 
-            func callAsFunction(_ arguments: String...) throws -> Run {
-                try Run(Cluster.program, arguments, environment: environment)
+            func callAsFunction(_ arguments: String...) throws -> ProgramRun {
+                try ProgramRun(TestCluster.program, arguments, environment: environment)
             }
 
-            func begin(_ arguments: String..., log: String) throws -> Child {
-                try Child(Cluster.program, arguments, environment: environment, log: log)
+            func begin(_ arguments: String..., log: String) throws -> ChildProcess {
+                try ChildProcess(TestCluster.program, arguments, environment: environment, log: log)
             }
         }
 
-        private func expect(_ run: Run, _ end: Int32, _ output: String) throws {
+        private func expect(_ run: ProgramRun, _ end: Int32, _ output: String) throws {
             try #require(run.end == end && run.output == output, "\(run)")
         }
 
-        @Test("rast txn: from a file or standard input, and exit 1 where \"else\" was done")
+        @Test("rast txn reads a file or standard input, and exits with 1 if \"else\" was applied")
         func transactions() throws {
-            let folder = try Folder()
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             let file = "\(folder.path)/move.json"
             try """
@@ -38,7 +38,7 @@ extension Failures {
             try withCluster { cluster in
                 let rast = Rast(cluster)
                 try expect(rast("txn", file), 0, "2\n")
-                let otherwise = "rast: a condition does not hold: what \"else\" says was done.\n"
+                let otherwise = "rast: a condition is false: the \"else\" operations were applied.\n"
                 try expect(rast("txn", file), 1, "3\n" + otherwise)
                 try expect(rast("get", "late"), 0, "y")
                 try expect(
@@ -47,8 +47,8 @@ extension Failures {
                         + #"{"put":{"key":"late","revision":4,"createdRevision":3,"version":2}},"#
                         + #"{"delete":{"deleted":0}}]}"# + "\n" + otherwise)
                 try expect(rast("delete", "to"), 0, "5\n")
-                let input = try Run(
-                    "bash", ["-c", "\"$0\" txn - --output json <\"$1\"", Cluster.program, file],
+                let input = try ProgramRun(
+                    "bash", ["-c", "\"$0\" txn - --output json <\"$1\"", TestCluster.program, file],
                     environment: rast.environment)
                 try expect(
                     input, 0,
@@ -66,16 +66,16 @@ extension Failures {
             }
         }
 
-        @Test("rast watch: --since and --count, a prefix or a key, as text and as JSON")
+        @Test("rast watch selects events by prefix, key, revision and count, and prints text or JSON")
         func watches() throws {
-            let folder = try Folder()
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             try withCluster { cluster in
                 let rast = Rast(cluster)
                 try expect(rast("put", "p/a", "one"), 0, "2\n")
                 try expect(rast("put", "q", "aside"), 0, "3\n")
                 let both = #"{"then":[{"put":{"key":"p/b","value":"1\n2"}},{"delete":{"key":"p/a"}}]}"#
-                let changed = cluster.settled(.post(cluster.url(1, "/txn"), both))
+                let changed = cluster.sendUntilDecided(.post(cluster.url(1, "/txn"), both))
                 try #require(changed.status == 200, "\(changed)")
                 let events = ["2\tput\tp/a\tone\n", "4.0\tput\tp/b\t1\\n2\n", "4\tdelete\tp/a\n"]
                 try expect(rast("watch", "p/", "--since", "1", "--count", "3"), 0, events.joined())
@@ -86,7 +86,7 @@ extension Failures {
                 try expect(
                     rast("watch", "--key", "p/a", "--since", "2", "--count", "1", "--output", "json"), 0,
                     #"{"event":"delete","id":"4","revision":4,"key":"p/a"}"# + "\n")
-                // From now on: what was before is not told.
+                // Without `--since`, only new events are printed.
                 let log = "\(folder.path)/watched"
                 var watch = try rast.begin("watch", "p/", "--count", "2", log: log)
                 defer { watch.killNow() }
@@ -99,15 +99,15 @@ extension Failures {
                 let lines = try String(contentsOfFile: log, encoding: .utf8).split(separator: "\n")
                 try #require(isOver && watch.end == 0 && lines.count == 2, "\(lines)")
                 try #require(lines.allSatisfy { $0.contains("\tput\tp/now\t") }, "\(lines)")
-                // (A put that met an election is none, and its value is never seen.)
+                // A put that fails during an election has no event, so its value may be missing.
                 let revisions = lines.compactMap { $0.split(separator: "\t").first.flatMap { Int($0) } }
                 try #require(revisions.count == 2 && revisions[1] == revisions[0] + 1, "\(lines)")
             }
         }
 
-        @Test("rast get --wait: until the key changes, after a revision, or for so long")
+        @Test("rast get --wait returns when the key changes, or after its time limit")
         func waits() throws {
-            let folder = try Folder()
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             try withCluster { cluster in
                 let rast = Rast(cluster)
@@ -132,7 +132,7 @@ extension Failures {
             }
         }
 
-        @Test("--output json of put, delete and list: the answer as it came, an object a line")
+        @Test("--output json prints the response of put, delete and list, one object per line")
         func json() throws {
             try withCluster { cluster in
                 let rast = Rast(cluster)
@@ -145,7 +145,7 @@ extension Failures {
                 try expect(rast("put", "j/b", "three"), 0, "4\n")
                 let first =
                     #"{"key":"j/a","value":"two\n","encoding":"utf-8","#
-                    + #""contentType":"application/octet-stream","revision":3,"#
+                    + #""contentType":"text/plain","revision":3,"#
                     + #""createdRevision":2,"version":2}"#
                     + "\n"
                 let second =
@@ -163,7 +163,7 @@ extension Failures {
         }
 
         @Test(
-            "what no node would take is a usage error, before anything is sent",
+            "invalid values are usage errors before any request is sent",
             arguments: [
                 (["put", "k", "v", "--ttl", "abc"], ["--ttl", "1s to ten years", "\"abc\""]),
                 (["put", "k", "v", "--ttl", "999ms"], ["--ttl", "\"999ms\""]),
@@ -176,10 +176,11 @@ extension Failures {
                 (["watch", "--count", "0"], ["--count"]),
             ])
         func usage(arguments: [String], words: [String]) throws {
-            // Nobody listens there: what is sent ends with 3.
+            // No node listens on this port: a request would exit with 3.
             let port = try #require(try Ports.free(1).first)
-            let run = try Run(
-                Cluster.program, arguments + ["--endpoints", "http://127.0.0.1:\(port)", "--timeout", "1s"])
+            let run = try ProgramRun(
+                TestCluster.program,
+                arguments + ["--endpoints", "http://127.0.0.1:\(port)", "--timeout", "1s"])
             try #require(run.end == 2, "\(run)")
             for word in words { try #require(run.output.contains(word), "no \(word) in: \(run.output)") }
             try #require(run.output.count { $0 == "\n" } == 1, "\(run.output)")

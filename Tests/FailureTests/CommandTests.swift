@@ -1,17 +1,17 @@
-// The program as people meet it: curl, `rast log`, `rast dev`, wrong flags (Interface §5, §12).
+// Redirects with curl, `rast log`, `rast dev`, and wrong flags.
 import Foundation
 import Testing
 
 extension Failures {
     @Suite("Commands", .serialized)
     struct Commands {
-        @Test("curl: a write to a follower arrives with -L; without it the 307 names the leader")
+        @Test("a follower redirects writes: curl -L follows, and without it the 307 names the leader")
         func redirects() throws {
             try withCluster(electionTimeout: "3s") { cluster in
                 let leader = try cluster.newLeader()
                 let follower = try #require(cluster.ids.first { $0 != leader })
                 let target = cluster.url(follower, "/kv/a%2Fb?timeout=2s")
-                let plain = try Run("curl", ["-s", "-i", "-X", "PUT", "-d", "one", target])
+                let plain = try ProgramRun("curl", ["-s", "-i", "-X", "PUT", "-d", "one", target])
                 try #require(plain.end == 0, "\(plain.output)")
                 let answer = plain.output.lowercased()
                 try #require(answer.hasPrefix("http/1.1 307 "), "\(plain.output)")
@@ -22,31 +22,31 @@ extension Failures {
                     "\(plain.output)")
                 try #require(answer.contains("not_leader"))
 
-                let followed = try Run(
+                let followed = try ProgramRun(
                     "curl", ["-s", "-L", "-w", "%{http_code}", "-X", "PUT", "-d", "one", target])
                 try #require(followed.output.hasSuffix("201"), "\(followed.output)")
-                let read = try Run("curl", ["-s", "-L", target])
+                let read = try ProgramRun("curl", ["-s", "-L", target])
                 try #require(read.output == "one", "\(read.output)")
-                // Of the revision that the first write of a cluster gets.
+                // Revision 2 is the first write of a cluster.
                 let own = cluster.url(follower, "/kv/a%2Fb?consistency=local&min-revision=2")
-                let local = try Run("curl", ["-s", "--retry", "3", own])
+                let local = try ProgramRun("curl", ["-s", "--retry", "3", own])
                 try #require(local.output == "one", "\(local.output)")
             }
         }
 
-        @Test("rast log DIR | jq prints the log of a live node")
+        @Test("rast log prints the log of a running node as JSON")
         func log() throws {
             try withCluster { cluster in
-                let load = Load(cluster)
+                let load = ClientLoad(cluster)
                 load.start()
                 try #require(load.waitFor(writes: 200))
                 for id in cluster.ids {
-                    // While it is being written.
-                    let run = try Run(
+                    // The node writes to the log meanwhile.
+                    let run = try ProgramRun(
                         "bash",
                         [
                             "-c", "set -o pipefail; \"$1\" log \"$2\" | jq -c .index", "bash",
-                            Cluster.program, cluster[id].data,
+                            TestCluster.program, cluster[id].data,
                         ])
                     try #require(run.end == 0, "\(run.output.suffix(500))")
                     let indexes = run.output.split(separator: "\n").compactMap { Int($0) }
@@ -56,9 +56,9 @@ extension Failures {
                 }
                 let history = load.stop()
                 for id in cluster.ids { cluster.kill(id) }
-                let run = try Run(Cluster.program, ["log", cluster[1].data])
+                let run = try ProgramRun(TestCluster.program, ["log", cluster[1].data])
                 try #require(run.end == 0)
-                // Most writes are on every node by now; all are on a majority.
+                // All writes are on a majority, and most of them on every node.
                 let isThere = history.writes.filter(\.isAcknowledged).count {
                     run.output.contains("\"\($0.key)\"")
                 }
@@ -67,7 +67,7 @@ extension Failures {
         }
 
         @Test(
-            "wrong flags are named, with what was expected, and exit 2",
+            "wrong flags are named with the expected value, and exit with 2",
             arguments: [
                 (["serve", "--id", "0", "--data", "x"], ["--id", "integer from 1"]),
                 (["serve", "--id", "one", "--data", "x"], ["--id", "\"one\""]),
@@ -96,29 +96,29 @@ extension Failures {
                 ),
             ])
         func flags(arguments: [String], words: [String]) throws {
-            let run = try Run(Cluster.program, arguments)
+            let run = try ProgramRun(TestCluster.program, arguments)
             try #require(run.end == 2, "exit \(run.end ?? -99): \(run.output)")
             for word in words { try #require(run.output.contains(word), "no \(word) in: \(run.output)") }
             try #require(run.output.filter { $0 == "\n" }.count == 1, "more than one line: \(run.output)")
-            try #require(access("x", F_OK) != 0, "a directory was made")
+            try #require(access("x", F_OK) != 0, "a directory was created")
         }
 
-        @Test("rast dev: says when it is ready; Ctrl-C ends it with every process and all its data")
+        @Test("rast dev reports when it is ready, and Ctrl-C removes its processes and data")
         func dev() throws {
-            let folder = try Folder()
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             let port = try #require(try Ports.free(1).first)
             let log = folder.path + "/output"
-            var dev = try Child(
-                Cluster.program, ["dev", "--port", "\(port)"], environment: ["TMPDIR=\(folder.path)"],
+            var dev = try ChildProcess(
+                TestCluster.program, ["dev", "--port", "\(port)"], environment: ["TMPDIR=\(folder.path)"],
                 log: log)
             defer { dev.killNow() }
             func output() -> String { (try? String(contentsOfFile: log, encoding: .utf8)) ?? "" }
             let isReady = Clock.poll(seconds: 20) { output().contains("ready") }
             try #require(isReady, "\(output())")
-            try #require(Self.processes(naming: folder.path).count == 3)
-            let client = Client()
-            var answer = Answer.notSent("")
+            try #require(Clock.poll(seconds: 5) { Self.processes(naming: folder.path).count == 3 })
+            let client = CurlClient()
+            var answer = CallResult.notSent("")
             let isStored = Clock.poll(seconds: 10) {
                 answer = client.follow(.put("http://127.0.0.1:\(port)/kv/a", "1"))
                 return [200, 201].contains(answer.status)
@@ -126,32 +126,38 @@ extension Failures {
             try #require(isStored, "\(answer)")
             dev.send(SIGINT)
             try #require(dev.wait(seconds: 10) == 0, "\(output())")
-            try #require(Self.processes(naming: folder.path).isEmpty, "nodes are left")
+            try #require(Self.processes(naming: folder.path).isEmpty, "nodes are still running")
             let left = try FileManager.default.contentsOfDirectory(atPath: folder.path).filter {
                 $0 != "output"
             }
             try #require(left.isEmpty, "left behind: \(left)")
         }
 
-        @Test("rast dev killed: its nodes go with it")
+        @Test("the nodes of a killed rast dev end too")
         func devKilled() throws {
-            let folder = try Folder()
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             let port = try #require(try Ports.free(1).first)
             let data = folder.path + "/data"
-            var dev = try Child(
-                Cluster.program, ["dev", "--port", "\(port)", "--data", data], log: folder.path + "/output")
+            var dev = try ChildProcess(
+                TestCluster.program, ["dev", "--port", "\(port)", "--data", data],
+                log: folder.path + "/output")
             defer { dev.killNow() }
             try #require(Clock.poll(seconds: 20) { Self.processes(naming: data + "/").count == 3 })
             dev.send(SIGKILL)
             try #require(dev.wait(seconds: 5) == -SIGKILL)
             try #require(
-                Clock.poll(seconds: 5) { Self.processes(naming: data + "/").isEmpty }, "nodes are left")
+                Clock.poll(seconds: 5) { Self.processes(naming: data + "/").isEmpty },
+                "nodes are still running")
         }
 
-        /// The `rast serve` processes whose command line has these words in it.
+        /// The `rast serve` processes whose command line contains a text.
         static func processes(naming words: String) -> [String] {
-            let folders = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
+            // A listing fails if a process ends meanwhile.
+            var folders: [String] = []
+            while folders.isEmpty {
+                folders = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
+            }
             return folders.filter { Int($0) != nil }.filter { process in
                 guard let bytes = FileManager.default.contents(atPath: "/proc/\(process)/cmdline") else {
                     return false

@@ -1,34 +1,34 @@
-// Disks that fill up under running nodes, on small file systems that only these see (rule 13).
+// Full disks under running nodes, on small file systems of their own (rule 13).
 import Foundation
 import Testing
 
 extension Failures {
     @Suite("Full disks", .serialized)
     struct FullDisks {
-        /// Whether a process may have mounts of its own here.
+        /// Whether a process may create its own mounts.
         private static let canMount: Bool =
-            (try? Run("unshare", ["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]))?.end == 0
+            (try? ProgramRun("unshare", ["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]))?.end == 0
 
-        /// Who only stalls goes on leading: these tests tell by the leader who is full.
+        /// A longer election timeout: the tests expect a change of leader only because of a full disk.
         private static let options = [
             "--segment-size", "1048576", "--disk-reserve", "16777216", "--election-timeout", "1500ms",
         ]
 
-        /// Starts a node whose data stands on 64 MiB that go with it.
-        private func startSmall(_ cluster: Cluster, _ id: Int, _ options: [String] = options) throws {
+        /// Starts a node with a file system of 64 MiB, which ends with the process.
+        private func startSmall(_ cluster: TestCluster, _ id: Int, _ options: [String] = options) throws {
             let data = cluster[id].data
             try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
             let script = "mount -t tmpfs -o size=64m none \"$0\" && exec \"$@\""
             try cluster.start(id, under: "unshare", ["-rm", "sh", "-c", script, data], options)
         }
 
-        /// Where a file takes the room that the node has left, but for less than it keeps.
-        private func ballast(_ cluster: Cluster, _ id: Int) throws -> String {
+        /// The path of a file that fills the node's disk up to its reserve.
+        private func ballast(_ cluster: TestCluster, _ id: Int) throws -> String {
             let process = try #require(cluster[id].process?.id)
             return "/proc/\(process)/root\(cluster[id].data)/ballast"
         }
 
-        private func fill(_ cluster: Cluster, _ id: Int, leaving bytes: Int = 8 << 20) throws {
+        private func fill(_ cluster: TestCluster, _ id: Int, leaving bytes: Int = 8 << 20) throws {
             let path = try ballast(cluster, id)
             let folder = String(path.dropLast("/ballast".count))
             let free = try #require(
@@ -40,33 +40,35 @@ extension Failures {
             try #require(status == 0, "\(path): \(String(cString: strerror(status)))")
         }
 
-        private func condition(_ cluster: Cluster, _ id: Int) -> String? {
+        private func condition(_ cluster: TestCluster, _ id: Int) -> String? {
             cluster.status(id, "node", "condition") as? String
         }
 
-        private func put(_ cluster: Cluster, _ id: Int, _ key: String, _ value: String = "1") -> Answer {
+        private func put(
+            _ cluster: TestCluster, _ id: Int, _ key: String, _ value: String = "1"
+        ) -> CallResult {
             cluster.follow(.put(cluster.url(id, "/kv/\(key)"), value))
         }
 
-        /// What the leader says of a member.
-        private func member(_ cluster: Cluster, _ id: Int, of leader: Int, _ name: String) -> Any? {
+        /// A value that the leader reports for a member.
+        private func member(_ cluster: TestCluster, _ id: Int, of leader: Int, _ name: String) -> Any? {
             let members = cluster.status(leader, "members") as? [[String: Any]]
             return members?.first { $0["id"] as? Int == id }?[name]
         }
 
         @Test(
-            "rast status says who is full and who is a learner, until it has caught up",
+            "rast status shows full disks and learners until they have caught up",
             .enabled(if: canMount))
         func table() throws {
             try withCluster { cluster in
                 let leader = try cluster.newLeader()
                 let other = try #require(cluster.ids.first { $0 != leader })
                 var shown = ""
-                /// Waits until these words stand in the other's row.
+                /// Waits until the other node's row contains all words.
                 func shows(_ words: String...) -> Bool {
                     Clock.poll(seconds: 20) {
                         let arguments = ["status", "--endpoints", cluster[leader].url]
-                        shown = (try? Run(Cluster.program, arguments))?.output ?? ""
+                        shown = (try? ProgramRun(TestCluster.program, arguments))?.output ?? ""
                         let row = shown.split(separator: "\n").first { $0.hasPrefix("\(other) ") } ?? ""
                         return words.allSatisfy(row.contains)
                     }
@@ -75,21 +77,22 @@ extension Failures {
                 let value = String(repeating: "v", count: 256 << 10)
                 for number in 0..<12 { try cluster.store(leader, "large-\(number)", value) }
 
-                // It lost its disk, and the new one has less room than it must keep: it cannot catch up.
+                // The node lost its data, and its new disk has less space than the reserve, so it cannot
+                // catch up.
                 cluster.kill(other)
                 try FileManager.default.removeItem(atPath: cluster[other].data)
                 try startSmall(cluster, other, ["--segment-size", "1048576", "--disk-reserve", "\(1 << 40)"])
                 #expect(shows(" learner ", "disk_full", " yes"), "\(shown)")
                 #expect(cluster.status(other, "node", "role") as? String == "learner")
 
-                // Its small disk went with it.
+                // Its small file system ended with the process.
                 cluster.kill(other)
                 try cluster.start(other)
                 #expect(shows(" follower ", " whole ", " yes"), "\(shown)")
             }
         }
 
-        @Test("who leads with a disk that was full before refuses writes", .enabled(if: canMount))
+        @Test("a leader that starts with a full disk refuses writes", .enabled(if: canMount))
         func fullFromTheStart() throws {
             try withCluster(of: 1, isStarted: false) { cluster in
                 try startSmall(cluster, 1, ["--segment-size", "1048576", "--disk-reserve", "\(1 << 40)"])
@@ -101,7 +104,7 @@ extension Failures {
         }
 
         @Test(
-            "a full leader hands over, a full follower is asked again, a full majority serves reads only",
+            "a leader with a full disk transfers leadership, and a full majority serves only reads",
             .enabled(if: canMount))
         func fillUp() throws {
             try withCluster(isStarted: false) { cluster in
@@ -110,11 +113,12 @@ extension Failures {
                 let first = try cluster.newLeader()
                 try cluster.store(first, "before")
 
-                // A full leader hands over, says so everywhere, and can still be asked.
+                // A leader with a full disk transfers leadership, reports its condition, and still serves
+                // requests.
                 try fill(cluster, first)
                 let second = try cluster.newLeader(after: first)
                 #expect(condition(cluster, first) == "disk_full")
-                #expect(cluster.log(first).contains("Free some space"))
+                #expect(cluster.log(first).contains(LogMessage.diskFull))
                 let readiness = try #require(cluster.get(first, "/readyz?verbose"))
                 #expect(readiness.status == 200 && readiness.text.contains("disk ok, but it is full"))
                 let metrics = try #require(cluster.get(first, "/metrics"))
@@ -125,7 +129,7 @@ extension Failures {
                 }
                 #expect(isKnown, "the leader does not know that node \(first) is full")
 
-                // The full follower takes what has room, and then refuses; the others go on.
+                // The full follower accepts entries until its disk has no space. The others continue.
                 let value = String(repeating: "v", count: 256 << 10)
                 var written = 0
                 let isBehind = Clock.poll(seconds: 30) {
@@ -137,31 +141,34 @@ extension Failures {
                 #expect(isBehind)
                 try cluster.store(second, "without")
 
-                // With a second one full nothing could be committed: refused before it is proposed.
+                // With a second full disk, no write could be committed, so writes are refused before they are
+                // proposed.
                 let third = try #require(cluster.ids.first { $0 != first && $0 != second })
                 try fill(cluster, third)
-                var refusal: Response?
+                var refusal: HTTPResponse?
                 let isRefused = Clock.poll(seconds: 10) {
                     guard case .response(let response) = put(cluster, second, "refused") else { return false }
                     refusal = response
                     return response.status == 507
                 }
                 #expect(isRefused && refusal?.member("code") == "disk_full", "\(String(describing: refusal))")
-                #expect(cluster.log(second).contains("disks of so many others are full"))
-                #expect(cluster.follow(.get(cluster.url(third, "/kv/handed-over"))).status == 200, "no reads")
+                #expect(cluster.log(second).contains(LogMessage.otherDisksFull))
+                #expect(
+                    cluster.follow(.get(cluster.url(third, "/kv/handed-over"))).status == 200,
+                    "reads fail")
 
-                // With room again all is as before, by itself.
+                // Once there is space again, the cluster recovers without help.
                 try FileManager.default.removeItem(atPath: ballast(cluster, third))
                 let isTaken = Clock.poll(seconds: 10) { put(cluster, second, "after").status == 201 }
-                #expect(isTaken, "writes are not taken again")
+                #expect(isTaken, "writes are still refused")
                 try FileManager.default.removeItem(atPath: ballast(cluster, first))
                 let hasCaughtUp = Clock.poll(seconds: 20) {
                     condition(cluster, first) == "whole" && condition(cluster, third) == "whole"
                         && member(cluster, first, of: second, "lag") as? Int == 0
                 }
                 #expect(hasCaughtUp, "\(cluster.status(second) ?? "")")
-                #expect(cluster.log(first).contains("the disk has room again"))
-                for id in cluster.ids { #expect(!cluster.log(id).contains("the disk failed")) }
+                #expect(cluster.log(first).contains(LogMessage.diskHasSpace))
+                for id in cluster.ids { #expect(!cluster.log(id).contains(LogMessage.diskFailed)) }
             }
         }
     }

@@ -1,21 +1,17 @@
-// Nodes that die under load, one at a time and all at once (Testing, "Real processes").
+// Killed nodes under load, one at a time and all at once.
 import Foundation
 import Testing
-
-/// All of them one after the other: each needs the machine for itself.
-@Suite("Failures", .serialized)
-enum Failures {}
 
 extension Failures {
     @Suite("Kills", .serialized)
     struct Kills {
-        @Test("a leader killed under load: writes go on, and nothing acknowledged is lost")
+        @Test("after a leader is killed under load, writes continue and no acknowledged write is lost")
         func leader() throws {
             try withCluster { cluster in
-                let load = Load(cluster)
+                let load = ClientLoad(cluster)
                 load.start()
                 var pauses: [Double] = []
-                let kills = Int(Setting.number("FAILURE_KILLS", 5))
+                let kills = Int(EnvironmentSetting.number("FAILURE_KILLS", 5))
                 for count in 1...kills {
                     try #require(load.waitFor(writes: 30))
                     let leader = try cluster.newLeader()
@@ -36,18 +32,19 @@ extension Failures {
                 print(
                     "leader killed \(kills) times, seconds until a write is acknowledged (least, p50, p90, "
                         + "p99, most): \(figures); \(history.summary)")
-                // A machine may be busy: what is promised is measured by `scripts/nemesis --kills 200`.
+                // A generous limit for busy machines. `scripts/nemesis --kills 200` checks the documented
+                // one.
                 try #require(pauses[pauses.count / 2] < 5, "\(figures)")
                 if kills >= 100 { try #require(pauses[pauses.count * 99 / 100] <= 1.5, "\(figures)") }
                 try history.verify(cluster)
             }
         }
 
-        @Test("all nodes killed at once, twice: what was acknowledged is there")
+        @Test("acknowledged writes survive a kill of all nodes")
         func all() throws {
             try withCluster { cluster in
                 for round in 1...2 {
-                    let load = Load(cluster, prefix: "round\(round)")
+                    let load = ClientLoad(cluster, prefix: "round\(round)")
                     load.start()
                     try #require(load.waitFor(writes: 300))
                     cluster.kill(cluster.ids)
@@ -59,15 +56,15 @@ extension Failures {
             }
         }
 
-        @Test("nodes restarted one after the other, by kill and by SIGTERM: writes go on")
+        @Test("writes continue while nodes restart one after the other")
         func rolling() throws {
             try withCluster { cluster in
-                let load = Load(cluster)
+                let load = ClientLoad(cluster)
                 load.start()
                 for (turn, id) in (cluster.ids + cluster.ids).enumerated() {
                     if turn < cluster.ids.count {
                         cluster.signal(id, SIGTERM)
-                        try #require(cluster.ended(id) == 0, "node \(id) does not end on SIGTERM")
+                        try #require(cluster.waitForExit(id) == 0, "node \(id) does not end on SIGTERM")
                     } else {
                         cluster.kill(id)
                     }
@@ -79,19 +76,19 @@ extension Failures {
             }
         }
 
-        @Test("a follower that was away while much was written catches up, and can lead")
+        @Test("a follower that missed many writes catches up, and can lead")
         func catchesUp() throws {
             try withCluster { cluster in
                 let leader = try cluster.newLeader()
                 let away = try #require(cluster.ids.first { $0 != leader })
                 cluster.kill(away)
-                let load = Load(cluster)
+                let load = ClientLoad(cluster)
                 load.start()
                 try #require(load.waitFor(writes: 500))
                 let history = load.stop()
                 try cluster.start(away)
                 try cluster.ready()
-                // Without the other follower nothing is committed but with the one that was away.
+                // Without the third node, every commit needs this follower.
                 let third = try #require(cluster.ids.first { $0 != leader && $0 != away })
                 cluster.kill(third)
                 try history.verify(cluster)
@@ -102,10 +99,10 @@ extension Failures {
             }
         }
 
-        @Test("a cluster of one acknowledges only what a kill cannot take")
+        @Test("acknowledged writes of a single node survive a kill")
         func alone() throws {
             try withCluster(of: 1) { cluster in
-                let load = Load(cluster)
+                let load = ClientLoad(cluster)
                 load.start()
                 for _ in 0..<3 {
                     try #require(load.waitFor(writes: 100))
@@ -117,18 +114,18 @@ extension Failures {
             }
         }
 
-        @Test("SIGTERM to the leader under load: it hands over, exits 0, and nothing acknowledged is lost")
+        @Test("on SIGTERM, a leader transfers leadership, exits with 0, and loses no acknowledged write")
         func handOver() throws {
             try withCluster { cluster in
-                let load = Load(cluster)
+                let load = ClientLoad(cluster)
                 load.start()
                 try #require(load.waitFor(writes: 100))
                 let leader = try cluster.newLeader()
-                let told = Clock.now
+                let stopped = Clock.now
                 cluster.signal(leader, SIGTERM)
-                let pause = try #require(load.untilAcknowledged(after: told))
-                try #require(cluster.ended(leader, seconds: 20) == 0, "it does not exit 0")
-                print(String(format: "leader told to end: %.3f s until a write is acknowledged", pause))
+                let pause = try #require(load.untilAcknowledged(after: stopped))
+                try #require(cluster.waitForExit(leader, seconds: 20) == 0, "it does not exit 0")
+                print(String(format: "leader got SIGTERM: %.3f s until a write is acknowledged", pause))
                 try #require(load.waitFor(writes: 50))
                 let history = load.stop()
                 try cluster.start(leader)

@@ -1,30 +1,30 @@
-// `rast lock` around real commands: who comes when, and what becomes of a command whose lock is lost.
+// `rast lock` with real commands: the order of waiters, signals, and lost locks.
 import Foundation
 import Testing
 
 extension Failures {
     @Suite("Lock command", .serialized)
     struct LockCommand {
-        /// A command with a child, and with another one that has lost its parent; each says when it begins
-        /// and when it gets SIGTERM, of which the orphan takes no notice.
+        /// A command with a child and an orphaned process. Each reports its start, and SIGTERM when it
+        /// arrives. The orphan ignores the signal.
         private static let script = """
             say() { echo "$1" >>"$file"; }
             file=$1
             export file
             export -f say
-            trap 'say command-told; exit 5' TERM
-            bash -c 'trap "say child-told; exit" TERM; say begun; while :; do sleep 0.05; done' &
-            (bash -c 'trap "say orphan-told" TERM; say begun; while :; do sleep 0.05; done' &)
+            trap 'say command-terminated; exit 5' TERM
+            bash -c 'trap "say child-terminated; exit" TERM; say begun; while :; do sleep 0.05; done' &
+            (bash -c 'trap "say orphan-terminated" TERM; say begun; while :; do sleep 0.05; done' &)
             say "number $RAST_LOCK_REVISION"
             say "group $(cut -d' ' -f5 /proc/$$/stat)"
             wait
             """
 
-        private func environment(_ cluster: Cluster) -> [String] {
+        private func environment(_ cluster: TestCluster) -> [String] {
             ["RAST_ENDPOINTS=\(cluster.urls.joined(separator: ","))"]
         }
 
-        /// The processes whose command line or environment has these words in it.
+        /// The processes whose command line or environment contains a text.
         private func living(_ words: String) -> [String] {
             let folders = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
             return folders.filter { process in
@@ -37,16 +37,16 @@ extension Failures {
         }
 
         @Test(
-            "the command has its number; signals reach its children and orphans; a lost lock ends them",
+            "the command gets the lock's revision, and signals and a lost lock end its whole process group",
             arguments: [SIGTERM, SIGKILL])
-        func family(signal: Int32) throws {
-            let folder = try Folder()
+        func processGroup(signal: Int32) throws {
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             let file = "\(folder.path)/said"
             var said: String { (try? String(contentsOfFile: file, encoding: .utf8)) ?? "" }
             try withCluster { cluster in
-                var holder = try Child(
-                    Cluster.program, ["lock", "m", "--", "bash", "-c", Self.script, "family", file],
+                var holder = try ChildProcess(
+                    TestCluster.program, ["lock", "m", "--", "bash", "-c", Self.script, "family", file],
                     environment: environment(cluster), log: "/dev/null")
                 defer {
                     holder.killNow()
@@ -59,7 +59,8 @@ extension Failures {
                 let lock = try #require(cluster.get(1, "/kv/lock/m?format=json&redirect=no")?.object)
                 let number = try #require(lock["createdRevision"] as? Int)
                 try #require(said.contains("number \(number)\n"), "\(said)")
-                // In the group that it was started in: a terminal's foreground stays so.
+                // The command stays in the process group of `rast lock`, as a terminal's foreground process
+                // must.
                 try #require(said.contains("group \(holder.id)\n"), "\(said)")
                 let start = Clock.now
                 if signal == SIGTERM {
@@ -67,30 +68,30 @@ extension Failures {
                     try #require(holder.wait(seconds: 20) == 5, "\(said)")
                 } else {
                     let id = try #require(lock["lease"] as? String)
-                    var revoke = Call.get(cluster.url(1, "/leases/\(id)?redirect=no"))
+                    var revoke = HTTPCall.get(cluster.url(1, "/leases/\(id)?redirect=no"))
                     revoke.method = "DELETE"
-                    try #require(cluster.settled(revoke).status == 200)
+                    try #require(cluster.sendUntilDecided(revoke).status == 200)
                     try #require(holder.wait(seconds: 40) == 3, "\(said)")
                     try #require(Clock.now - start >= 10)
                     try #require(living(file).isEmpty, "\(living(file))")
                 }
                 let isTold = Clock.poll(seconds: 10) {
-                    ["command", "child", "orphan"].allSatisfy { said.contains("\($0)-told\n") }
+                    ["command", "child", "orphan"].allSatisfy { said.contains("\($0)-terminated\n") }
                 }
                 try #require(isTold, "\(said)")
             }
         }
 
-        @Test("a lock whose key somebody deletes is lost; who waits does so no longer than he says")
+        @Test("a deleted key ends the lock, and waiters respect their time limit")
         func deleted() throws {
             try withCluster { cluster in
-                func lock(_ words: [String]) throws -> Child {
-                    try Child(
-                        Cluster.program, ["lock", "d"] + words, environment: environment(cluster),
+                func lock(_ words: [String]) throws -> ChildProcess {
+                    try ChildProcess(
+                        TestCluster.program, ["lock", "d"] + words, environment: environment(cluster),
                         log: "/dev/null")
                 }
                 func wait(_ time: String) throws -> Double {
-                    // The best of three: how long a process takes to begin is not what is meant.
+                    // The shortest of three runs, to exclude slow process starts.
                     try (0..<3).map { _ in
                         let start = Clock.now
                         var waiter = try lock(["--wait", time, "--", "true"])
@@ -105,33 +106,50 @@ extension Failures {
                 try #require(isHeld)
                 let (least, more) = (try wait("0s"), try wait("200ms"))
                 #expect(more > 0.2 && more - least < 0.8, "\(least) s, \(more) s")
-                var delete = Call.get(cluster.url(1, path))
+                var delete = HTTPCall.get(cluster.url(1, path))
                 delete.method = "DELETE"
-                try #require(cluster.settled(delete).status == 200)
+                try #require(cluster.sendUntilDecided(delete).status == 200)
                 try #require(holder.wait(seconds: 20) == 3)
-                var nameless = try Child(
-                    Cluster.program, ["lock", "", "--", "true"], environment: environment(cluster),
+                var nameless = try ChildProcess(
+                    TestCluster.program, ["lock", "", "--", "true"], environment: environment(cluster),
                     log: "/dev/null")
                 try #require(nameless.wait(seconds: 20) == 2)
             }
         }
 
-        @Test("a command may read from its terminal")
+        @Test("a lease that expires before its response arrives is replaced")
+        func expiredLease() throws {
+            try withCluster(of: 1) { cluster in
+                let proxy = try RevokingProxy(before: cluster[1].port)
+                var holder = try ChildProcess(
+                    TestCluster.program, ["lock", "e", "--", "true"],
+                    environment: ["RAST_ENDPOINTS=http://127.0.0.1:\(proxy.port)"], log: cluster[1].log)
+                let end = holder.wait(seconds: 30)
+                holder.killNow()
+                proxy.end()
+                try #require(end == 0)
+                let revoked = try #require(proxy.revoked)
+                #expect(revoked.hasPrefix("HTTP/1.1 200 "), "\(revoked)")
+                #expect(cluster.get(1, "/leases")?.object?["count"] as? Int == 0)
+            }
+        }
+
+        @Test("a command can read from its terminal")
         func terminal() throws {
-            let folder = try Folder()
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             try withCluster { cluster in
                 let read = "read -r line </dev/tty; echo \"got $line\""
-                let command = "\(Cluster.program) lock t -- bash -c '\(read)'"
-                let run = try Run(
+                let command = "\(TestCluster.program) lock t -- bash -c '\(read)'"
+                let run = try ProgramRun(
                     "bash", ["-c", "echo hello | script -qec \"$0\" /dev/null", command],
                     environment: environment(cluster) + ["SHELL=/bin/sh"])
                 try #require(run.end == 0 && run.output.contains("got hello"), "\(run)")
             }
         }
 
-        /// How often something was asked for, at all nodes.
-        private func asked(_ route: String, _ cluster: Cluster) -> Int {
+        /// The number of GET requests for a route, on all nodes.
+        private func requests(_ route: String, _ cluster: TestCluster) -> Int {
             cluster.ids.compactMap { cluster.get($0, "/metrics")?.text }.flatMap { $0.split(separator: "\n") }
                 .filter {
                     $0.hasPrefix("rast_http_requests_total{") && $0.contains("method=\"GET\"")
@@ -140,23 +158,23 @@ extension Failures {
                 .compactMap { $0.split(separator: " ").last.flatMap { Int($0) } }.reduce(0, +)
         }
 
-        @Test("waiters come in their order, over a killed one and a killed leader, and ask little")
+        @Test("waiters get the lock in order, despite a killed waiter and leader, with few requests")
         func order() throws {
-            let folder = try Folder()
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             let file = "\(folder.path)/order"
             try withCluster { cluster in
                 let leader = try cluster.newLeader()
-                func contend(_ command: String) throws -> Child {
-                    try Child(
-                        Cluster.program, ["lock", "q", "--", "bash", "-c", command],
+                func contend(_ command: String) throws -> ChildProcess {
+                    try ChildProcess(
+                        TestCluster.program, ["lock", "q", "--", "bash", "-c", command],
                         environment: environment(cluster), log: "\(folder.path)/log")
                 }
                 func queued() -> Int? {
                     cluster.get(1, "/kv?prefix=lock-queue/q/&keys&redirect=no")?.object?["count"] as? Int
                 }
-                var children: [Child] = []
-                defer { for place in children.indices { children[place].killNow() } }
+                var children: [ChildProcess] = []
+                defer { for index in children.indices { children[index].killNow() } }
                 let isHeld = "[ ! -e \(folder.path)/release ]"
                 children.append(try contend("while \(isHeld); do sleep 0.05; done; echo 0 >>\(file)"))
                 for number in 1...5 {
@@ -164,20 +182,20 @@ extension Failures {
                     children.append(try contend("echo \(number) >>\(file)"))
                 }
                 try #require(Clock.poll(seconds: 20) { queued() == 6 })
-                // While all wait, each asks for one key; the last may just have read the queue.
-                let (lists, reads) = (asked("/kv", cluster), asked("/kv/{key}", cluster))
+                // Each waiter polls one key. The last one may just have read the queue.
+                let (lists, reads) = (requests("/kv", cluster), requests("/kv/{key}", cluster))
                 let isWaiting = Clock.poll(seconds: 30, every: 50_000) {
-                    asked("/kv/{key}", cluster) >= reads + 20
+                    requests("/kv/{key}", cluster) >= reads + 20
                 }
                 try #require(isWaiting)
-                #expect(asked("/kv", cluster) - lists <= 3)
+                #expect(requests("/kv", cluster) - lists <= 3)
                 children[2].killNow()
                 cluster.kill(leader)
                 try #require(FileManager.default.createFile(atPath: "\(folder.path)/release", contents: nil))
-                for place in [0, 1, 3, 4, 5] {
-                    let end = children[place].wait(seconds: 60)
+                for index in [0, 1, 3, 4, 5] {
+                    let end = children[index].wait(seconds: 60)
                     let log = try String(contentsOfFile: "\(folder.path)/log", encoding: .utf8)
-                    try #require(end == 0, "\(place): \(String(describing: end)) \(log)")
+                    try #require(end == 0, "\(index): \(String(describing: end)) \(log)")
                 }
                 #expect(try String(contentsOfFile: file, encoding: .utf8) == "0\n1\n3\n4\n5\n")
             }

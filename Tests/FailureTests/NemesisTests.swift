@@ -1,22 +1,14 @@
-// Every fault on real processes, and a checker that decides on the history: bounded, and by script.
+// All kinds of faults on real processes, and a linearizability check of the clients' history.
 import Foundation
 import Testing
-
-/// What the environment says of a run (`scripts/nemesis` sets it).
-enum Setting {
-    static func number(_ name: String, _ usual: Double) -> Double {
-        ProcessInfo.processInfo.environment[name].flatMap { Double($0) } ?? usual
-    }
-    static func isSet(_ name: String) -> Bool { ProcessInfo.processInfo.environment[name] != nil }
-}
 
 extension Failures {
     @Suite("Nemesis", .serialized)
     struct Storms {
-        /// The seed decides which faults come in which order; what they hit is the machine's doing too.
-        private func run(nodes: Int, seconds: Double, seed: UInt64, kinds: [Fault]) throws {
-            try withCluster(of: nodes, isStarted: false, hasWeather: true) { cluster in
-                cluster.options = Cluster.oftenSnapshots
+        /// The seed decides the order of the faults. Their exact effect also depends on the machine.
+        private func run(nodes: Int, seconds: Double, seed: UInt64, kinds: [NemesisFault]) throws {
+            try withCluster(of: nodes, isStarted: false, hasNetworkFaults: true) { cluster in
+                cluster.options = TestCluster.frequentSnapshots
                 try cluster.mountDisks()
                 defer {
                     cluster.kill(cluster.ids)
@@ -24,66 +16,71 @@ extension Failures {
                 }
                 try cluster.start()
                 try cluster.ready(seconds: 30)
-                let traffic = Traffic(cluster, seed: seed)
-                traffic.start()
-                let nemesis = Nemesis(cluster, traffic, seed: seed, kinds: kinds)
+                let clients = ContendingClients(cluster, seed: seed)
+                clients.start()
+                let nemesis = Nemesis(cluster, clients, seed: seed, kinds: kinds)
                 var lastTold = 0.0
                 var toldCount = 0
                 do {
-                    try nemesis.rage(seconds: seconds) { passed in
+                    try nemesis.run(seconds: seconds) { passed in
                         guard passed - lastTold > 15 else { return }
                         lastTold = passed
-                        let faults = nemesis.seen.counts.values.reduce(0, +)
-                        print(nemesis.told[toldCount...].joined(separator: "; "))
-                        toldCount = nemesis.told.count
-                        print(String(format: "%4.0f s: %d faults; %@", passed, faults, traffic.summary))
+                        let faults = nemesis.effects.counts.values.reduce(0, +)
+                        print(nemesis.events[toldCount...].joined(separator: "; "))
+                        toldCount = nemesis.events.count
+                        print(String(format: "%4.0f s: %d faults; %@", passed, faults, clients.summary))
                         fflush(nil)
                     }
-                    try traffic.verify(cluster)
+                    try clients.verify(cluster)
                 } catch {
-                    let told = nemesis.told + nemesis.seen.lines + [traffic.summary]
-                    print("nemesis of seed \(seed), \(nodes) nodes:\n" + told.joined(separator: "\n"))
+                    let log = nemesis.events + nemesis.effects.lines + [clients.summary]
+                    print("nemesis of seed \(seed), \(nodes) nodes:\n" + log.joined(separator: "\n"))
                     throw error
                 }
-                print("nemesis of seed \(seed), \(nodes) nodes: \(traffic.summary); linearizable")
-                print(nemesis.seen.lines.joined(separator: "\n"))
-                try Self.require(nemesis.seen)
+                print("nemesis of seed \(seed), \(nodes) nodes: \(clients.summary); linearizable")
+                print(nemesis.effects.lines.joined(separator: "\n"))
+                try Self.require(nemesis.effects)
             }
         }
 
-        /// A fault that never showed was none.
-        private static func require(_ seen: Sightings) throws {
-            for (fault, what) in Nemesis.showing {
-                // Once nobody may be up who feels it or can be asked, or too little be in the log.
-                let count = seen.counts[fault] ?? 0
+        /// A fault without any observed effect may not have happened.
+        private static func require(_ effects: ObservedEffects) throws {
+            for (fault, what) in Nemesis.requiredEffects {
+                // A single fault may have no effect, because no node was up or the log was too short.
+                let count = effects.counts[fault] ?? 0
                 try #require(
-                    count <= 3 || seen.count(of: fault, what) > 0,
-                    "\(fault), \(count) times: never seen: \(what)")
+                    count <= 3 || effects.count(of: fault, what) > 0,
+                    "\(fault), \(count) times, without an observed effect: \(what)")
             }
         }
 
         @Test(
-            "three nodes, and five: any fault after any other, and the history is linearizable",
+            "histories of three and five nodes under random faults are linearizable",
             arguments: [3, 5])
         func bounded(nodes: Int) throws {
-            guard !Setting.isSet("NEMESIS_MINUTES") else { return }
-            // What takes long to be over is for the long run.
-            let long: [Fault] = [.damage, .damageSnapshot, .wrongState, .wipe, .fullDisk, .end]
-            let kinds = Fault.allCases.filter { !long.contains($0) }
+            guard !EnvironmentSetting.isSet("NEMESIS_MINUTES") else { return }
+            // Faults with a long recovery are left to `scripts/nemesis`.
+            let long: [NemesisFault] = [
+                .corruptLog, .corruptSnapshot, .divergeState, .loseData, .fullDisk, .end,
+            ]
+            let kinds = NemesisFault.allCases.filter { !long.contains($0) }
             try run(
                 nodes: nodes, seconds: 14, seed: UInt64.random(in: 1...1_000_000), kinds: kinds)
         }
 
-        @Test("as long as is asked for", .enabled(if: Setting.isSet("NEMESIS_MINUTES"), "scripts/nemesis"))
+        @Test(
+            "histories of a long run are linearizable",
+            .enabled(if: EnvironmentSetting.isSet("NEMESIS_MINUTES"), "scripts/nemesis"))
         func long() throws {
             let chosen = ProcessInfo.processInfo.environment["NEMESIS_FAULTS"]?.split(separator: ",").map {
-                Fault(rawValue: String($0))
+                NemesisFault(rawValue: String($0))
             }
-            let kinds = try (chosen ?? Fault.allCases).map { try #require($0, "no such fault") }
+            let kinds = try (chosen ?? NemesisFault.allCases).map { try #require($0, "no such fault") }
             try run(
-                nodes: Int(Setting.number("NEMESIS_NODES", 5)),
-                seconds: 60 * Setting.number("NEMESIS_MINUTES", 10),
-                seed: UInt64(Setting.number("NEMESIS_SEED", Double(Int.random(in: 1...1_000_000)))),
+                nodes: Int(EnvironmentSetting.number("NEMESIS_NODES", 5)),
+                seconds: 60 * EnvironmentSetting.number("NEMESIS_MINUTES", 10),
+                seed: UInt64(
+                    EnvironmentSetting.number("NEMESIS_SEED", Double(Int.random(in: 1...1_000_000)))),
                 kinds: kinds)
         }
     }

@@ -1,21 +1,21 @@
-// Where options come from: a flag before the environment, that before a file (Interface §12).
+// Sources of options: flags, then the environment, then a file (docs/operations/configuration.md).
 import Foundation
 import Testing
 
 extension Failures {
     @Suite("Options", .serialized)
     struct Options {
-        /// What a node says that starts with these, and ends for the last of them is wrong.
+        /// The error of a node that starts with these arguments. The last one is invalid.
         private func complaint(
             _ arguments: [String], environment: [String] = []
         ) throws -> (end: Int32?, output: String) {
-            let run = try Run(Cluster.program, ["serve"] + arguments, environment: environment)
+            let run = try ProgramRun(TestCluster.program, ["serve"] + arguments, environment: environment)
             return (run.end, run.output)
         }
 
-        @Test("a flag goes before the environment, and that before the file")
+        @Test("flags override the environment, which overrides the file")
         func order() throws {
-            let folder = try Folder()
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             let file = "\(folder.path)/options.json"
             try #"{"listen":"of-the-file","data":"x","insecure-peers":false}"#.write(
@@ -32,14 +32,16 @@ extension Failures {
         }
 
         @Test(
-            "a file that is none is refused with what is wrong in it",
+            "an invalid configuration file is refused with its error",
             arguments: [
-                (#"{"lisen":"x"}"#, "lisen"), (#"{"listen":["x"]}"#, "listen"), (#"{"listen":"#, "byte"),
+                (#"{"lisen":"x"}"#, "lisen"), (#"{"listen":["x"]}"#, "listen"),
+                ("{\n \"listen\":", "options.json, line 2, column "),
+                ("{\n \"lisen\": 1}", "line 2, column 11"),
                 (#"{"data":"a","data":"b"}"#, "twice"), ("[]", "object"),
                 (#"{"insecure-peers":"maybe"}"#, "insecure-peers"),
             ])
         func wrongFile(text: String, word: String) throws {
-            let folder = try Folder()
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             let file = "\(folder.path)/options.json"
             try text.write(toFile: file, atomically: true, encoding: .utf8)
@@ -47,13 +49,24 @@ extension Failures {
             #expect(said.end == 2 && said.output.contains(word), "\(said)")
         }
 
-        @Test("--log-format json: each line of the log is one JSON object")
+        @Test("a configuration file may begin with a byte order mark, as some editors write it")
+        func byteOrderMark() throws {
+            let folder = try TemporaryFolder()
+            defer { folder.remove() }
+            let file = "\(folder.path)/options.json"
+            try "\u{FEFF}{\"listen\":\"of-the-file\",\"data\":\"x\"}".write(
+                toFile: file, atomically: true, encoding: .utf8)
+            let said = try complaint(["--config", file])
+            #expect(said.end == 2 && said.output.contains("of-the-file"), "\(said)")
+        }
+
+        @Test("--log-format json writes one JSON object per line")
         func jsonLog() throws {
-            let folder = try Folder()
+            let folder = try TemporaryFolder()
             defer { folder.remove() }
             let log = "\(folder.path)/log"
-            var node = try Child(
-                Cluster.program,
+            var node = try ChildProcess(
+                TestCluster.program,
                 [
                     "serve", "--listen", "127.0.0.1:0", "--data", "\(folder.path)/data", "--log-format",
                     "json",
@@ -63,7 +76,8 @@ extension Failures {
             func lines() -> [Substring] {
                 ((try? String(contentsOfFile: log, encoding: .utf8)) ?? "").split(separator: "\n")
             }
-            try #require(Clock.poll(seconds: 20) { lines().contains { $0.contains("leader in term") } })
+            try #require(
+                Clock.poll(seconds: 20) { lines().contains { $0.contains(LogMessage.becameLeader) } })
             node.send(SIGTERM)
             try #require(node.wait(seconds: 20) == 0)
             for line in lines() {
@@ -74,7 +88,7 @@ extension Failures {
             }
         }
 
-        @Test("a file that is not there is named")
+        @Test("a missing configuration file is named")
         func noFile() throws {
             let said = try complaint(["--config", "/nowhere/options.json"])
             #expect(said.end == 2 && said.output.contains("/nowhere/options.json"), "\(said)")

@@ -1,14 +1,14 @@
-// Nodes that stand still and come back: a paused leader must not answer with what is old.
+// Paused nodes: a leader that continues must not return stale data.
 import Foundation
 import Testing
 
 extension Failures {
     @Suite("Pauses", .serialized)
     struct Pauses {
-        @Test("a leader paused and woken, again and again: no stale read, nothing lost")
+        @Test("a leader that is paused repeatedly returns no stale reads and loses no writes")
         func leader() throws {
             try withCluster { cluster in
-                let load = Load(cluster, milliseconds: 700)
+                let load = ClientLoad(cluster, milliseconds: 700)
                 load.start()
                 for _ in 0..<3 {
                     try #require(load.waitFor(writes: 50))
@@ -16,7 +16,8 @@ extension Failures {
                     let paused = Clock.now
                     cluster.signal(leader, SIGSTOP)
                     try #require(
-                        load.untilAcknowledged(after: paused) != nil, "no write beside a paused leader")
+                        load.untilAcknowledged(after: paused) != nil,
+                        "no write succeeds while the leader is paused")
                     try #require(load.waitFor(writes: 20))
                     cluster.signal(leader, SIGCONT)
                     try cluster.ready()
@@ -27,19 +28,19 @@ extension Failures {
             }
         }
 
-        @Test("a follower paused and woken changes neither leader nor term")
+        @Test("a paused follower changes neither leader nor term")
         func follower() throws {
             try withCluster(electionTimeout: "3s") { cluster in
                 let first = try cluster.newLeader()
                 let follower = try #require(cluster.ids.first { $0 != first })
-                // It alone has the usual election timeout, which its pauses are longer than.
+                // Only this node has the default election timeout, and its pauses are longer.
                 cluster.kill(follower)
                 cluster.options = []
                 try cluster.start(follower)
                 try cluster.ready()
                 let leader = try cluster.newLeader()
                 let term = try #require(cluster.status(leader, "cluster", "term") as? Int)
-                let load = Load(cluster, ids: cluster.ids.filter { $0 != follower })
+                let load = ClientLoad(cluster, ids: cluster.ids.filter { $0 != follower })
                 load.start()
                 for _ in 0..<2 {
                     let paused = Clock.now
@@ -59,22 +60,22 @@ extension Failures {
         }
 
         @Test(
-            "two of three gone: livez 200, readyz 503 and why; writes 504 unknown, then 503 not applied",
+            "without a majority, a leader is live but not ready, and reports the outcome of each write",
             arguments: [SIGSTOP, SIGKILL])
         func two(signal: Int32) throws {
-            // For so long it accepts what it cannot commit.
+            // The leader accepts writes for this time although it cannot commit them.
             try withCluster(electionTimeout: "1500ms") { cluster in
                 let leader = try cluster.newLeader()
                 let others = cluster.ids.filter { $0 != leader }
                 try cluster.store(leader, "before")
                 for id in others { cluster.signal(id, signal) }
 
-                // Accepted before the leader can know: it may yet be applied, and the answer says so.
-                var early = Call.put(cluster.url(leader, "/kv/early?timeout=2s"), "1")
+                // Accepted before the leader has detected the loss: the write may still be applied.
+                var early = HTTPCall.put(cluster.url(leader, "/kv/early?timeout=2s"), "1")
                 early.milliseconds = 6_000
                 let accepted = cluster.ask(early)
                 guard case .response(let answer) = accepted else {
-                    throw Unexpected("a write that was accepted before: \(accepted)")
+                    throw Unexpected("an accepted write got no response: \(accepted)")
                 }
                 try #require(answer.status == 504, "\(answer)")
                 try #require(answer.member("outcome") == "unknown", "\(answer)")
@@ -108,22 +109,22 @@ extension Failures {
                     }
                 }
                 try cluster.ready()
-                // The first may be there or not; the second must not be.
-                let late = cluster.settled(.get(cluster.url(leader, "/kv/late")))
-                try #require(late.status == 404, "a refused write is there: \(late)")
+                // The first write may exist. The second must not.
+                let late = cluster.sendUntilDecided(.get(cluster.url(leader, "/kv/late")))
+                try #require(late.status == 404, "a refused write exists: \(late)")
                 try cluster.store(leader, "after")
             }
         }
 
-        @Test("all nodes paused for longer than an election: they go on as if nothing had been")
+        @Test("a cluster continues after a pause of all nodes")
         func all() throws {
             try withCluster { cluster in
-                let load = Load(cluster, milliseconds: 500)
+                let load = ClientLoad(cluster, milliseconds: 500)
                 load.start()
                 try #require(load.waitFor(writes: 100))
                 for id in cluster.ids { cluster.signal(id, SIGSTOP) }
                 let before = load.count
-                // Until every client has given up on what it had under way, more than once.
+                // Long enough for every client to time out more than once.
                 try #require(Clock.poll(seconds: 10) { load.count >= before + 12 })
                 for id in cluster.ids { cluster.signal(id, SIGCONT) }
                 try #require(load.waitFor(writes: 100))
@@ -133,10 +134,4 @@ extension Failures {
             }
         }
     }
-}
-
-/// Something came that must not.
-struct Unexpected: Error, CustomStringConvertible {
-    let description: String
-    init(_ description: String) { self.description = description }
 }

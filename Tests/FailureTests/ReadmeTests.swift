@@ -1,58 +1,34 @@
-// The first five minutes of the README, pasted: each command runs, and does what is said of it.
+// The examples in the README and the guide: each command runs as pasted, and prints the shown output.
 import Foundation
 import Testing
 
 extension Failures {
-    @Suite("README")
+    @Suite("Examples in the documentation")
     struct Readme {
+        /// A command from a `bash` block.
         private struct Command {
-            /// As it is pasted.
+            /// The command's text. It may have several lines.
             let text: String
-            /// What the README says behind it.
+            /// The comment after the command. A number from 200 to 599 is the expected HTTP status.
             let remark: String
+            /// The expected output lines (`# → `). `…` stands for any text.
+            var shown: [String] = []
         }
 
-        /// What is not pasted, and why.
-        private static let skipped = [
-            "rast bench": "ten seconds of load; BenchTests runs it"
-        ]
+        /// Starts the cluster. The test has its own one.
+        private static let skipped = "scripts/run"
 
-        /// What is printed besides what the remarks promise, by a part of the command.
-        private static let printed: [(command: String, words: [String])] = [
-            ("-L localhost:8002/kv/greeting", ["hello"]),
-            ("-i localhost:8001/kv/greeting", ["ETag: \"2\"", "Rast-Revision: 2", "hello"]),
-            ("kv?prefix=fruit/'", ["\"key\":\"fruit/apple\"", "\"key\":\"fruit/pear\"", "\"count\":2"]),
-            ("-H 'Accept: application/x-ndjson'", ["\"key\":\"fruit/pear\""]),
-            ("--compressed", ["\"key\":\"fruit/pear\""]),
-            ("localhost:8001/txn", ["\"succeeded\":true", "\"value\":\"blue\""]),
-            ("ttl=2s", ["\"key\":\"session\""]),
-            ("/keepalive", ["\"id\":\"7\"", "\"ttl\":60", "service/a"]),
-            ("-X DELETE localhost:8001/leases/7", ["\"deleted\":1"]),
-            ("8001/status", ["\"role\"", "\"members\""]),
-            ("/livez", ["ok"]),
-            ("readyz?verbose", ["[+]leader"]),
-            ("/metrics", ["rast_raft_term "]),
-            ("/openapi.yaml", ["openapi: 3", "/kv/{key}"]),
-            ("rast get greeting", ["hello again"]),
-            ("rast list fruit/", ["fruit/apple\t", "\tred\n"]),
-            ("rast lock nightly", ["I hold it, with number "]),
-            ("rast status", ["led by node "]),
-            ("rast health --ready", [" is ready"]),
-            ("rast transfer-leader", ["Node ", " leads."]),
-            ("zcat backup.gz", ["{\""]),
-            ("rast log", ["\"index\":1"]),
-        ]
-
-        private static let commands: [Command] = {
-            let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../README.md")
-            let text = (try? String(contentsOf: file, encoding: .utf8)) ?? ""
-            let section = text.components(separatedBy: "\n## ").first { $0.hasPrefix("The first five") } ?? ""
-            // Every second piece stands between fences.
-            let blocks = section.components(separatedBy: "\n```\n").enumerated().filter { $0.offset % 2 == 1 }
+        private static func commands(of page: String) throws -> [Command] {
+            let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../\(page)")
+            let blocks = try String(contentsOf: file, encoding: .utf8).components(separatedBy: "\n```bash\n")
             var commands: [Command] = []
-            for block in blocks {
+            for block in blocks.dropFirst() {
                 var before = ""
-                for line in block.element.split(separator: "\n") {
+                for line in block.components(separatedBy: "\n```")[0].components(separatedBy: "\n") {
+                    if line.hasPrefix("# → ") {
+                        commands[commands.count - 1].shown.append(String(line.dropFirst(4)))
+                        continue
+                    }
                     let parts = line.components(separatedBy: " # ")
                     let text = before + parts[0].trimmingCharacters(in: .whitespaces)
                     if text.hasSuffix("\\") || text.count(where: { $0 == "'" }) % 2 == 1 {
@@ -63,17 +39,21 @@ extension Failures {
                     before = ""
                 }
             }
-            return commands
-        }()
+            return commands.filter { $0.text != skipped }
+        }
 
-        @Test("its first five minutes: every command, in order, and what it says of each")
-        func fiveMinutes() throws {
-            try #require(Self.commands.count >= 50, "\(Self.commands.count) commands")
-            for (command, _) in Self.printed {
-                #expect(Self.commands.contains { $0.text.contains(command) }, "\(command) is gone")
-            }
+        /// Pages in one list share a shell.
+        @Test(
+            "every command runs, in order, and prints what the page shows",
+            arguments: [
+                (["README.md"], 5), (["docs/guide/http-api.md"], 25),
+                (["docs/guide/cli.md", "docs/operations/recovery.md"], 15),
+            ])
+        func pages(_ pages: [String], commandsMin: Int) throws {
+            let commands = try pages.flatMap(Self.commands)
+            try #require(commands.count >= commandsMin, "\(commands.count) commands")
             try withCluster { cluster in
-                // Node 2 is to redirect.
+                // The examples expect that node 2 redirects, so it must not lead.
                 if try cluster.newLeader() == 2 {
                     let away = cluster.follow(.post(cluster.url(1, "/cluster/leader"), "{\"id\":1}"))
                     try #require(away.status == 200, "\(away)")
@@ -82,68 +62,82 @@ extension Failures {
                 }
                 let session = try Session(cluster)
                 defer { session.end() }
-                for command in Self.commands where !Self.isSkipped(command) {
+                for command in commands {
                     let run = try session.run(command.text)
-                    try check(command, run, on: cluster)
+                    try check(command, run, in: session, on: cluster)
                 }
                 try cluster.ready([1, 3])
             }
         }
 
-        private static func isSkipped(_ command: Command) -> Bool {
-            skipped.keys.contains { command.text.contains($0) }
-        }
-
-        /// A status in the remark is the answer's; any other answer is a success. What it quotes is printed.
-        private func check(_ command: Command, _ run: Session.Shown, on cluster: Cluster) throws {
-            let (text, remark) = (command.text, command.remark)
-            // Of commands that are ended from here, the output counts.
-            if let end = run.end { #expect(end == 0, "\(text): \(run)") }
+        private func check(
+            _ command: Command, _ run: Session.Shown, in session: Session, on cluster: TestCluster
+        ) throws {
+            // Commands that the test ends have no exit status.
+            if let end = run.end { #expect(end == 0, "\(command.text): \(run)") }
             if run.output.contains("\nstatus ") {
                 let status = run.output.components(separatedBy: "\nstatus ").last?.prefix(3) ?? ""
-                let number = try Regex("\\b[2-5][0-9][0-9]\\b").firstMatch(in: remark)
-                let wanted = number.map { remark[$0.range] }
+                let wanted = try Regex("\\b[2-5][0-9][0-9]\\b").firstMatch(in: command.remark)
+                    .map { command.remark[$0.range] }
                 let isGood = wanted.map { $0 == status } ?? status.hasPrefix("2")
-                // It leads by now, and says so.
-                let isLeader = text.contains("curl -i -X PUT") && cluster.leader() == 2
-                #expect(isGood || isLeader, "\(text): \(run)")
+                // Node 2 may have become leader since.
+                let isLeader = command.text.contains("curl -i -X PUT") && cluster.leader() == 2
+                #expect(isGood || isLeader, "\(command.text): \(run)")
                 if status == "307" { #expect(run.output.contains("Location: http://127.0.0.1:"), "\(run)") }
             }
-            for match in remark.matches(of: try Regex("(revision|version) [0-9]+")) {
-                let words = remark[match.range].split(separator: " ")
-                #expect(run.output.contains("\"\(words[0])\":\(words[1])"), "\(text): \(run)")
+            var lines = run.output.split(separator: "\n")[...]
+            for shown in command.shown {
+                let wanted = session.here(shown)
+                let index = lines.firstIndex { Self.isShown($0, as: wanted) }
+                #expect(index != nil, "\(command.text) does not print \(wanted): \(run)")
+                lines = lines[(index.map { $0 + 1 } ?? lines.startIndex)...]
             }
-            for match in remark.matches(of: try Regex("\"[a-z]+\":[^ ]+")) {
-                #expect(run.output.contains(remark[match.range]), "\(text): \(run)")
+        }
+
+        /// Whether a line matches the shown one.
+        private static func isShown(_ line: Substring, as shown: String) -> Bool {
+            let parts = shown.components(separatedBy: "…")
+            guard line.hasPrefix(parts[0]) else { return false }
+            var rest = line.dropFirst(parts[0].count)
+            if parts.count == 1 { return rest.isEmpty }
+            for part in parts[1..<(parts.count - 1)] where !part.isEmpty {
+                guard let range = rest.range(of: part) else { return false }
+                rest = rest[range.upperBound...]
             }
-            for (part, words) in Self.printed where text.contains(part) {
-                for word in words { #expect(run.output.contains(word), "\(text): no \(word) in \(run)") }
-            }
+            return rest.hasSuffix(parts[parts.count - 1])
         }
     }
 }
 
-/// A reader's shell: what is exported in it stays, and its commands end with it.
+/// A reader's shell, in a directory that looks like the checkout. Exported variables are kept.
 private final class Session {
-    private let cluster: Cluster
-    private let folder: Folder
+    private let cluster: TestCluster
+    private let folder: TemporaryFolder
     private var settings: [String] = []
-    /// The node that the reader starts.
-    private var node: Child?
+    /// The node that an example starts.
+    private var node: ChildProcess?
 
-    /// What a command has printed; its exit status, if it was not ended from here.
+    /// The output of a command, and its exit status unless the test has ended it.
     struct Shown {
         let end: Int32?
         let output: String
         static let nothing = Shown(end: 0, output: "")
     }
 
-    init(_ cluster: Cluster) throws {
+    init(_ cluster: TestCluster) throws {
         self.cluster = cluster
-        folder = try Folder()
+        folder = try TemporaryFolder()
+        // The examples use these paths for the program and the data.
+        let build = "\(folder.path)/.build/release"
+        let files = FileManager.default
+        try files.createDirectory(atPath: build, withIntermediateDirectories: true)
+        try files.createSymbolicLink(atPath: "\(build)/rast", withDestinationPath: TestCluster.program)
+        try files.createSymbolicLink(atPath: "\(folder.path)/data", withDestinationPath: cluster.folder.path)
         settings = [
             "cd '\(folder.path)'",
-            // A busy machine may elect anew at any time: a reader would ask again.
+            // Commands find the test's nodes by this variable.
+            "export RAST_ENDPOINTS='\(cluster.urls.joined(separator: ","))'",
+            // On a busy machine, an election may happen at any time, and a reader would try again.
             "curl() { command curl -sS --retry 8 -w '%{stderr}\\nstatus %{http_code}\\n' \"$@\"; }",
         ]
     }
@@ -153,46 +147,40 @@ private final class Session {
         folder.remove()
     }
 
-    /// Runs a command in its way: to its end; until it has shown something, for what goes on until Ctrl-C;
-    /// beside this test, for a node.
+    /// Runs a command: a watch until it has printed an event, a node in the background, and others to their
+    /// end.
     func run(_ pasted: String) throws -> Shown {
         let text = here(pasted)
-        if text.hasPrefix("export ") || text.hasPrefix("DIR=") {
+        if text.hasPrefix("export ") {
             settings.append(text)
             return .nothing
         }
         let script = (settings + [text]).joined(separator: "\n")
         if pasted.contains("/watch?") { return try follow(script, until: "\"key\":\"fruit/plum\"") }
-        if pasted.contains("rast watch") { return try follow(script, until: "\tput\tfruit/plum\t") }
-        if pasted.contains("wait=30s") { return try follow(script, until: "\nstatus ") }
         if pasted.contains("rast serve") {
-            node = try Child("bash", ["-c", script], log: "\(folder.path)/node")
+            node = try ChildProcess("bash", ["-c", script], log: "\(folder.path)/node")
             try cluster.ready([2])
             return .nothing
         }
-        let run = try Run("bash", ["-c", script], seconds: 60)
-        if pasted.hasPrefix("kill ") { try #require(cluster.ended(2) == 0, "node 2 did not end") }
+        let run = try ProgramRun("bash", ["-c", script], seconds: 60)
+        if pasted.hasPrefix("kill ") { try #require(cluster.waitForExit(2) == 0, "node 2 did not end") }
         return Shown(end: run.end ?? -SIGKILL, output: run.output)
     }
 
-    /// The command for these nodes, this build and these folders.
-    private func here(_ pasted: String) -> String {
-        var text = pasted.replacing(".build/release/rast", with: Cluster.program)
-            .replacing("/tmp/new", with: "\(folder.path)/new")
-            .replacing("/tmp/rast-dev-…", with: cluster.folder.path)
-        for node in cluster.nodes {
-            for host in ["localhost", "127.0.0.1"] {
-                text = text.replacing("\(host):800\(node.id)", with: "\(node.host):\(node.port)")
-            }
+    /// Replaces the page's addresses by those of the test's nodes. All are replaced at once, because one node
+    /// may have a port that the page gives to another.
+    func here(_ pasted: String) -> String {
+        pasted.replacing(/(?:localhost|127\.0\.0\.1):800([1-3])/) { match in
+            let node = cluster[Int(match.1) ?? 1]
+            return "\(node.host):\(node.port)"
         }
-        return text
     }
 
-    /// Changes a fruit until the command has printed something of it.
+    /// Writes a key repeatedly until the command has printed its event.
     private func follow(_ script: String, until words: String) throws -> Shown {
         let log = "\(folder.path)/followed"
         try? FileManager.default.removeItem(atPath: log)
-        var child = try Child("bash", ["-c", script], log: log)
+        var child = try ChildProcess("bash", ["-c", script], log: log)
         defer { child.killNow() }
         var output: String { (try? String(contentsOfFile: log, encoding: .utf8)) ?? "" }
         let isSaid = Clock.poll(seconds: 30, every: 50_000) {

@@ -1,17 +1,17 @@
-// Every input that fuzzing found worth keeping, and some changes of each, fed to the decoder it is for.
+// Feeds the fuzzing corpus, and random variations of it, to the decoders.
 import Foundation
 import FuzzTargets
 import Testing
 
-@Suite("Inputs of any kind")
+@Suite("Fuzzing corpus")
 struct CorpusTests {
-    /// `FUZZ_CHANGES=1000` feeds so many changes of each input; `FUZZ_TELL=1` prints each input before it is
-    /// fed, for one that ends the process says nothing more.
+    /// `FUZZ_CHANGES=1000` feeds 1,000 variations of each input. `FUZZ_TELL=1` prints each input first, to
+    /// find one that ends the process.
     private static func setting(_ name: String) -> Int? {
         ProcessInfo.processInfo.environment[name].flatMap { Int($0) }
     }
 
-    /// The inputs of one target: a line of base64 each, and comments.
+    /// The inputs of one target: base64, one per line, with comments.
     private func inputs(_ target: FuzzTarget) throws -> [[UInt8]] {
         let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         let file = folder.appendingPathComponent("../../Fuzz/Corpus/\(target.rawValue).txt")
@@ -27,19 +27,19 @@ struct CorpusTests {
         do throws(Contradiction) {
             try target.feed(bytes)
         } catch {
-            // Fed again by a line in Fuzz/Corpus.
+            // To keep this input, add a line to Fuzz/Corpus.
             Issue.record("\(target.rawValue) \(text): \(error)")
         }
     }
 
-    @Test("no input ends a decoder, nor makes it contradict itself", arguments: FuzzTarget.allCases)
+    @Test("all properties hold for the corpus", arguments: FuzzTarget.allCases)
     func corpus(target: FuzzTarget) throws {
         let inputs = try inputs(target)
         try #require(inputs.count > 10, "the corpus of \(target.rawValue) has \(inputs.count) inputs")
         for input in inputs { try feed(input, to: target) }
     }
 
-    @Test("nor does any of thousands of changed ones", arguments: FuzzTarget.allCases)
+    @Test("all properties hold for thousands of variations", arguments: FuzzTarget.allCases)
     func changed(target: FuzzTarget) throws {
         let inputs = try inputs(target)
         var random = SplitMix64(state: 1)
@@ -51,26 +51,26 @@ struct CorpusTests {
         }
     }
 
-    /// The input with a few bytes changed, taken out, put in, or with a piece of another one.
+    /// The input with a few bytes changed, removed or inserted, or with a part of another input.
     private func change(_ input: [UInt8], or other: [UInt8], _ random: inout SplitMix64) -> [UInt8] {
         var bytes = input
         for _ in 0...random.next() % 4 {
-            let place = Int(random.next() % UInt64(bytes.count + 1))
+            let position = Int(random.next() % UInt64(bytes.count + 1))
             switch random.next() % 5 {
-            case 0: if place < bytes.count { bytes[place] ^= 1 << UInt8(random.next() % 8) }
-            case 1: if place < bytes.count { bytes[place] = UInt8(truncatingIfNeeded: random.next()) }
-            case 2: bytes.insert(UInt8(truncatingIfNeeded: random.next()), at: place)
-            case 3: bytes.removeSubrange(place..<min(bytes.count, place + Int(random.next() % 8)))
+            case 0: if position < bytes.count { bytes[position] ^= 1 << UInt8(random.next() % 8) }
+            case 1: if position < bytes.count { bytes[position] = UInt8(truncatingIfNeeded: random.next()) }
+            case 2: bytes.insert(UInt8(truncatingIfNeeded: random.next()), at: position)
+            case 3: bytes.removeSubrange(position..<min(bytes.count, position + Int(random.next() % 8)))
             default:
                 let start = Int(random.next() % UInt64(other.count + 1))
-                bytes.insert(contentsOf: other[start..<min(other.count, start + 32)], at: place)
+                bytes.insert(contentsOf: other[start..<min(other.count, start + 32)], at: position)
             }
         }
         return bytes
     }
 }
 
-/// The same numbers from the same seed.
+/// A random number generator with a seed.
 private struct SplitMix64: RandomNumberGenerator {
     var state: UInt64
     mutating func next() -> UInt64 {

@@ -1,4 +1,4 @@
-// What Accept-Encoding says of gzip, as a table (RFC 9110 §12.5.3).
+// The choice of gzip by Accept-Encoding (RFC 9110 §12.5.3).
 import HTTP
 import Testing
 
@@ -9,7 +9,7 @@ private func coding(_ lines: [String]) throws -> ContentCoding {
 }
 
 @Test(
-    "gzip only where it is liked as well as no coding, or no coding is not spoken of",
+    "gzip is used if it is preferred at least as much as identity, or identity is not mentioned",
     arguments: [
         ("gzip", .gzip), ("GZip", .gzip), ("x-gzip", .gzip), ("gzip, deflate, br", .gzip),
         ("deflate, gzip;q=1.0, *;q=0.5", .gzip), ("gzip;q=0.001", .gzip), ("br;q=1, gzip;q=0.2", .gzip),
@@ -29,7 +29,7 @@ func negotiation(value: String, expected: ContentCoding) throws {
     #expect(try coding([value]) == expected)
 }
 
-@Test("no field is no coding; several lines are one list")
+@Test("without the field there is no compression, and several lines form one list")
 func lines() throws {
     #expect(try coding([]) == .identity)
     #expect(try coding(["br", "gzip"]) == .gzip)

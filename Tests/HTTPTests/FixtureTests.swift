@@ -27,13 +27,13 @@ private let fixtureFile: URL? = {
     return nil
 }()
 
-/// What llhttp's strict mode accepts, and RFC 9112 or this server refuses, besides a missing Host.
+/// Accepted by llhttp's strict mode, and refused here or by RFC 9112, besides requests without a Host.
 private let refusedHere: Set<String> = [
-    // HTTP/0.9 has no version (RFC 9112 does not know it any more).
+    // HTTP/0.9 has no version, and is not in RFC 9112.
     "No HTTP version",
     // Other protocols.
     "SOURCE request with ICE", "OPTIONS request with RTSP", "ANNOUNCE request with RTSP",
-    // Codings other than chunked are not understood, so the content's end is in doubt (§6.1).
+    // Codings other than chunked are not supported, so the end of the body is in doubt (§6.1).
     "POST with `chunked` as last transfer-encoding",
     "POST with `chunked` as last transfer-encoding (multiple headers)",
     // A fragment is never sent (RFC 9110 §7.1), nor user and password (§4.2.4).
@@ -42,12 +42,12 @@ private let refusedHere: Set<String> = [
     "M-SEARCH request",
 ]
 
-/// What llhttp refuses, and RFC 9110 leaves to the one who answers: a method that is unknown is 501.
+/// Refused by llhttp, and accepted here: an unknown method is answered with 501 (RFC 9110).
 private let acceptedHere: Set<String> = ["Invalid method", "HTTP protocol and ANNOUNCE method"]
 
-/// The flaw of the first request, or nil, after giving it a Host if it has none.
+/// The flaw of the first request, or nil.
 ///
-/// llhttp does not ask for one; its cases would all end there.
+/// Requests without a Host get one, because llhttp does not require it.
 private func flawWithHost(_ bytes: [UInt8]) -> Flaw? {
     let found = flaw(bytes)
     guard found == .missingHost, let end = bytes.firstIndex(of: 0x0A) else { return found }
@@ -57,7 +57,7 @@ private func flawWithHost(_ bytes: [UInt8]) -> Flaw? {
 }
 
 @Test(
-    "llhttp's cases: what it completes is accepted, what it refuses is refused; exceptions by name",
+    "llhttp's cases have the same results here, with named exceptions",
     .enabled(if: fixtureFile != nil, "../shared/data/llhttp is absent"))
 func fixtures() throws {
     let file = try #require(fixtureFile)
@@ -75,7 +75,7 @@ func fixtures() throws {
         } else if fixture.verdict == "complete" || fixture.verdict == "partial" {
             #expect(found == nil, "\(fixture.name): \(String(describing: found))")
         } else if fixture.verdict == "error", !isAboutWhatFollows(fixture.name) {
-            // Some cases stop before the end of the line at fault; here a line is judged when it has come.
+            // Some cases end within the malformed line. This parser checks a line when it is complete.
             let completed = found ?? flawWithHost(fixture.bytes + Array("\r\n\r\n".utf8))
             #expect(completed != nil, "\(fixture.name)")
         }
@@ -83,8 +83,7 @@ func fixtures() throws {
     #expect(refusedHere.union(acceptedHere).isSubset(of: seen))
 }
 
-/// llhttp refuses these for bytes after a last request, which are the connection's matter here: it stops
-/// reading.
+/// llhttp refuses these because of bytes after the last request. Here, the connection ignores such bytes.
 private func isAboutWhatFollows(_ name: String) -> Bool {
     name.hasPrefix("No restart when keep-alive is off")
         || name.hasPrefix("CRLF between requests, explicit `close`")

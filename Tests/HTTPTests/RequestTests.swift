@@ -1,8 +1,8 @@
-// Valid requests, read whole and in every splitting; malformed ones, each with its flaw (RFC 9112).
+// Valid requests in any splitting, and malformed ones with their flaws (RFC 9112).
 import HTTP
 import Testing
 
-/// Valid requests, and what they say.
+/// Valid requests, and their parsed parts.
 private let valid: [(String, Reading)] = [
     (
         "GET / HTTP/1.1|Host: a||",
@@ -73,7 +73,7 @@ private let valid: [(String, Reading)] = [
     ),
 ]
 
-@Test("valid requests read the same, however their bytes arrive", arguments: valid.indices)
+@Test("valid requests are parsed equally for any splitting of their bytes", arguments: valid.indices)
 func validRequests(index: Int) throws {
     let (request, expected) = valid[index]
     let bytes = wire(request)
@@ -81,7 +81,7 @@ func validRequests(index: Int) throws {
     for step in [1, 2, 3, 7] {
         #expect(try read(bytes, step: step) == expected, "in pieces of \(step)")
     }
-    // Cut anywhere before its end, a request is not whole, and not wrong either.
+    // A truncated request is incomplete, but not malformed.
     for end in 0..<(bytes.count - expected.rest) {
         #expect(try read(Array(bytes[..<end])) == nil, "cut at \(end)")
     }
@@ -114,7 +114,8 @@ private let malformed: [(String, Flaw)] = [
     ("GET / HTTP/2.0|Host: a||", .unknownVersion),
     ("GET / HTTP/0.9|Host: a||", .unknownVersion),
     ("PRI * HTTP/2.0||SM||", .unknownVersion),
-    ("GET /\u{e9} HTTP/1.1|Host: a||", .badTarget),
+    ("GET /\u{e9} HTTP/1.1|Host: a||", .unencodedTarget),
+    ("GET /kv?prefix=\u{e9}&keys HTTP/1.1|Host: a||", .unencodedTarget),
     ("GET /a#b HTTP/1.1|Host: a||", .badTarget),
     ("GET a HTTP/1.1|Host: a||", .badTarget),
     ("GET * HTTP/1.1|Host: a||", .badTarget),
@@ -161,7 +162,7 @@ private let malformed: [(String, Flaw)] = [
     ("PUT / HTTP/1.0|Host: a|Transfer-Encoding: chunked||0||", .badTransferEncoding),
 ]
 
-@Test("what could be read in two ways is refused, however its bytes arrive", arguments: malformed.indices)
+@Test("ambiguous requests are refused, for any splitting of their bytes", arguments: malformed.indices)
 func malformedRequests(index: Int) throws {
     let (request, expected) = malformed[index]
     for step in [Int.max, 1, 2, 5] {
@@ -182,7 +183,7 @@ private let malformedChunks: [(String, Flaw)] = [
     ("80000|" + String(repeating: "a", count: 0x80000) + "|80001|", .contentTooLarge),
 ]
 
-@Test("malformed chunks are refused, however their bytes arrive", arguments: malformedChunks.indices)
+@Test("malformed chunks are refused, for any splitting of their bytes", arguments: malformedChunks.indices)
 func malformedChunkedContent(index: Int) throws {
     let (content, expected) = malformedChunks[index]
     let bytes = wire("PUT / HTTP/1.1|Host: a|Transfer-Encoding: chunked||" + content)
@@ -191,7 +192,7 @@ func malformedChunkedContent(index: Int) throws {
     }
 }
 
-@Test("chunk extensions, zeros before sizes and trailers are bounded over the whole message")
+@Test("the overhead of chunks is limited for the whole message")
 func chunkOverhead() {
     let start = "PUT / HTTP/1.1|Host: a|Transfer-Encoding: chunked||"
     let long = String(repeating: "a", count: 6000)
@@ -201,9 +202,9 @@ func chunkOverhead() {
     #expect(flaw(wire(start + "0|x: \(long)|x: \(long)|x: \(long)||")) == .chunkOverhead)
 }
 
-@Test("the limits hold exactly, also before a line's end has come")
+@Test("limits apply exactly, also to incomplete lines")
 func limits() {
-    let limits = Limits(requestLineBytesMax: 20, fieldBytesMax: 40, fieldCountMax: 3)
+    let limits = HeadLimits(requestLineBytesMax: 20, fieldBytesMax: 40, fieldCountMax: 3)
     #expect(flaw(wire("GET /7890a HTTP/1.1|Host: a||"), limits: limits) == nil)
     #expect(flaw(wire("GET /7890ab HTTP/1.1|Host: a||"), limits: limits) == nil)
     #expect(flaw(wire("GET /7890abc HTTP/1.1|Host: a||"), limits: limits) == .requestLineTooLong)
@@ -222,7 +223,7 @@ func limits() {
     #expect(MessageError(.tooManyFields, at: 0).status == 431)
 }
 
-@Test("an error names its place")
+@Test("an error has its position")
 func places() {
     #expect(throws: MessageError(.spaceBeforeColon, at: 20)) { try read(wire("GET / HTTP/1.1|Host : a||")) }
     #expect(throws: MessageError(.badLength, at: 43)) {
@@ -231,34 +232,33 @@ func places() {
     #expect(throws: MessageError(.badTarget, at: 6)) { try read(wire("GET /a#b HTTP/1.1|Host: a||")) }
 }
 
-@Test("requests in a row are read one after the other from the same bytes")
+@Test("pipelined requests are parsed one after the other")
 func pipelined() throws {
     var bytes = wire(
         "GET /a HTTP/1.1|Host: a||PUT /b HTTP/1.1|Host: a|Content-Length: 2||hiGET /c HTTP/1.1|Host: a||")
     var parser = RequestParser()
     var paths: [String] = []
-    while case .head(let head) = try parser.parse(bytes.span, limits: Limits()) {
+    while case .head(let head) = try parser.parse(bytes.span, limits: HeadLimits()) {
         paths.append(text(head.path, of: bytes))
-        let contentFound = head.wholeContent(in: bytes.span)
+        let contentFound = head.completeBody(in: bytes.span)
         let content = try #require(contentFound)
         bytes.removeSubrange(..<content.upperBound)
     }
     #expect(paths == ["/a", "/b", "/c"])
     #expect(bytes.isEmpty)
-    #expect(!parser.isMidway)
 }
 
-@Test("a content that has not all arrived is not whole")
-func wholeContent() throws {
+@Test("an incomplete body is not returned")
+func completeBody() throws {
     let bytes = wire("PUT /b HTTP/1.1|Host: a|Content-Length: 3||hi")
     let head = try head(bytes)
-    #expect(head.wholeContent(in: bytes.span) == nil)
-    #expect(head.wholeContent(in: (bytes + [0x21]).span) == 47..<50)
-    #expect(try HTTPTests.head(wire("PUT /b HTTP/1.1|Host: a||")).wholeContent(in: bytes.span) == 28..<28)
+    #expect(head.completeBody(in: bytes.span) == nil)
+    #expect(head.completeBody(in: (bytes + [0x21]).span) == 47..<50)
+    #expect(try HTTPTests.head(wire("PUT /b HTTP/1.1|Host: a||")).completeBody(in: bytes.span) == 28..<28)
 }
 
 @Test(
-    "what Expect asks for",
+    "the expectation in the Expect field",
     arguments: [
         ("PUT / HTTP/1.1|Host: a|Expect: 100-Continue||", Expect.continue),
         ("PUT / HTTP/1.1|Host: a||", .none), ("PUT / HTTP/1.1|Host: a|Expect: tea||", .other),
@@ -298,7 +298,7 @@ func knownFields() throws {
     #expect(head.fields.next(.accept, after: third.upperBound, in: bytes.span) == nil)
 }
 
-@Test("every byte that is no token character ends a field name, and every token character may stand in one")
+@Test("field names can have all token characters, and no others")
 func tokenCharacters() {
     let others = Set("!#$%&'*+-.^_`|~".utf8)
     for byte in UInt8.min...UInt8.max {
@@ -306,12 +306,12 @@ func tokenCharacters() {
             others.contains(byte) || (byte < 128 && Character(UnicodeScalar(byte)).isLetter)
             || (0x30...0x39).contains(byte)
         let bytes = wire("GET / HTTP/1.1|Host: a|X") + [byte] + wire(": b||")
-        // A colon ends the name early: the line is still one.
+        // A colon ends the name, so the line stays valid.
         #expect((flaw(bytes) == nil) == (isToken || byte == UInt8(ascii: ":")), "byte \(byte)")
     }
 }
 
-@Test("random changes to requests never crash the parser, and errors lie inside the bytes")
+@Test("randomly changed requests never trap, and errors have valid positions")
 func mutations() {
     var state: UInt64 = 42
     func random(_ bound: Int) -> Int {

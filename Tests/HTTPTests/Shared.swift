@@ -1,4 +1,4 @@
-// What these tests share: requests as text, read whole or byte by byte.
+// Shared helpers: requests from text, parsed at once or in parts.
 import HTTP
 
 /// A request's parts as text, to compare and to print.
@@ -23,10 +23,9 @@ func text(_ range: Range<Int>, of bytes: [UInt8]) -> String {
     String(decoding: bytes[range], as: UTF8.self)
 }
 
-/// The head and the content of a request, its bytes arriving in pieces of `step` at a time; nil where it is
-/// not whole.
+/// Parses a request whose bytes arrive in parts of `step` bytes; nil if it is incomplete.
 func read(
-    _ bytes: [UInt8], step: Int = .max, limits: Limits = Limits(), contentBytesMax: Int = 1 << 20
+    _ bytes: [UInt8], step: Int = .max, limits: HeadLimits = HeadLimits(), bodyBytesMax: Int = 1 << 20
 ) throws(MessageError) -> Reading? {
     var parser = RequestParser()
     var end = min(step, bytes.count)
@@ -34,7 +33,7 @@ func read(
         let part = Array(bytes[..<end])
         if case .head(let head) = try parser.parse(part.span, limits: limits) {
             return try readContent(
-                of: head, in: bytes, from: end, step: step, contentBytesMax: contentBytesMax)
+                of: head, in: bytes, from: end, step: step, bodyBytesMax: bodyBytesMax)
         }
         guard end < bytes.count else { return nil }
         end = step < bytes.count - end ? end + step : bytes.count
@@ -42,9 +41,9 @@ func read(
 }
 
 private func readContent(
-    of head: RequestHead, in bytes: [UInt8], from arrived: Int, step: Int, contentBytesMax: Int
+    of head: RequestHead, in bytes: [UInt8], from arrived: Int, step: Int, bodyBytesMax: Int
 ) throws(MessageError) -> Reading? {
-    var decoder = ContentDecoder(head.framing, contentBytesMax: contentBytesMax)
+    var decoder = BodyDecoder(head.framing, bodyBytesMax: bodyBytesMax)
     var offset = head.count
     var end = arrived
     var content: [UInt8] = []
@@ -65,22 +64,22 @@ private func readContent(
     }
 }
 
-/// What is wrong with a request, or nil.
+/// The flaw of a request, or nil.
 func flaw(
-    _ bytes: [UInt8], step: Int = .max, limits: Limits = Limits(), contentBytesMax: Int = 1 << 20
+    _ bytes: [UInt8], step: Int = .max, limits: HeadLimits = HeadLimits(), bodyBytesMax: Int = 1 << 20
 ) -> Flaw? {
     do {
-        _ = try read(bytes, step: step, limits: limits, contentBytesMax: contentBytesMax)
+        _ = try read(bytes, step: step, limits: limits, bodyBytesMax: bodyBytesMax)
         return nil
     } catch {
         return error.flaw
     }
 }
 
-/// The head of a request that is whole and valid.
+/// The head of a valid request.
 func head(_ bytes: [UInt8]) throws -> RequestHead {
     var parser = RequestParser()
-    switch try parser.parse(bytes.span, limits: Limits()) {
+    switch try parser.parse(bytes.span, limits: HeadLimits()) {
     case .head(let head): return head
     case .needMore: throw Unfinished()
     }

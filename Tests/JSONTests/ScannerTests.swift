@@ -1,12 +1,12 @@
-// The scanner: its tokens, its errors with their places, skipping, what strings and numbers mean.
+// The scanner: tokens, errors with offsets, skipped values, strings and numbers.
 import JSON
 import Testing
 
-@Test("an object's tokens, with ranges in the bytes")
+@Test("the scanner returns the tokens of an object, with their ranges")
 func objectTokens() throws {
     let text = #" {"a" : [1, -2.5e+3,true , false,null,{}],"é\n":"x"} "#
     let bytes = Array(text.utf8)
-    var scanner = Scanner()
+    var scanner = JSONScanner()
     #expect(try scanner.next(in: bytes.span) == .objectStart)
     let a = try scanner.nextText(in: bytes)
     #expect(a.reads("a", in: bytes))
@@ -33,9 +33,9 @@ func objectTokens() throws {
 }
 
 @Test(
-    "each problem is named, with its offset",
+    "an invalid text throws the right problem and offset",
     arguments: [
-        ("", Problem.unexpectedEnd, 0), ("  ", .unexpectedEnd, 2), ("[1", .unexpectedEnd, 2),
+        ("", JSONProblem.unexpectedEnd, 0), ("  ", .unexpectedEnd, 2), ("[1", .unexpectedEnd, 2),
         ("{\"a\"", .unexpectedEnd, 4), ("\"abc", .unexpectedEnd, 4), ("tru", .unexpectedEnd, 3),
         ("-", .unexpectedEnd, 1), ("1.", .unexpectedEnd, 2), ("?", .expectedValue, 0),
         ("[1,]", .expectedValue, 3), ("[,1]", .expectedValue, 1), ("]", .expectedValue, 0),
@@ -48,13 +48,13 @@ func objectTokens() throws {
         ("\"a\nb\"", .controlCharacter, 2), ("\"0123456789\u{1F}\"", .controlCharacter, 11),
         ("\u{FEFF}{}", .expectedValue, 0),
     ])
-func problems(text: String, expected: Problem, offset: Int) {
-    #expect(problem(of: text.utf8) == SyntaxError(at: offset, expected))
+func problems(text: String, expected: JSONProblem, offset: Int) {
+    #expect(problem(of: text.utf8) == JSONSyntaxError(at: offset, expected))
     #expect(expected.message.utf8CodeUnitCount > 0)
 }
 
 @Test(
-    "bytes that are not UTF-8 are refused wherever they stand in a string",
+    "invalid UTF-8 is refused at every offset of a string",
     arguments: [
         [0x80], [0xC0, 0x80], [0xC1, 0xBF], [0xC2], [0xE0, 0x9F, 0xBF], [0xED, 0xA0, 0x80], [0xE2, 0x82],
         [0xF0, 0x8F, 0xBF, 0xBF], [0xF4, 0x90, 0x80, 0x80], [0xF5, 0x80, 0x80, 0x80], [0xFF],
@@ -70,7 +70,7 @@ func notUTF8(bad: [UInt8]) {
     }
 }
 
-@Test("the first and last character of every UTF-8 length is accepted")
+@Test("the first and last characters of each UTF-8 length are accepted")
 func utf8Edges() {
     let edges = "\u{7F}\u{80}\u{7FF}\u{800}\u{D7FF}\u{E000}\u{FFFF}\u{10000}\u{10FFFF}"
     for lead in 0...9 {
@@ -81,34 +81,34 @@ func utf8Edges() {
     }
 }
 
-@Test("nesting up to the limit is accepted, and one more is not")
+@Test("nesting is accepted up to the limit")
 func depth() {
     let open = [UInt8](repeating: UInt8(ascii: "["), count: 64)
     let close = [UInt8](repeating: UInt8(ascii: "]"), count: 64)
     #expect(problem(of: open + close) == nil)
-    #expect(problem(of: open + open + close + close) == SyntaxError(at: 64, .tooDeep))
+    #expect(problem(of: open + open + close + close) == JSONSyntaxError(at: 64, .tooDeep))
     #expect(problem(of: "[{\"a\":[]}]".utf8, depthMax: 3) == nil)
-    #expect(problem(of: "[{\"a\":[]}]".utf8, depthMax: 2) == SyntaxError(at: 6, .tooDeep))
-    #expect(problem(of: open + open + close + close, depthMax: 1000) == SyntaxError(at: 64, .tooDeep))
+    #expect(problem(of: "[{\"a\":[]}]".utf8, depthMax: 2) == JSONSyntaxError(at: 6, .tooDeep))
+    #expect(problem(of: open + open + close + close, depthMax: 1000) == JSONSyntaxError(at: 64, .tooDeep))
 }
 
-@Test("a value is found inside other bytes, and the place after it is known")
+@Test("a value is read from the middle of a buffer, and its end is known")
 func insideABuffer() throws {
     let bytes = Array("xx{\"a\":[1,2]}\n{\"b\":3}\n".utf8)
-    var scanner = Scanner(at: 2)
+    var scanner = JSONScanner(at: 2)
     try scanner.skipValue(in: bytes.span)
     #expect(scanner.position == 13)
-    var second = Scanner(at: 14)
+    var second = JSONScanner(at: 14)
     #expect(try second.next(in: bytes.span) == .objectStart)
     let name = try second.nextText(in: bytes)
     #expect(name.reads("b", in: bytes))
     #expect(try second.next(in: bytes.span) == .number(19..<20))
 }
 
-@Test("skipping a member's value, an element, a whole member")
+@Test("values, elements and members are skipped")
 func skipping() throws {
     let bytes = Array(#"{"a":{"x":[1,{"y":"]}"}]},"b":[10,[20],30],"c":1}"#.utf8)
-    var scanner = Scanner()
+    var scanner = JSONScanner()
     #expect(try scanner.next(in: bytes.span) == .objectStart)
     _ = try scanner.next(in: bytes.span)
     try scanner.skipValue(in: bytes.span)
@@ -120,14 +120,14 @@ func skipping() throws {
     let thirty = try scanner.nextNumber(in: bytes)
     #expect(unsignedInteger(thirty, in: bytes.span) == 30)
     var end = scanner
-    #expect(throws: SyntaxError.self) { try end.skipValue(in: bytes.span) }
+    #expect(throws: JSONSyntaxError.self) { try end.skipValue(in: bytes.span) }
     #expect(try scanner.next(in: bytes.span) == .arrayEnd)
     try scanner.skipValue(in: bytes.span)
     #expect(try scanner.next(in: bytes.span) == .objectEnd)
     #expect(try scanner.next(in: bytes.span) == .end)
 }
 
-@Test("strings mean what their escapes say")
+@Test("strings are unescaped")
 func unescaping() throws {
     let escaped = #""a\"\\\/\b\f\n\r\t\u00e9\u20AC\ud83d\uDE00z""#
     #expect(try string(of: escaped) == Array("a\"\\/\u{8}\u{C}\n\r\té€😀z".utf8))
@@ -136,10 +136,10 @@ func unescaping() throws {
     #expect(try string(of: #""\u0000""#) == [0])
 }
 
-@Test("names are compared by meaning, not by spelling")
+@Test("names are compared after unescaping")
 func escapedNames() throws {
     let bytes = Array(#""k\u0065y""#.utf8)
-    var scanner = Scanner()
+    var scanner = JSONScanner()
     let text = try scanner.nextText(in: bytes)
     #expect(text.reads("key", in: bytes))
     #expect(!text.reads("kex", in: bytes))
@@ -147,14 +147,51 @@ func escapedNames() throws {
 }
 
 @Test(
-    "only plain integers from 0 to 2^53−1 are integers",
+    "`unsignedInteger` accepts only plain integers from 0 to 2^53−1",
     arguments: [
         ("0", 0), ("7", 7), ("9007199254740991", 9_007_199_254_740_991), ("9007199254740992", nil),
         ("-0", nil), ("-1", nil), ("1.0", nil), ("1e3", nil), ("99999999999999999999", nil),
     ] as [(String, UInt64?)])
 func integers(text: String, value: UInt64?) throws {
     let bytes = Array(text.utf8)
-    var scanner = Scanner()
+    var scanner = JSONScanner()
     let range = try scanner.nextNumber(in: bytes)
     #expect(unsignedInteger(range, in: bytes.span) == value)
+}
+
+@Test(
+    "`integer` accepts every spelling of an integer, and no fraction",
+    arguments: [
+        ("0", 0), ("-0", 0), ("0.000", 0), ("0e999999999999999999999", 0), ("7", 7), ("1.0", 1), ("1e1", 10),
+        ("1E+3", 1_000), ("1.25e2", 125), ("1200e-2", 12), ("0.0015e4", 15), ("10.000e-1", 1),
+        ("9007199254740991", 9_007_199_254_740_991), ("9007199254740991.0", 9_007_199_254_740_991),
+        ("9.007199254740991e15", 9_007_199_254_740_991), ("9007199254740992", nil),
+        ("9007199254740991.5", nil),
+        ("9e15", 9_000_000_000_000_000), ("1e16", nil), ("1e99999999999999999999", nil), ("-1", nil),
+        ("-1.0", nil),
+        ("1.5", nil), ("1e-1", nil), ("1e-99999999999999999999", nil), ("99999999999999999999e-5", nil),
+    ] as [(String, UInt64?)])
+func integerSpellings(text: String, value: UInt64?) throws {
+    let bytes = Array(" \(text) ".utf8)
+    var scanner = JSONScanner()
+    let range = try scanner.nextNumber(in: bytes)
+    #expect(integer(range, in: bytes.span) == value)
+    let withExponent = Array((text.contains("e") || text.contains("E") ? text : text + "e0").utf8)
+    #expect(integer(0..<withExponent.count, in: withExponent.span) == value)
+}
+
+@Test("thousandths are exact or cut off, also for numbers of a million digits")
+func scaledIntegers() {
+    func thousandths(_ text: String, isCut: Bool = false) -> UInt64? {
+        let bytes = Array(text.utf8)
+        return integer(0..<bytes.count, in: bytes.span, timesTenTo: 3, cutsFraction: isCut)
+    }
+    #expect(thousandths("1.5") == 1_500 && thousandths("1e1") == 10_000 && thousandths("0.0015") == nil)
+    #expect(thousandths("1.2345678901234567890123", isCut: true) == 1_234)
+    #expect(thousandths("99999999999999999999e-15", isCut: true) == 99_999_999)
+    #expect(thousandths("99999999999999999999", isCut: true) == nil)
+    #expect(thousandths("5e-4", isCut: true) == 0 && thousandths("-5", isCut: true) == nil)
+    let zeros = String(repeating: "0", count: 1_000_000)
+    #expect(thousandths("1.\(zeros)") == 1_000 && thousandths("1\(zeros)e-1000000") == 1_000)
+    #expect(thousandths("1\(zeros)") == nil && thousandths("0.\(zeros)1") == nil)
 }

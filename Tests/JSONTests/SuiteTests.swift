@@ -1,10 +1,9 @@
-// Every file of the public JSONTestSuite: y_ is accepted, n_ refused, i_ either, and nothing crashes or
-// hangs.
+// Runs the scanner on all files of the public JSONTestSuite.
 import Foundation
 import JSON
 import Testing
 
-/// JSONTestSuite beside the project, at `../shared/data`; nil where it is absent.
+/// The folder `shared/data/JSONTestSuite` next to the project; nil if it does not exist.
 private let suiteFolder: URL? = {
     var folder = URL(filePath: #filePath)
     while folder.path != "/" {
@@ -16,7 +15,7 @@ private let suiteFolder: URL? = {
 }()
 
 @Test(
-    "JSONTestSuite: y_ accepted, n_ refused, i_ either",
+    "files of JSONTestSuite are accepted (y_), refused (n_), or either (i_)",
     .enabled(if: suiteFolder != nil, "../shared/data/JSONTestSuite is absent"))
 func suite() throws {
     let folder = try #require(suiteFolder)
@@ -31,8 +30,8 @@ func suite() throws {
         if name.hasPrefix("n_") { #expect(found != nil, "\(name) must be refused") }
         if let found { #expect(found.offset >= 0 && found.offset <= bytes.count, "\(name)") }
 
-        // skipValue accepts the same texts.
-        var scanner = Scanner()
+        // `skipValue` must accept the same texts.
+        var scanner = JSONScanner()
         var skipped = true
         do {
             try scanner.skipValue(in: bytes.span)
@@ -45,9 +44,9 @@ func suite() throws {
 }
 
 @Test(
-    "a file of JSONTestSuite cut at any byte, or with any byte changed, never crashes",
+    "truncated and changed files of JSONTestSuite never trap",
     .enabled(if: suiteFolder != nil, "../shared/data/JSONTestSuite is absent"))
-func mutilated() throws {
+func corrupted() throws {
     let folder = try #require(suiteFolder)
     let files = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
         .filter { $0.lastPathComponent.hasPrefix("y_") }

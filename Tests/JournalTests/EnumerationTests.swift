@@ -1,15 +1,15 @@
-// A crash before, in the middle of and after every operation of a run, times what the disk kept.
+// Crashes before, during and after every disk operation of a run, with many subsets of surviving changes.
 import Consensus
 import Journal
 import Testing
 import Wire
 
-/// What a run does, one after the other; each is carried out by the disk before the next.
+/// The parts of the run.
 private enum Act: String, CaseIterable {
     case identity, entries, vote, entriesOfSeveralPages, entriesThatReplaceOthers
-    case conflictWhileABatchIsUnderWay, markOfADiskAtRest, otherSegments, voteAgain, end
+    case conflictWhileABatchIsInFlight, emptyBatchOfAnIdleDisk, otherSegments, secondVote, end
 
-    static func acts(from: Int = 0) -> [Enumeration.Act] {
+    static func acts(from: Int = 0) -> [CrashEnumeration.Act] {
         allCases[from...].map { act in (act.rawValue, { act(&$0) }) }
     }
 
@@ -18,34 +18,34 @@ private enum Act: String, CaseIterable {
         case .identity: member.join()
         case .entries:
             member.append(3, commandBytes: 100)
-            member.endTurn()
+            member.endIteration()
         case .vote: member.store(term: 2, vote: 2)
         case .entriesOfSeveralPages:
             member.append(2, commandBytes: 6_000)
-            member.endTurn()
+            member.endIteration()
         case .entriesThatReplaceOthers:
             member.store(term: 3, vote: nil)
             member.append(2, at: 3)
-            member.endTurn()
-        case .conflictWhileABatchIsUnderWay:
+            member.endIteration()
+        case .conflictWhileABatchIsInFlight:
             member.commit = 2
             member.append(4, commandBytes: 300)
-            member.endTurn()
+            member.endIteration()
             member.store(term: 4, vote: 3)
             member.append(1, at: 6)
-            member.endTurn()
-        case .markOfADiskAtRest:
-            member.commit = UInt64(member.states[member.states.count - 1].count)
-            member.endTurn(after: 60)
-            member.endTurn(after: 60)
+            member.endIteration()
+        case .emptyBatchOfAnIdleDisk:
+            member.commit = UInt64(member.logs[member.logs.count - 1].count)
+            member.endIteration(after: 60)
+            member.endIteration(after: 60)
         case .otherSegments:
             for count in 1...14 {
                 member.append(2, commandBytes: 700 + 40 * count)
-                member.endTurn()
-                // So that some batches hold several writes.
+                member.endIteration()
+                // Skip some, so that several writes share a batch.
                 if count % 3 > 0 { member.carryOutNext() }
             }
-        case .voteAgain: member.store(term: 5, vote: 1)
+        case .secondVote: member.store(term: 5, vote: 1)
         case .end:
             member.append(1)
             member.stop()
@@ -55,73 +55,73 @@ private enum Act: String, CaseIterable {
 
 @Suite("every crash of a run")
 struct EnumerationTests {
-    @Test("from any of them the log comes back that was written, with all that was reported")
+    @Test("recovery finds a log that was written, with all reported entries")
     func once() throws {
-        var chance = Chance(seed: 11)
+        var random = SplitMix64(seed: 11)
         var recoveries = 0
         for (inFlight, isFresh) in [(1, true), (3, true), (1, false)] {
             var settings = smallSettings()
             settings.batchesInFlightMax = inFlight
             var member = try Member(MemoryDisk(), settings: settings)
             if !isFresh {
-                // A node that was killed with batches that no head states to be durable.
+                // A process that ended before a header recorded its last batches as durable.
                 member = try Member.started(settings: settings)
                 member.append(5, commandBytes: 900)
-                member.endTurn()
+                member.endIteration()
                 while !member.queue.isEmpty { member.carryOutNext() }
                 var next = try Member(member.disk, settings: settings)
                 next.follow(member)
                 member = next
             }
             func crash(_ member: Member, _ act: String) throws {
-                for (disk, kept) in Enumeration.disks(member, &chance) {
+                for (disk, survival) in CrashEnumeration.disks(member, &random) {
                     recoveries += 1
-                    let found = try open(disk).opened
-                    member.check(found, "\(Enumeration.describe(member, act)), kept \(kept)")
+                    let found = try recover(disk).recovery
+                    member.check(found, "\(CrashEnumeration.describe(member, act)), surviving: \(survival)")
                 }
             }
             while !member.queue.isEmpty {
                 try crash(member, "the start")
                 member.carryOutNext()
             }
-            try Enumeration.run(&member, Act.acts(from: isFresh ? 0 : 1), crash)
+            try CrashEnumeration.run(&member, Act.acts(from: isFresh ? 0 : 1), crash)
         }
         print("crashes enumerated: \(recoveries) recoveries")
         #expect(recoveries > 10_000)
     }
 
-    @Test("and so it does from a crash of the start that follows, at any of its operations")
+    @Test("recovery also succeeds after a second crash, at any operation of the next start")
     func twice() throws {
         var member = try Member.started()
-        let recoveries = try Enumeration.twice(&member, Act.acts(from: 1))
+        let recoveries = try CrashEnumeration.twice(&member, Act.acts(from: 1))
         print("crashes of starts enumerated: \(recoveries) recoveries")
         #expect(recoveries > 4_000)
     }
 
     @Test(
-        "every byte of vote and identity changed once: what they said is known from the others, or it is said"
+        "a changed byte in `vote` or `rast.json` loses neither term, vote nor cluster id"
     )
     func smallFiles() throws {
         var member = try Member.started()
         member.store(term: 5, vote: 2)
         member.drain()
         member.append(4)
-        member.settle()
-        let whole = try open(member.disk).opened
+        member.flush()
+        let intact = try recover(member.disk).recovery
         var flips = 0
         for file in [File.vote, .identity] {
-            for place in 0..<member.disk.bytes(of: file).count {
+            for offset in 0..<member.disk.bytes(of: file).count {
                 var disk = member.disk
-                disk.flip(file, at: place, bit: place % 8)
+                disk.corrupt(file, at: offset, bit: offset % 8)
                 flips += 1
-                let found = try open(disk).opened
-                #expect(found.lines == whole.lines, "\(file), byte \(place)")
-                #expect(found.recovered.hardState.term == Term(5), "\(file), byte \(place)")
+                let found = try recover(disk).recovery
+                #expect(found.lines == intact.lines, "\(file), byte \(offset)")
+                #expect(found.report.hardState.term == Term(5), "\(file), byte \(offset)")
                 #expect(
-                    found.recovered.isWiped || found.recovered.hardState.vote == NodeID(2),
-                    "\(file), byte \(place): the vote is forgotten")
-                #expect(!found.recovered.isWiped, "\(file), byte \(place): one byte takes both slots")
-                #expect(found.recovered.cluster == testCluster, "\(file), byte \(place)")
+                    found.report.hasLostData || found.report.hardState.vote == NodeID(2),
+                    "\(file), byte \(offset): the vote is lost")
+                #expect(!found.report.hasLostData, "\(file), byte \(offset): both slots are invalid")
+                #expect(found.report.cluster == testCluster, "\(file), byte \(offset)")
             }
         }
         print("bytes changed: \(flips) of vote and identity")

@@ -1,4 +1,4 @@
-// Entries read back while the node runs (rule 4), and how fast a large log is recovered.
+// Reads entries back while the node runs, and recovers a large log (rule 4).
 import Consensus
 import Journal
 import Testing
@@ -6,18 +6,18 @@ import Wire
 
 @Suite("loading")
 struct LoadTests {
-    /// Everything after `after` up to `through`, in as many questions as it takes.
+    /// Loads the entries after `after` up to `through`, with as many calls as needed.
     private func load(_ member: Member, after: UInt64, through: UInt64, bytesMax: Int) throws -> [[UInt8]] {
         var lines: [[UInt8]] = []
-        var place = LogIndex(after)
-        while place < LogIndex(through) {
-            let extents = member.journal.extents(after: place, through: LogIndex(through), bytesMax: bytesMax)
+        var last = LogIndex(after)
+        while last < LogIndex(through) {
+            let extents = member.journal.extents(after: last, through: LogIndex(through), bytesMax: bytesMax)
             guard !extents.isEmpty else { break }
             for extent in extents {
                 let block = try Journal.load(extent, from: member.disk)
-                #expect(block.first == place.next)
+                #expect(block.first == last.next)
                 lines += JournalTests.lines(of: block)
-                place = block.last
+                last = block.last
             }
         }
         return lines
@@ -29,21 +29,21 @@ struct LoadTests {
             member.append(1 + round % 5, commandBytes: 100 * round)
             member.append(2, commandBytes: 30)
             if round == 9 { member.append(3, at: 11, commandBytes: 77) }
-            member.settle()
+            member.flush()
         }
         return member
     }
 
-    @Test("any range of the log is loaded as it was written, before and after a start")
+    @Test("any range of the log is loaded unchanged, before and after a restart")
     func ranges() throws {
-        var chance = Chance(seed: 5)
+        var random = SplitMix64(seed: 5)
         let member = try member()
-        let log = member.states[member.states.count - 1]
+        let log = member.logs[member.logs.count - 1]
         let next = try Member.started(member.disk)
         for _ in 0..<150 {
-            let after = chance.below(log.count)
-            let through = after + 1 + chance.below(log.count - after)
-            let bytesMax = [0, 1_000, 100_000][chance.below(3)]
+            let after = random.below(log.count)
+            let through = after + 1 + random.below(log.count - after)
+            let bytesMax = [0, 1_000, 100_000][random.below(3)]
             for node in [member, next] {
                 let lines = try load(node, after: UInt64(after), through: UInt64(through), bytesMax: bytesMax)
                 #expect(lines == Array(log[after..<through]))
@@ -51,12 +51,12 @@ struct LoadTests {
         }
     }
 
-    @Test("what is not on disk yet is not offered, and what a conflict removed neither")
+    @Test("entries that are not durable yet, or removed by a conflict, are not found")
     func bounds() throws {
         var member = try member()
-        let last = UInt64(member.states[member.states.count - 1].count)
+        let last = UInt64(member.logs[member.logs.count - 1].count)
         member.append(4)
-        member.endTurn()
+        member.endIteration()
         #expect(
             member.journal.extents(after: LogIndex(last), through: LogIndex(last + 4), bytesMax: 1).isEmpty)
         member.drain()
@@ -64,41 +64,41 @@ struct LoadTests {
             member.journal.extents(after: LogIndex(last), through: LogIndex(last + 9), bytesMax: 1).last?.last
                 == LogIndex(last + 4))
         member.append(1, at: 3)
-        member.endTurn()
+        member.endIteration()
         let left = member.journal.extents(after: .zero, through: LogIndex(last), bytesMax: 1 << 30)
         #expect(left.last?.last == LogIndex(2))
         #expect(member.journal.extents(after: LogIndex(5), through: LogIndex(5), bytesMax: 1).isEmpty)
     }
 
-    @Test("a changed byte in a loaded entry is damage with its index and place")
-    func damage() throws {
+    @Test("a changed byte in a loaded entry is reported with index and offset")
+    func corruption() throws {
         let member = try member()
         let extent = try #require(
             member.journal.extents(after: LogIndex(2), through: LogIndex(4), bytesMax: 1 << 20).last)
-        for place in 0..<extent.bytes {
+        for offset in 0..<extent.bytes {
             var disk = member.disk
-            disk.flip(extent.file, at: Int(extent.offset) + place)
+            disk.corrupt(extent.file, at: Int(extent.offset) + offset)
             do throws(LoadError) {
                 let block = try Journal.load(extent, from: disk)
-                // Lines behind the wanted ones are not looked at.
+                // Entries after the requested ones are not verified.
                 #expect(block.last == extent.last)
                 #expect(try Journal.load(extent, from: member.disk).bytes == block.bytes)
             } catch {
-                guard case .damaged(let damage) = error else {
+                guard case .corrupted(let corruption) = error else {
                     Issue.record("\(error)")
                     continue
                 }
-                #expect(damage.reason == .entry)
-                #expect(damage.index >= extent.stored && damage.index <= extent.last)
-                #expect(damage.offset >= extent.offset)
+                #expect(corruption.reason == .entry)
+                #expect(corruption.index >= extent.stored && corruption.index <= extent.last)
+                #expect(corruption.offset >= extent.offset)
             }
         }
         var disk = member.disk
-        disk.lose(extent.file)
+        disk.delete(extent.file)
         #expect(throws: LoadError.self) { _ = try Journal.load(extent, from: disk) }
     }
 
-    @Test("a log of 100,000 entries is read back, entry by entry")
+    @Test("a log of 100,000 entries is recovered in order")
     func large() throws {
         var member = try LargeLog.write(entries: 100_000, commandBytes: 180)
         let clock = ContinuousClock()
@@ -122,7 +122,7 @@ struct LoadTests {
     }
 }
 
-/// A long log, written without a model.
+/// A log that is too long for the model.
 private struct LargeLog {
     var disk = MemoryDisk()
 
@@ -131,8 +131,8 @@ private struct LargeLog {
         var (journal, _) = try Journal.recover(node: NodeID(1), from: log.disk) {
             (_, _) throws(RecoveryError) in
         }
-        var operations: [Operation] = []
-        var completions: [Completion] = []
+        var operations: [DiskOperation] = []
+        var completions: [JournalCompletion] = []
         func carryOut() {
             while !operations.isEmpty {
                 let now = operations
@@ -152,7 +152,7 @@ private struct LargeLog {
         var index: UInt64 = 1
         var sequence: UInt64 = 0
         while index <= entries {
-            var block = Block(first: LogIndex(index))
+            var block = EntryBlock(first: LogIndex(index))
             let count = min(1_000, entries + 1 - Int(index))
             for _ in 0..<count {
                 block.append(index: LogIndex(index), term: Term(1), command: command.span)
@@ -160,9 +160,9 @@ private struct LargeLog {
             }
             sequence += 1
             journal.append(
-                [Piece(block.bytes)], first: block.first, last: EntryID(term: Term(1), index: block.last),
+                [ByteSlice(block.bytes)], first: block.first, last: EntryID(term: Term(1), index: block.last),
                 write: WriteID(term: Term(1), sequence: sequence))
-            journal.turnEnded(
+            journal.iterationEnded(
                 now: Instant(nanoseconds: sequence), commit: block.first.previous, into: &operations)
             carryOut()
         }

@@ -1,129 +1,134 @@
-// Snapshots of the model: taken by a worker beside the journal, received in pieces, installed.
+// Snapshots of the model: written by a worker, received in chunks, installed.
 import Consensus
 import Journal
 import Testing
 import Wire
 
-/// What stands for the state after an entry: whole if every byte of it is there.
+/// The content of the snapshot with this id. The model does not use real snapshots.
 func snapshotBytes(_ id: EntryID) -> [UInt8] {
     var bytes = Array("snapshot up to \(id.index) of term \(id.term)\n".utf8)
     for count in 0..<300 { bytes += Array("row \(count) of \(id)\n".utf8) }
     return bytes
 }
 
-/// The newest whole snapshot, and whether a newer one is not.
-func newestSnapshot(_ disk: MemoryDisk) -> (id: EntryID?, isLost: Bool) {
-    var isLost = false
+/// The newest valid snapshot, and newer ones that are corrupted.
+func newestSnapshot(_ disk: MemoryDisk) -> (id: EntryID?, corrupted: [EntryID]) {
+    var corrupted: [EntryID] = []
     for id in (try? Journal.snapshots(in: disk)) ?? [] {
-        if disk.bytes(of: .snapshot(id)) == snapshotBytes(id) { return (id, isLost) }
-        isLost = true
+        if disk.bytes(of: .snapshot(id)) == snapshotBytes(id) { return (id, corrupted) }
+        corrupted.append(id)
     }
-    return (nil, isLost)
+    return (nil, corrupted)
 }
 
-/// Whether a log has the entry up to which a snapshot goes.
-func holds(_ log: [[UInt8]], _ snapshot: EntryID?) -> Bool {
+/// Whether a log contains the last entry of a snapshot.
+func contains(_ log: [[UInt8]], _ snapshot: EntryID?) -> Bool {
     guard let snapshot, snapshot.index > .zero else { return true }
-    let place = Int(snapshot.index.rawValue) - 1
-    return place < log.count && term(of: log[place]) == snapshot.term.rawValue
+    let index = Int(snapshot.index.rawValue) - 1
+    return index < log.count && term(of: log[index]) == snapshot.term.rawValue
 }
 
 extension Member {
-    var log: [[UInt8]] { states[states.count - 1] }
+    var log: [[UInt8]] { logs[logs.count - 1] }
 
-    /// The name of an entry of the log.
-    func name(_ index: UInt64) -> EntryID? {
+    /// The id of the entry with this index.
+    func entryID(_ index: UInt64) -> EntryID? {
         guard index > 0, index <= UInt64(log.count) else { return nil }
         return JournalTests.term(of: log[Int(index) - 1]).map {
             EntryID(term: Term($0), index: LogIndex(index))
         }
     }
 
-    // MARK: Taking
+    // MARK: Writing
 
-    /// The worker begins with a snapshot up to a committed entry.
-    mutating func takeSnapshot(_ index: UInt64) {
-        guard taking == nil, index <= commit, let id = name(index) else { return }
-        taking = id
+    /// Begins to write a snapshot up to a committed entry.
+    mutating func writeSnapshot(_ index: UInt64) {
+        guard writing == nil, index <= commit, let id = entryID(index) else { return }
+        writing = id
         snapshots.append(id)
         let bytes = snapshotBytes(id)
         let middle = bytes.count / 2
-        work = [
-            .write(.snapshotDraft(id), offset: 0, [Piece(bytes, 0..<middle)], isSynced: true),
+        workerActions = [
+            .write(.snapshotDraft(id), offset: 0, [ByteSlice(bytes, 0..<middle)], isSynced: true),
             .write(
-                .snapshotDraft(id), offset: UInt64(middle), [Piece(bytes, middle..<bytes.count)],
+                .snapshotDraft(id), offset: UInt64(middle), [ByteSlice(bytes, middle..<bytes.count)],
                 isSynced: true),
             .rename(.snapshotDraft(id), to: .snapshot(id)), .syncFolder(.snapshot),
         ]
     }
 
-    /// The worker does its next operation; the last leads to a compaction.
-    mutating func workNext(keepingBytes tail: UInt64 = 0) {
-        guard let id = taking, !work.isEmpty else { return }
-        disk.carryOut(Operation(id: 0, action: work.removeFirst()))
-        guard work.isEmpty else { return }
-        taking = nil
-        var operations: [Operation] = []
-        journal.compact(to: id, keepingBytes: tail, into: &operations)
-        give(operations)
+    /// Carries out the next action of the worker. After the last one, the log is compacted.
+    mutating func carryOutWorker(keepingBytes retained: UInt64 = 0) {
+        guard let id = writing, !workerActions.isEmpty else { return }
+        disk.carryOut(DiskOperation(id: 0, action: workerActions.removeFirst()))
+        guard workerActions.isEmpty else { return }
+        writing = nil
+        var operations: [DiskOperation] = []
+        journal.compact(to: id, keepingBytes: retained, into: &operations)
+        enqueue(operations)
     }
 
-    /// What comes next: the journal's operation, or the worker's.
-    func next(worksFirst: Bool) -> Operation? {
-        let job = taking == nil ? nil : work.first.map { Operation(id: 0, action: $0) }
-        return worksFirst ? job ?? queue.first : queue.first ?? job
+    /// The next operation of the journal or of the worker.
+    func next(workerFirst: Bool) -> DiskOperation? {
+        let workerOperation =
+            writing == nil ? nil : workerActions.first.map { DiskOperation(id: 0, action: $0) }
+        return workerFirst ? workerOperation ?? queue.first : queue.first ?? workerOperation
     }
 
-    /// It is carried out.
-    mutating func carryOutNext(worksFirst: Bool) {
-        if !work.isEmpty, taking != nil, worksFirst || queue.isEmpty { workNext() } else { carryOutNext() }
+    /// Carries out the next operation of the journal or of the worker.
+    mutating func carryOutNext(workerFirst: Bool) {
+        if !workerActions.isEmpty, writing != nil, workerFirst || queue.isEmpty {
+            carryOutWorker()
+        } else {
+            carryOutNext()
+        }
     }
 
-    /// Takes a snapshot and compacts, all at once.
-    mutating func compact(to index: UInt64, keepingBytes tail: UInt64 = 0) {
-        takeSnapshot(index)
-        while !work.isEmpty { workNext(keepingBytes: tail) }
+    /// Writes a snapshot, and compacts the log.
+    mutating func compact(to index: UInt64, keepingBytes retained: UInt64 = 0) {
+        writeSnapshot(index)
+        while !workerActions.isEmpty { carryOutWorker(keepingBytes: retained) }
         drain()
     }
 
     // MARK: Receiving
 
-    /// The leader begins to send a snapshot up to that entry.
+    /// Begins to receive a snapshot from the leader.
     mutating func receive(_ id: EntryID) {
         receiving = (id, snapshotBytes(id))
         received(0)
     }
 
-    /// The next piece; after the last, the snapshot is verified and installed.
+    /// Receives the next chunk. After the last one, verifies and installs the snapshot.
     mutating func received(_ next: UInt64) {
         guard let (id, bytes) = receiving else { return }
         let start = Int(next)
         if start == bytes.count { return install(id) }
         let end = min(start + 1_700, bytes.count)
-        var operations: [Operation] = []
+        var operations: [DiskOperation] = []
         #expect(
             journal.receive(
-                [Piece(bytes, start..<end)], offset: next, isLast: end == bytes.count, into: &operations))
-        give(operations)
+                [ByteSlice(bytes, start..<end)], offset: next, isLast: end == bytes.count, into: &operations))
+        enqueue(operations)
     }
 
     private mutating func install(_ id: EntryID) {
         receiving = nil
         #expect(disk.bytes(of: .incoming) == snapshotBytes(id))
-        // Consensus installs only what is not committed yet.
+        // Consensus installs only snapshots that are newer than the commit index.
         guard id.index.rawValue > commit else { return }
         snapshots.append(id)
-        let discards = !holds(log, id)
+        let discards = !contains(log, id)
         var log = log
         if discards {
-            log = [[UInt8]](repeating: [], count: Int(id.index.rawValue) - 1) + [mark(id.term.rawValue)]
+            log = [[UInt8]](repeating: [], count: Int(id.index.rawValue) - 1) + [marker(id.term.rawValue)]
         }
-        var operations: [Operation] = []
+        var operations: [DiskOperation] = []
         journal.install(
-            id, discardsLog: discards, write: WriteID(term: Term(term), sequence: UInt64(states.count)),
+            id, discardsLog: discards, write: WriteID(term: Term(term), sequence: UInt64(logs.count)),
             keepingBytes: 0, into: &operations)
-        give(operations)
-        states.append(log)
+        enqueue(operations)
+        logs.append(log)
         commit = id.index.rawValue
     }
 }

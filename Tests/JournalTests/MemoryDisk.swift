@@ -1,9 +1,9 @@
-// A disk in memory that knows what is synced: a power cut keeps that, and any sectors of the rest.
+// A disk in memory that simulates crashes: synced data survives, and any sectors of the rest may.
 import Journal
 import Wire
 
-/// SplitMix64: the same numbers from the same seed.
-struct Chance: RandomNumberGenerator {
+/// A seeded random number generator.
+struct SplitMix64: RandomNumberGenerator {
     private var state: UInt64
     init(seed: UInt64) { state = seed }
     mutating func next() -> UInt64 {
@@ -14,17 +14,17 @@ struct Chance: RandomNumberGenerator {
         return value ^ (value >> 31)
     }
     mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(bound)) }
-    mutating func chance(_ one: Int, in all: Int) -> Bool { below(all) < one }
+    mutating func happens(_ one: Int, in all: Int) -> Bool { below(all) < one }
 }
 
-/// A data directory by value: a copy is another disk with the same bytes.
+/// A data directory with value semantics: a copy is another disk with the same content.
 struct MemoryDisk: Storage {
     static let sectorBytes = 512
 
-    private struct Content {
+    private struct FileContent {
         var now: [UInt8] = []
         var synced: [UInt8] = []
-        /// What was written and not synced.
+        /// The ranges that were written and not synced.
         var dirty: [Range<Int>] = []
     }
     private enum NameChange {
@@ -37,12 +37,12 @@ struct MemoryDisk: Storage {
             }
         }
     }
-    private var contents: [Content] = []
+    private var contents: [FileContent] = []
     private var names: [File: Int] = [:]
     private var syncedNames: [File: Int] = [:]
     private var changes: [NameChange] = []
 
-    // MARK: What a process sees
+    // MARK: Reading
 
     func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] {
         files(in: .log)
@@ -57,8 +57,8 @@ struct MemoryDisk: Storage {
     }
 
     func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? {
-        guard let place = names[file] else { return nil }
-        let bytes = contents[place].now
+        guard let index = names[file] else { return nil }
+        let bytes = contents[index].now
         let start = min(Int(offset), bytes.count)
         return Array(bytes[start..<min(start + count, bytes.count)])
     }
@@ -67,22 +67,30 @@ struct MemoryDisk: Storage {
 
     func bytes(of file: File) -> [UInt8] { names[file].map { contents[$0].now } ?? [] }
 
-    // MARK: What an operation does
+    // MARK: Operations
 
-    /// Does the first part of an operation, or all of it without its sync: what a crash in the middle leaves.
-    mutating func begin(_ operation: Operation) {
+    /// Carries out an operation without its sync, as if a crash interrupted it.
+    mutating func begin(_ operation: DiskOperation) {
         switch operation.action {
-        case .write(let file, let offset, let pieces, _):
+        case .write(let file, let offset, let slices, _):
             var bytes: [UInt8] = []
-            for piece in pieces { bytes += piece.bytes[piece.range] }
+            for slice in slices { bytes += slice.bytes[slice.range] }
             put(bytes, file, Int(offset))
         case .prepare(let file, let offset, let count):
+            if offset == 0, let index = names[file] {
+                contents[index].now = Array(contents[index].now.prefix(Int(count)))
+                contents[index].dirty = contents[index].dirty.map { $0.clamped(to: 0..<Int(count)) }
+            }
             put([UInt8](repeating: 0, count: Int(count)), file, Int(offset))
         case .rename(let from, let to):
-            guard let place = names.removeValue(forKey: from) else { return }
-            names[to] = place
-            changes.append(.rename(from, to, place))
+            guard let index = names.removeValue(forKey: from) else { return }
+            names[to] = index
+            changes.append(.rename(from, to, index))
         case .remove(let file):
+            names[file] = nil
+            changes.append(.remove(file))
+        case .keep(let file):
+            if file.isUsableIfCorrupted { return }
             names[file] = nil
             changes.append(.remove(file))
         case .syncFolder:
@@ -90,15 +98,18 @@ struct MemoryDisk: Storage {
         }
     }
 
-    mutating func carryOut(_ operation: Operation) {
+    mutating func carryOut(_ operation: DiskOperation) {
         begin(operation)
         switch operation.action {
-        case .write(let file, let offset, let pieces, let isSynced):
+        case .write(let file, let offset, let slices, let isSynced):
             guard isSynced else { return }
-            sync(file, Int(offset)..<Int(offset) + pieces.reduce(0) { $0 + $1.count })
+            sync(file, Int(offset)..<Int(offset) + slices.reduce(0) { $0 + $1.count })
         case .prepare(let file, let offset, let count):
+            if offset == 0, let index = names[file] {
+                contents[index].synced = Array(contents[index].synced.prefix(Int(count)))
+            }
             sync(file, Int(offset)..<Int(offset + count))
-        case .rename, .remove:
+        case .rename, .remove, .keep:
             break
         case .syncFolder(let folder):
             for change in changes where change.folder == folder { Self.apply(change, to: &syncedNames) }
@@ -107,33 +118,33 @@ struct MemoryDisk: Storage {
     }
 
     private mutating func put(_ bytes: [UInt8], _ file: File, _ offset: Int) {
-        let place: Int
+        let index: Int
         if let found = names[file] {
-            place = found
+            index = found
         } else {
-            place = contents.count
-            contents.append(Content())
-            names[file] = place
-            changes.append(.create(file, place))
+            index = contents.count
+            contents.append(FileContent())
+            names[file] = index
+            changes.append(.create(file, index))
         }
         let end = offset + bytes.count
-        if contents[place].now.count < end {
-            contents[place].now += [UInt8](repeating: 0, count: end - contents[place].now.count)
+        if contents[index].now.count < end {
+            contents[index].now += [UInt8](repeating: 0, count: end - contents[index].now.count)
         }
-        contents[place].now.replaceSubrange(offset..<end, with: bytes)
-        contents[place].dirty.append(offset..<end)
+        contents[index].now.replaceSubrange(offset..<end, with: bytes)
+        contents[index].dirty.append(offset..<end)
     }
 
-    /// Of a log or a vote only what this operation wrote becomes durable, for that is all the journal may
-    /// count on. A snapshot is synced with all that was written before.
+    /// Syncs a file. In the log and the vote, only the range of this operation becomes durable, because the
+    /// journal may not rely on more. In a snapshot, all earlier writes become durable too.
     private mutating func sync(_ file: File, _ range: Range<Int>) {
-        guard let place = names[file] else { return }
-        let ranges = file.folder == .snapshot ? contents[place].dirty : [range]
-        for range in ranges { Self.keep(range, &contents[place]) }
-        contents[place].dirty.removeAll { ranges.contains($0) }
+        guard let index = names[file] else { return }
+        let ranges = file.folder == .snapshot ? contents[index].dirty : [range]
+        for range in ranges { Self.keep(range, &contents[index]) }
+        contents[index].dirty.removeAll { ranges.contains($0) }
     }
 
-    private static func keep(_ range: Range<Int>, _ content: inout Content) {
+    private static func keep(_ range: Range<Int>, _ content: inout FileContent) {
         if content.synced.count < range.upperBound {
             content.synced += [UInt8](repeating: 0, count: range.upperBound - content.synced.count)
         }
@@ -142,72 +153,72 @@ struct MemoryDisk: Storage {
 
     private static func apply(_ change: NameChange, to names: inout [File: Int]) {
         switch change {
-        case .create(let file, let place): names[file] = place
-        case .rename(let from, let to, let place):
+        case .create(let file, let index): names[file] = index
+        case .rename(let from, let to, let index):
             names[from] = nil
-            names[to] = place
+            names[to] = index
         case .remove(let file): names[file] = nil
         }
     }
 
-    // MARK: What may befall it
+    // MARK: Crashes and corruption
 
-    /// What of that which is not synced a crash leaves.
-    enum Kept: CaseIterable {
-        /// All of it: only the process died.
+    /// The unsynced changes that survive a crash.
+    enum Survival: CaseIterable {
+        /// All: only the process has ended.
         case all
-        /// Nothing.
+        /// None.
         case synced
-        /// The names in folders, and not what was written.
+        /// All changed names, but no written bytes.
         case names
-        /// What was written, and not the names.
+        /// All written bytes, but no changed names.
         case contents
-        /// What was written, and any of the changed names: a file system that does not keep their order.
+        /// All written bytes, and any of the changed names, as with a file system that does not keep their
+        /// order.
         case anyNames
-        /// Any sectors and the first few changed names.
+        /// Any sectors, and the first few changed names.
         case some
     }
 
-    /// The power fails: of what is not synced, nothing, everything or any sectors stay, and the first few
-    /// changed names.
-    mutating func losePower(_ chance: inout Chance) {
-        let style = chance.below(4)
-        keepContents(style == 0 ? .synced : style == 1 ? .all : .some, &chance)
-        if chance.chance(1, in: 3) {
-            keepAnyNames(&chance)
+    /// Simulates a crash. A random part of the unsynced changes survives.
+    mutating func crash(_ random: inout SplitMix64) {
+        let style = random.below(4)
+        keepContents(style == 0 ? .synced : style == 1 ? .all : .some, &random)
+        if random.happens(1, in: 3) {
+            keepAnyNames(&random)
         } else {
-            keepNames(chance.below(changes.count + 1))
+            keepNames(random.below(changes.count + 1))
         }
     }
 
-    /// The process dies, or the power fails, and of what is not synced this stays.
-    mutating func losePower(keeping kept: Kept, _ chance: inout Chance) {
-        switch kept {
-        case .names: keepContents(.synced, &chance)
-        case .contents, .anyNames: keepContents(.all, &chance)
-        case .all, .synced, .some: keepContents(kept, &chance)
+    /// Simulates a crash after which these unsynced changes survive.
+    mutating func crash(keeping survival: Survival, _ random: inout SplitMix64) {
+        switch survival {
+        case .names: keepContents(.synced, &random)
+        case .contents, .anyNames: keepContents(.all, &random)
+        case .all, .synced, .some: keepContents(survival, &random)
         }
-        switch kept {
+        switch survival {
         case .all, .names: keepNames(changes.count)
         case .synced, .contents: keepNames(0)
-        case .some: keepNames(chance.below(changes.count + 1))
-        case .anyNames: keepAnyNames(&chance)
+        case .some: keepNames(random.below(changes.count + 1))
+        case .anyNames: keepAnyNames(&random)
         }
     }
 
-    private mutating func keepAnyNames(_ chance: inout Chance) {
-        changes.removeAll { _ in chance.chance(1, in: 2) }
+    private mutating func keepAnyNames(_ random: inout SplitMix64) {
+        changes.removeAll { _ in random.happens(1, in: 2) }
         keepNames(changes.count)
     }
 
-    private mutating func keepContents(_ kept: Kept, _ chance: inout Chance) {
-        for place in contents.indices {
-            var content = contents[place]
+    private mutating func keepContents(_ survival: Survival, _ random: inout SplitMix64) {
+        for index in contents.indices {
+            var content = contents[index]
             for range in content.dirty {
                 var start = range.lowerBound
                 while start < range.upperBound {
                     let end = min((start / Self.sectorBytes + 1) * Self.sectorBytes, range.upperBound)
-                    if kept == .all || kept == .some && chance.chance(1, in: 2) {
+                    if survival == .all || survival == .some && random.happens(1, in: 2) {
                         Self.keep(start..<end, &content)
                     }
                     start = end
@@ -215,7 +226,7 @@ struct MemoryDisk: Storage {
             }
             content.now = content.synced
             content.dirty = []
-            contents[place] = content
+            contents[index] = content
         }
     }
 
@@ -225,22 +236,22 @@ struct MemoryDisk: Storage {
         changes = []
     }
 
-    /// Changes a byte where it lies, as a disk that rots does.
-    mutating func flip(_ file: File, at offset: Int, bit: Int = 0) {
-        guard let place = names[file] else { return }
-        contents[place].now[offset] ^= 1 << bit
-        if offset < contents[place].synced.count { contents[place].synced[offset] ^= 1 << bit }
+    /// Changes a bit on the disk.
+    mutating func corrupt(_ file: File, at offset: Int, bit: Int = 0) {
+        guard let index = names[file] else { return }
+        contents[index].now[offset] ^= 1 << bit
+        if offset < contents[index].synced.count { contents[index].synced[offset] ^= 1 << bit }
     }
 
-    mutating func lose(_ file: File) {
+    mutating func delete(_ file: File) {
         names[file] = nil
         syncedNames[file] = nil
     }
 
     mutating func replace(_ file: File, with bytes: [UInt8]) {
-        lose(file)
+        delete(file)
         names[file] = contents.count
         syncedNames[file] = contents.count
-        contents.append(Content(now: bytes, synced: bytes))
+        contents.append(FileContent(now: bytes, synced: bytes))
     }
 }

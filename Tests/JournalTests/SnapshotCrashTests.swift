@@ -1,50 +1,50 @@
-// Crashes while snapshots are taken, received and installed, and the log compacted, each moment (rule 26).
+// Crashes at every disk operation of a run that writes, receives and installs snapshots (rule 26).
 import Consensus
 import Journal
 import Testing
 import Wire
 
-/// What a run with snapshots does.
+/// The parts of the run.
 private enum Act: String, CaseIterable {
     case entries, snapshot, moreEntries, conflictOverSegments, snapshotBelowReplacedEntries
-    case snapshotAboveThem, newerSnapshotAtOnce, transferThatIsGivenUp
-    case receivedWhatTheLogHolds, entriesAfterIt, receivedInsteadOfTheLog, entriesAfterThat
-    case snapshotOfTheNewLog, receivedInsteadWithEntriesWaiting, end
+    case snapshotAboveReplacedEntries, newerSnapshotAtOnce, discardedTransfer
+    case receivedSnapshotOfThisLog, entriesAfterIt, receivedSnapshotOfAnotherLog, entriesAfterThat
+    case snapshotOfTheNewLog, receivedSnapshotWithPendingWrites, end
 
-    static var acts: [Enumeration.Act] { allCases.map { act in (act.rawValue, { act(&$0) }) } }
+    static var acts: [CrashEnumeration.Act] { allCases.map { act in (act.rawValue, { act(&$0) }) } }
 
     private func callAsFunction(_ member: inout Member) {
         switch self {
         case .entries, .moreEntries: fill(&member, 6)
-        case .snapshot: member.takeSnapshot(member.commit - 3)
+        case .snapshot: member.writeSnapshot(member.commit - 3)
         case .conflictOverSegments: conflict(&member)
-        case .snapshotBelowReplacedEntries: member.takeSnapshot(member.commit)
-        case .snapshotAboveThem:
+        case .snapshotBelowReplacedEntries: member.writeSnapshot(member.commit)
+        case .snapshotAboveReplacedEntries:
             fill(&member, 8)
-            member.takeSnapshot(member.commit)
+            member.writeSnapshot(member.commit)
         case .newerSnapshotAtOnce:
             fill(&member, 2)
-            member.takeSnapshot(member.commit)
-        case .transferThatIsGivenUp:
+            member.writeSnapshot(member.commit)
+        case .discardedTransfer:
             member.receive(EntryID(term: Term(member.term), index: LogIndex(member.commit + 90)))
             member.carryOutNext()
-            var operations: [Operation] = []
-            member.journal.forgetIncoming(into: &operations)
+            var operations: [DiskOperation] = []
+            member.journal.discardIncoming(into: &operations)
             member.receiving = nil
-            member.give(operations)
-        case .receivedWhatTheLogHolds: receiveHeld(&member)
+            member.enqueue(operations)
+        case .receivedSnapshotOfThisLog: receiveHeld(&member)
         case .entriesAfterIt, .entriesAfterThat: fill(&member, 3)
-        case .receivedInsteadOfTheLog:
-            // What the log holds beyond its commit index is another history.
+        case .receivedSnapshotOfAnotherLog:
+            // The uncommitted entries of this log conflict with the snapshot.
             append(&member, 3)
             member.store(term: member.term + 1, vote: nil)
             member.receive(EntryID(term: Term(member.term), index: LogIndex(member.commit + 4)))
-        case .snapshotOfTheNewLog: member.takeSnapshot(member.commit)
-        case .receivedInsteadWithEntriesWaiting:
+        case .snapshotOfTheNewLog: member.writeSnapshot(member.commit)
+        case .receivedSnapshotWithPendingWrites:
             member.store(term: member.term + 1, vote: 3)
             member.receive(EntryID(term: Term(member.term), index: LogIndex(member.commit + 50)))
             member.append(2, commandBytes: 900)
-            member.endTurn()
+            member.endIteration()
             member.append(2, commandBytes: 900)
         case .end:
             append(&member, 1)
@@ -52,7 +52,7 @@ private enum Act: String, CaseIterable {
         }
     }
 
-    /// Batches of their own, committed one after the other.
+    /// Appends batches, and commits each.
     private func fill(_ member: inout Member, _ batches: Int) {
         for _ in 0..<batches {
             append(&member, 1)
@@ -60,62 +60,62 @@ private enum Act: String, CaseIterable {
         }
     }
 
-    /// Batches of two entries, which fill a page and more.
+    /// Appends batches of two entries, which are longer than a page.
     private func append(_ member: inout Member, _ batches: Int) {
         for _ in 0..<batches {
             member.append(2, commandBytes: 2_300)
-            member.endTurn()
+            member.endIteration()
         }
     }
 
-    /// Entries over several segments, and then others in their place.
+    /// Appends entries in several segments, then replaces them.
     private func conflict(_ member: inout Member) {
         let first = member.commit + 1
         append(&member, 12)
         member.store(term: member.term + 1, vote: nil)
         member.append(1, at: first)
-        member.endTurn()
+        member.endIteration()
         append(&member, 2)
         member.commit = UInt64(member.log.count)
     }
 
     private func receiveHeld(_ member: inout Member) {
         append(&member, 3)
-        if let id = member.name(member.commit + 3) { member.receive(id) }
+        if let id = member.entryID(member.commit + 3) { member.receive(id) }
     }
 }
 
 @Suite("every crash of a run with snapshots")
 struct SnapshotCrashTests {
     @Test(
-        "from any of them a state comes back that was written, with all that was reported",
+        "recovery finds a state that was written, with all reported entries",
         arguments: [(1, false), (3, true)])
-    func once(inFlight: Int, worksFirst: Bool) throws {
-        var chance = Chance(seed: 21)
+    func once(inFlight: Int, workerFirst: Bool) throws {
+        var random = SplitMix64(seed: 21)
         var recoveries = 0
         var settings = smallSettings()
         settings.segmentBytes = 32 << 10
         settings.batchesInFlightMax = inFlight
         var member = try Member.started(settings: settings)
         var removed = 0
-        try Enumeration.run(&member, Act.acts, worksFirst: worksFirst) { member, act in
-            if case .remove(.segment) = member.next(worksFirst: worksFirst)?.action { removed += 1 }
-            for (disk, kept) in Enumeration.disks(
-                member, worksFirst: worksFirst, subsets: Enumeration.subsets / 4, &chance)
+        try CrashEnumeration.run(&member, Act.acts, workerFirst: workerFirst) { member, act in
+            if case .remove(.segment) = member.next(workerFirst: workerFirst)?.action { removed += 1 }
+            for (disk, survival) in CrashEnumeration.disks(
+                member, workerFirst: workerFirst, subsets: CrashEnumeration.subsets / 4, &random)
             {
                 recoveries += 1
-                let found = try open(disk, settings: settings).opened
-                member.check(found, "\(Enumeration.describe(member, act)), kept \(kept)")
+                let found = try recover(disk, settings: settings).recovery
+                member.check(found, "\(CrashEnumeration.describe(member, act)), surviving: \(survival)")
             }
         }
         print("crashes with snapshots enumerated: \(recoveries) recoveries, \(removed) files removed")
         #expect(recoveries > 3_000 && removed > 8)
     }
 
-    @Test("and so it does from a crash of the start that follows, at any of its operations")
+    @Test("recovery also succeeds after a second crash, at any operation of the next start")
     func twice() throws {
         var member = try Member.started()
-        let recoveries = try Enumeration.twice(&member, Act.acts)
+        let recoveries = try CrashEnumeration.twice(&member, Act.acts)
         print("crashes of starts with snapshots enumerated: \(recoveries) recoveries")
         #expect(recoveries > 8_000)
     }

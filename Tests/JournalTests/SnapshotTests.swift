@@ -1,4 +1,4 @@
-// The log and its snapshot: compaction, receiving, installing, and what a start makes of both (rules 7, 26).
+// Snapshots and the log: compaction, transfer, installation, recovery (rules 7, 26).
 import Consensus
 import Journal
 import Testing
@@ -6,12 +6,12 @@ import Wire
 
 @Suite("snapshots")
 struct SnapshotTests {
-    /// A node whose log of 60 entries fills several segments, three entries a batch.
+    /// A node whose log has 60 entries in several segments, with three entries in each batch.
     private func member(committed: UInt64 = 60) throws -> Member {
         var member = try Member.started()
         for _ in 0..<20 {
             member.append(3, commandBytes: 1_500)
-            member.settle()
+            member.flush()
             member.commit = min(UInt64(member.log.count), committed)
         }
         return member
@@ -21,7 +21,7 @@ struct SnapshotTests {
         (1...99).filter { disk.exists(.segment($0)) }
     }
 
-    /// How much of a file is not zeros.
+    /// The length of a file without the zeros at its end.
     private func written(_ file: File, _ disk: MemoryDisk) -> Int {
         (disk.bytes(of: file).lastIndex { $0 != 0 } ?? -1) + 1
     }
@@ -30,14 +30,15 @@ struct SnapshotTests {
         member.completions.compactMap { if case .compacted(let through) = $0 { through } else { nil } }
     }
 
-    @Test("segments that a snapshot covers go, oldest first, and what they held is not offered any more")
+    @Test(
+        "segments that a snapshot covers are removed, oldest first, and their entries are not found any more")
     func compaction() throws {
         var member = try member()
         let before = segments(member.disk)
         #expect(before.count > 5)
-        member.given = []
+        member.issued = []
         member.compact(to: 40)
-        let removed = member.given.compactMap { operation -> UInt64? in
+        let removed = member.issued.compactMap { operation -> UInt64? in
             if case .remove(.segment(let number)) = operation.action { number } else { nil }
         }
         #expect(!removed.isEmpty && removed == Array(before.prefix(removed.count)))
@@ -48,33 +49,33 @@ struct SnapshotTests {
         #expect(member.journal.extents(after: base.previous, through: LogIndex(60), bytesMax: 1).isEmpty)
         let extents = member.journal.extents(after: base, through: LogIndex(60), bytesMax: 1)
         #expect(extents.first?.first == base.next)
-        let found = try open(member.disk).opened
-        #expect(found.recovered.base == member.name(base.rawValue))
-        #expect(found.snapshot == member.name(40))
+        let found = try recover(member.disk).recovery
+        #expect(found.report.base == member.entryID(base.rawValue))
+        #expect(found.snapshot == member.entryID(40))
         #expect(found.lines.count == 60)
         #expect(Array(found.lines[Int(base.rawValue)...]) == Array(member.log[Int(base.rawValue)...]))
         member.check(found, "compacted")
     }
 
-    @Test("of the log so much stays as is asked for, and never less than what the snapshot lacks")
-    func tail() throws {
+    @Test("compaction retains at least the requested size of the log")
+    func retainedLog() throws {
         var kept: [Int] = []
-        for tail in [0, 40 << 10, 80 << 10, 1 << 30] as [UInt64] {
+        for retained in [0, 40 << 10, 80 << 10, 1 << 30] as [UInt64] {
             var member = try member()
-            member.compact(to: 60, keepingBytes: tail)
+            member.compact(to: 60, keepingBytes: retained)
             let files = segments(member.disk)
             let bytes = files.map { UInt64(written(.segment($0), member.disk)) }
             let total = bytes.reduce(0, +)
-            // One file less would be less than the tail.
-            #expect(tail == 1 << 30 || total < tail + (bytes.count > 1 ? bytes[0] : .max))
-            #expect(total >= min(tail, 20 * 8_192))
+            // It removes all other segments.
+            #expect(retained == 1 << 30 || total < retained + (bytes.count > 1 ? bytes[0] : .max))
+            #expect(total >= min(retained, 20 * 8_192))
             kept.append(files.count)
-            member.check(try open(member.disk).opened, "tail of \(tail) bytes")
+            member.check(try recover(member.disk).recovery, "\(retained) bytes retained")
         }
         #expect(kept == kept.sorted() && kept.first == 1 && kept.last.map { $0 > 5 } == true)
     }
 
-    @Test("an older snapshot than the one that is there is removed and compacts nothing")
+    @Test("a snapshot that is older than the current one is removed, and compacts nothing")
     func olderSnapshot() throws {
         var member = try member()
         member.compact(to: 50)
@@ -82,18 +83,18 @@ struct SnapshotTests {
         let base = member.journal.base
         member.compact(to: 20)
         #expect(segments(member.disk) == files && member.journal.base == base)
-        #expect(try Journal.snapshots(in: member.disk) == [member.name(50)])
-        // A newer one takes its place.
+        #expect(try Journal.snapshots(in: member.disk) == [member.entryID(50)])
+        // A newer one replaces it.
         member.compact(to: 60)
-        #expect(try Journal.snapshots(in: member.disk) == [member.name(60)])
-        member.check(try open(member.disk).opened, "two snapshots later")
+        #expect(try Journal.snapshots(in: member.disk) == [member.entryID(60)])
+        member.check(try recover(member.disk).recovery, "two snapshots later")
     }
 
-    @Test("a file that cannot be removed is told, and everything else goes on")
+    @Test("a file that cannot be removed is reported, and the compaction continues")
     func unremovable() throws {
         var member = try member()
-        member.takeSnapshot(60)
-        while !member.work.isEmpty { member.workNext() }
+        member.writeSnapshot(60)
+        while !member.workerActions.isEmpty { member.carryOutWorker() }
         var failed = 0
         while let next = member.queue.first {
             guard case .remove(.segment(let number)) = next.action, number == 2 else {
@@ -110,15 +111,16 @@ struct SnapshotTests {
                 .notRemoved(.segment(2), DiskFailure(reason: .failed, message: "remove log/2.ndjson"))))
         #expect(member.journal.failure == nil)
         #expect(compacted(member).count == 1)
-        // A hole before a file that is left: the start goes by the snapshot, and removes it.
+        // Segment 2 remains, and segment 3 is missing. The snapshot covers both, so the next start removes
+        // segment 2.
         #expect(segments(member.disk).first == 2 && !member.disk.exists(.segment(3)))
-        let found = try open(member.disk).opened
-        member.check(found, "with a file left")
+        let found = try recover(member.disk).recovery
+        member.check(found, "with a remaining segment")
         let next = try Member.started(member.disk)
         #expect(!next.disk.exists(.segment(2)))
     }
 
-    @Test("a received snapshot takes the place of the log, or of its beginning if the log has such an entry")
+    @Test("an installed snapshot replaces the log, or only its beginning if the log contains the last entry")
     func installing() throws {
         let cases: [(UInt64, UInt64, Bool)] = [(60, 1, true), (50, 1, true), (50, 3, false), (90, 3, false)]
         for (index, term, holds) in cases {
@@ -128,125 +130,127 @@ struct SnapshotTests {
             member.receive(id)
             member.drain()
             #expect(member.commit == index)
-            #expect(member.persisted == member.states.count - 1)
+            #expect(member.persisted == member.logs.count - 1)
             #expect(try Journal.snapshots(in: member.disk) == [id])
             #expect(!member.disk.exists(.incoming))
             #expect(segments(member.disk).count == 1 || holds)
-            let found = try open(member.disk).opened
+            let found = try recover(member.disk).recovery
             member.check(found, "installed \(id)")
-            #expect(found.recovered.last.index == LogIndex(holds ? 60 : index))
-            // It goes on from there.
+            #expect(found.report.last.index == LogIndex(holds ? 60 : index))
+            // The log continues after the snapshot.
             member.append(3)
-            member.settle()
+            member.flush()
             var next = try Member(member.disk)
             next.follow(member)
-            member.check(next.opened, "after \(id)")
+            member.check(next.recovery, "after \(id)")
             next.drain()
-            next.check(try open(next.disk).opened, "started after \(id)")
-            #expect(next.opened.lines.count == (holds ? 63 : Int(index) + 3))
+            next.check(try recover(next.disk).recovery, "started after \(id)")
+            #expect(next.recovery.lines.count == (holds ? 63 : Int(index) + 3))
         }
     }
 
-    @Test("a transfer begins anew at offset 0; what does not follow, or comes after a full disk, is refused")
+    @Test(
+        "a transfer starts over at offset 0, and chunks that do not follow the previous one are refused"
+    )
     func transfers() throws {
         var member = try Member.started()
-        var operations: [Operation] = []
+        var operations: [DiskOperation] = []
         let long = [UInt8](repeating: 0x61, count: 5_000)
-        #expect(!member.journal.receive([Piece(long)], offset: 1, isLast: false, into: &operations))
-        #expect(member.journal.receive([Piece(long)], offset: 0, isLast: false, into: &operations))
-        #expect(!member.journal.receive([Piece(long)], offset: 4_999, isLast: false, into: &operations))
-        // Another file: shorter, and nothing of the first is left in it.
+        #expect(!member.journal.receive([ByteSlice(long)], offset: 1, isLast: false, into: &operations))
+        #expect(member.journal.receive([ByteSlice(long)], offset: 0, isLast: false, into: &operations))
+        #expect(!member.journal.receive([ByteSlice(long)], offset: 4_999, isLast: false, into: &operations))
+        // The second transfer is shorter, and its file contains nothing of the first one.
         #expect(
-            member.journal.receive([Piece(long, 0..<10)], offset: 0, isLast: true, into: &operations))
-        member.give(operations)
+            member.journal.receive([ByteSlice(long, 0..<10)], offset: 0, isLast: true, into: &operations))
+        member.enqueue(operations)
         member.drain()
         #expect(member.disk.bytes(of: .incoming) == Array(long[..<10]))
         #expect(member.completions.filter { $0 == .received(next: 10) }.count == 1)
         #expect(!member.completions.contains(.received(next: 5_000)))
         operations = []
-        #expect(member.journal.receive([Piece(long)], offset: 10, isLast: false, into: &operations))
+        #expect(member.journal.receive([ByteSlice(long)], offset: 10, isLast: false, into: &operations))
         let full = DiskFailure(reason: .full, message: "write snapshot/incoming.new")
         #expect(operations[0].action.mayFail(by: full))
-        member.give(operations)
+        member.enqueue(operations)
         member.report(member.queue.removeFirst().id, full)
         #expect(member.completions.last == .notReceived(full))
         #expect(member.journal.failure == nil)
         operations = []
-        #expect(!member.journal.receive([Piece(long)], offset: 5_010, isLast: false, into: &operations))
-        #expect(member.journal.receive([Piece(long)], offset: 0, isLast: false, into: &operations))
-        member.give(operations)
+        #expect(!member.journal.receive([ByteSlice(long)], offset: 5_010, isLast: false, into: &operations))
+        #expect(member.journal.receive([ByteSlice(long)], offset: 0, isLast: false, into: &operations))
+        member.enqueue(operations)
         member.append(1)
-        member.settle()
+        member.flush()
     }
 
-    @Test("what a start does not need any more, it removes: drafts, a part of a transfer, older snapshots")
+    @Test("a start removes drafts, incomplete transfers and older snapshots")
     func leftovers() throws {
         var member = try member()
         member.compact(to: 30)
-        member.takeSnapshot(45)
-        member.workNext()
+        member.writeSnapshot(45)
+        member.carryOutWorker()
         member.receive(EntryID(term: Term(1), index: LogIndex(70)))
         member.carryOutNext()
         #expect(try member.disk.snapshotFiles().count == 3)
         let next = try Member.started(member.disk)
-        #expect(try next.disk.snapshotFiles().map(\.file) == [.snapshot(try #require(member.name(30)))])
-        member.check(try open(next.disk).opened, "tidied")
+        #expect(try next.disk.snapshotFiles().map(\.file) == [.snapshot(try #require(member.entryID(30)))])
+        member.check(try recover(next.disk).recovery, "after the cleanup")
     }
 
-    @Test("a needed snapshot that is lost or damaged makes the node damaged; the vote is kept, no entry is")
+    @Test(
+        "without its only snapshot, a node is corrupted: it keeps its vote, but no entries"
+    )
     func lostSnapshot() throws {
         var member = try member()
         member.store(term: 7, vote: 2)
         member.drain()
         member.compact(to: 40)
-        let id = try #require(member.name(40))
-        var rotten = member.disk
-        rotten.flip(.snapshot(id), at: 500)
-        var gone = member.disk
-        gone.lose(.snapshot(id))
-        for (disk, reason) in [(rotten, Damage.Reason.snapshot), (gone, .segment)] {
-            let found = try open(disk).opened
-            #expect(found.recovered.damage?.reason == reason)
-            #expect(found.recovered.damage?.index == LogIndex(1))
-            #expect(found.recovered.hardState.vote == NodeID(2) && !found.recovered.isWiped)
-            #expect(found.lines.isEmpty && found.recovered.base == .zero)
-            // The log is discarded for good: what is written now follows nothing.
-            var next = try Member.started(disk)
-            #expect(try next.disk.snapshotFiles().isEmpty)
-            next.store(term: 8, vote: nil)
-            next.append(2)
-            next.settle()
-            let last = try open(next.disk).opened
-            #expect(last.lines == next.log && last.lines.count == 2)
-            #expect(last.recovered.damage?.reason == reason, "recorded")
-        }
+        let id = try #require(member.entryID(40))
+        var corrupted = member.disk
+        corrupted.corrupt(.snapshot(id), at: 500)
+        let found = try recover(corrupted).recovery
+        #expect(found.report.corruption?.reason == .snapshot)
+        #expect(found.report.corruption?.index == LogIndex(1))
+        #expect(found.report.hardState.vote == NodeID(2) && !found.report.hasLostData)
+        #expect(found.lines.isEmpty && found.report.base == .zero)
+        // The leader's entries replace the log. They begin at index 1.
+        var next = try Member.started(corrupted)
+        #expect(try next.disk.snapshotFiles().isEmpty)
+        next.store(term: 8, vote: nil)
+        next.append(2)
+        next.flush()
+        let last = try recover(next.disk).recovery
+        #expect(last.lines == next.log && last.lines.count == 2)
+        #expect(last.report.corruption?.reason == .snapshot, "recorded")
     }
 
-    @Test("a damaged snapshot does no harm if the log has everything, or an older one covers its beginning")
+    @Test(
+        "a corrupted snapshot is harmless if the log, or an older snapshot, has its entries"
+    )
     func spareSnapshot() throws {
         var member = try member()
         member.compact(to: 40, keepingBytes: 1 << 30)
-        let id = try #require(member.name(40))
-        member.disk.flip(.snapshot(id), at: 500)
-        var found = try open(member.disk).opened
-        #expect(found.recovered.damage == nil && found.snapshot == nil)
+        let id = try #require(member.entryID(40))
+        member.disk.corrupt(.snapshot(id), at: 500)
+        var found = try recover(member.disk).recovery
+        #expect(found.report.corruption == nil && found.snapshot == nil)
         #expect(found.lines == member.log)
 
         member = try self.member()
         member.compact(to: 40)
-        member.takeSnapshot(55)
-        while member.work.count > 0 { member.workNext() }
+        member.writeSnapshot(55)
+        while member.workerActions.count > 0 { member.carryOutWorker() }
         member.queue = []
-        member.disk.flip(.snapshot(try #require(member.name(55))), at: 500)
-        found = try open(member.disk).opened
-        #expect(found.recovered.damage == nil && found.snapshot == id)
+        member.disk.corrupt(.snapshot(try #require(member.entryID(55))), at: 500)
+        found = try recover(member.disk).recovery
+        #expect(found.report.corruption == nil && found.snapshot == id)
         member.check(found, isSnapshotLost: true, "the older one")
         let next = try Member.started(member.disk)
         #expect(try Journal.snapshots(in: next.disk) == [id])
     }
 
-    @Test("damage in what a snapshot covers is no damage")
-    func coveredDamage() throws {
+    @Test("corrupted entries that a snapshot covers are not reported as corruption")
+    func coveredCorruption() throws {
         var member = try member()
         member.compact(to: 40, keepingBytes: 1 << 30)
         let number = try #require(
@@ -258,19 +262,19 @@ struct SnapshotTests {
         for segment in 1..<number {
             for offset in [100, 4096 + 100] {
                 var disk = member.disk
-                disk.flip(.segment(segment), at: offset)
-                let found = try open(disk).opened
+                disk.corrupt(.segment(segment), at: offset)
+                let found = try recover(disk).recovery
                 member.check(found, "segment \(segment), byte \(offset)")
-                #expect(found.recovered.base.index > .zero)
+                #expect(found.report.base.index > .zero)
             }
         }
-        // Behind it, it is.
+        // Corruption after the snapshot is reported.
         var disk = member.disk
-        disk.flip(.segment(number + 1), at: 100)
-        #expect(try open(disk).opened.recovered.damage?.index.rawValue ?? 0 > 40)
+        disk.corrupt(.segment(number + 1), at: 100)
+        #expect(try recover(disk).recovery.report.corruption?.index.rawValue ?? 0 > 40)
     }
 
-    @Test("`rast log` sees all that the files hold, before the snapshot too")
+    @Test("`rast log` reads all entries in the files, also those that the snapshot covers")
     func reading() throws {
         var member = try member()
         member.compact(to: 40)

@@ -1,4 +1,4 @@
-// The bytes of commands: what is written, and that what is written is what is applied.
+// The encoding of commands, and that the store reads what the encoder writes.
 import KeyValue
 import Testing
 
@@ -18,14 +18,14 @@ struct CommandTests {
                 + #""ifMatch":[5,6],"ifNoneMatch":"*"}}"#)
     }
 
-    @Test("the default content type is left out, whether it is named or not")
+    @Test("the default content type is omitted, even if it is given")
     func defaultType() {
         let named = putCommand([UInt8]("a"), [], type: [UInt8]("application/octet-stream"))
         #expect(named == putCommand([UInt8]("a"), []))
         #expect(!text(named).contains("type"))
     }
 
-    @Test("a value that is not UTF-8, or that escapes would blow up, is base64")
+    @Test("a value is base64 if it is not UTF-8, or if escapes would take more bytes")
     func base64() {
         #expect(text(putCommand([UInt8]("a"), [0xFF])) == #"{"at":0,"put":{"key":"a","base64":"/w=="}}"#)
         #expect(text(putCommand([UInt8]("a"), [0, 0, 0])) == #"{"at":0,"put":{"key":"a","base64":"AAAA"}}"#)
@@ -50,7 +50,7 @@ struct CommandTests {
         #expect(text(noneCommand(at: 9)) == #"{"at":9,"none":true}"#)
     }
 
-    @Test("commands are appended to what is there")
+    @Test("commands are appended to the buffer")
     func appending() {
         var out = [UInt8]("before")
         Command.appendNone(at: ClusterTime(milliseconds: 1), to: &out)
@@ -62,7 +62,7 @@ struct CommandTests {
         #expect(text(out) == #"before{"at":1,"none":true}{"at":20,"put":{"key":"a","value":""}}"#)
     }
 
-    @Test("every cluster time that JSON carries exactly comes back from the log")
+    @Test("every cluster time up to 2^53−1 is decoded unchanged")
     func times() {
         for at: UInt64 in [0, 9, 10, 99, 100, 1_234_567_890, (1 << 53) - 1] {
             var store = Store()
@@ -71,14 +71,14 @@ struct CommandTests {
         }
     }
 
-    /// Keys that JSON must escape, or that look alike where bytes are not compared as bytes.
+    /// Keys that need escapes in JSON, and different keys that Unicode treats as equal.
     static let keys: [String] = [
         "a", "with space", "quote\"", "back\\slash", "nul\0inside", "\u{1}\u{1F}\u{7F}", "line\nfeed\r\t",
         "ä", "a\u{308}", "日本語", "😀", "\u{10FFFF}", "\u{FFFF}", "\u{2028}", "/", "../..",
         String(repeating: "k", count: 1_024), String(repeating: "\0", count: 1_024),
     ]
 
-    @Test("every key comes back from the log byte for byte", arguments: keys)
+    @Test("every key is decoded unchanged", arguments: keys)
     func keysRoundTrip(key: String) {
         var store = Store()
         let bytes = Array(key.utf8)
@@ -92,7 +92,7 @@ struct CommandTests {
         #expect(store.bytes == 0)
     }
 
-    @Test("every value and content type comes back from the log byte for byte")
+    @Test("every value and content type is decoded unchanged")
     func valuesRoundTrip() {
         var random = SplitMix64(seed: 11)
         var values: [[UInt8]] = [[], [0], [0xFF], Array(0...255), [0xED, 0xA0, 0x80], [0xC0, 0x80]]
@@ -114,7 +114,7 @@ struct CommandTests {
         }
     }
 
-    @Test("a value of 1 MiB comes back byte for byte", arguments: ["plain", "escaped", "binary"])
+    @Test("a value of 1 MiB is decoded unchanged", arguments: ["plain", "escaped", "binary"])
     func largeValues(kind: String) {
         var random = SplitMix64(seed: 12)
         let count = 1 << 20

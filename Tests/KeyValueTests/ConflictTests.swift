@@ -1,8 +1,8 @@
-// Two operations of a branch that write the same key: found, the first of them, and soon (Interface §2).
+// Detection of two operations in a branch that write the same key (Interface §2).
 import KeyValue
 import Testing
 
-/// As it is defined: every operation beside every one before it.
+/// The definition: compares every operation with every earlier one.
 private func firstConflict(_ steps: [Transaction.Step]) -> Int? {
     func puts(_ step: Transaction.Step) -> [UInt8]? {
         if case .put(let key, _, _, _) = step { key } else { nil }
@@ -24,7 +24,7 @@ private func firstConflict(_ steps: [Transaction.Step]) -> Int? {
 }
 
 @Test(
-    "the first operation that writes what one before it writes is found, whatever the branch",
+    "the first conflicting operation is found in random branches",
     arguments: 0..<8)
 func conflictsBesideTheirDefinition(seed: UInt64) {
     var chance = SplitMix64(seed: seed)
@@ -46,7 +46,7 @@ func conflictsBesideTheirDefinition(seed: UInt64) {
     }
 }
 
-@Test("that many deletes cover many puts of long keys costs no more than that none does")
+@Test("many deletes that cover many puts of long keys take no longer than deletes that cover none")
 func costlyConflicts() {
     let name = [UInt8](repeating: 0x61, count: 1_000)
     let puts = (0..<500).map {
@@ -58,7 +58,7 @@ func costlyConflicts() {
         return (0..<3).map { _ in ContinuousClock().measure { _ = Transaction.conflict(in: steps) } }.min()
             ?? .zero
     }
-    // It was a hundred times as much.
+    // Comparing every pair takes a hundred times as long.
     let (covering, other) = (time(prefix), time(prefix + [0x62]))
     #expect(covering < other * 6, "\(covering) and \(other)")
 }

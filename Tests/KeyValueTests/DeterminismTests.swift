@@ -1,8 +1,8 @@
-// Equal logs make equal stores, whatever bytes they hold (rules 20, 25).
+// Equal logs lead to equal stores, for any bytes (rules 20, 25).
 import KeyValue
 import Testing
 
-/// A command as a busy cluster's log might hold it.
+/// A random command, as in the log of a busy cluster.
 private func randomCommand(_ random: inout SplitMix64, at: UInt64) -> [UInt8] {
     let key = Array("key/\(random.below(200))\(random.below(9) == 0 ? "\"\n" : "")".utf8)
     let conditions: [Precondition] = [
@@ -23,14 +23,14 @@ private func randomCommand(_ random: inout SplitMix64, at: UInt64) -> [UInt8] {
 
 @Suite("Determinism")
 struct DeterminismTests {
-    @Test("two stores that apply the same commands answer alike and have one hash at every index")
+    @Test("two stores that apply the same commands give the same replies and hashes")
     func equalStores() {
         var random = SplitMix64(seed: 21)
         var a = Store()
         var b = Store()
         for step: UInt64 in 0..<5_000 {
             let command = randomCommand(&random, at: step)
-            // One of the two is copied now and then: structure in memory must not show.
+            // One store is copied now and then. Shared memory must not affect the result.
             if step % 100 == 0 {
                 let frozen = b
                 #expect(frozen.hash == a.hash)
@@ -58,7 +58,7 @@ struct DeterminismTests {
         #expect(store.hash == 16_549_628_528_789_680_783)
     }
 
-    @Test("any difference in key, value, type, numbers, time or index makes another hash")
+    @Test("any difference in key, value, type, numbers, time or index changes the hash")
     func hashSeesAll() {
         func hash(_ commands: [String], first: UInt64 = 1) -> UInt64 {
             var store = Store()
@@ -103,7 +103,7 @@ struct DeterminismTests {
     }
 
     @Test(
-        "what is no command is malformed and changes nothing but the index",
+        "bytes that are not a command are malformed, and change only the applied index",
         arguments: [
             "", " ", "null", "[]", "{}", "true", #"{"at":1}"#, #"{"none":true}"#, #"{"at":1,"none":false}"#,
             #"{"at":1,"none":null}"#, #"{"at":-1,"none":true}"#, #"{"at":1.0,"none":true}"#,
@@ -143,7 +143,7 @@ struct DeterminismTests {
         #expect(store.appliedIndex == 2)
     }
 
-    @Test("names may come in any order, spaced and escaped as JSON allows")
+    @Test("members may have any order, whitespace and escapes")
     func otherSpellings() {
         var store = Store()
         let command =
@@ -156,8 +156,8 @@ struct DeterminismTests {
         #expect(store.clusterTime == ClusterTime(milliseconds: 9))
     }
 
-    /// The second store gets a space before each command, which keeps it from the short way of usual puts.
-    @Test("random and mutated bytes never trap, and mean the same by either way through the reader")
+    /// The second store gets a space before each command, which disables the fast path for simple puts.
+    @Test("random bytes never trap, and mean the same with and without the fast path")
     func fuzz() {
         var random = SplitMix64(seed: 31)
         var a = Store()
@@ -175,7 +175,7 @@ struct DeterminismTests {
             #expect(b.apply([0x20] + command) == reply)
             if reply != .malformed { understood += 1 }
         }
-        // The mutations must reach behind the scanner, or they test nothing.
+        // Enough commands must be valid, or this tests only the scanner.
         #expect(understood > 1_000)
         #expect(a.hash == b.hash)
         #expect(a.rows() == b.rows())
@@ -202,7 +202,7 @@ struct RestoreTests {
             createdRevision: row.createdRevision, version: row.version)
     }
 
-    @Test("a store made from another's rows goes on exactly as that one")
+    @Test("a store that is restored from another's rows behaves like it")
     func goesOn() {
         var random = SplitMix64(seed: 41)
         var original = Store()
@@ -224,7 +224,7 @@ struct RestoreTests {
         }
     }
 
-    @Test("rows that no store can hold are refused")
+    @Test("invalid rows are refused")
     func refuses() {
         var original = Store()
         for key in ["a", "b", "c"] { _ = original.put(key, "x") }

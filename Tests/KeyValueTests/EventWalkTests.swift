@@ -1,4 +1,4 @@
-// One watcher's way through the history, in pieces of any size: the same events with the same marks.
+// Reading the history for a watcher, with any limits per call.
 import KeyValue
 import Testing
 
@@ -19,7 +19,7 @@ struct EventWalkTests {
         return store
     }
 
-    /// What a walk must give: ids, and whether each is the last of its revision.
+    /// The expected ids. The last event of each revision has the revision's id.
     private func expected(
         _ keys: WatchedKeys, _ store: Store, after id: EventID, through end: Revision
     ) -> [EventID] {
@@ -35,7 +35,7 @@ struct EventWalkTests {
         return found
     }
 
-    @Test("pieces of any size, stops at any event and any bound give the same as one whole walk")
+    @Test("any limits and interruptions give the same events as one complete walk")
     func pieces() {
         let store = busyStore()
         let end = Revision(store.revision.rawValue - 3)
@@ -63,7 +63,7 @@ struct EventWalkTests {
         }
     }
 
-    @Test("a walk that begins within a revision goes on in it")
+    @Test("a walk can begin within a revision")
     func within() {
         let store = busyStore()
         let keys = WatchedKeys.prefix(Array("k".utf8))
@@ -80,7 +80,7 @@ struct EventWalkTests {
         }
     }
 
-    @Test("a cursor at the end of what was looked at is not lost when that is trimmed")
+    @Test("a cursor after examined revisions stays valid when these are trimmed")
     func trimmed() {
         var store = Store()
         _ = store.apply(#"{"at":1,"settings":{"historyEvents":3,"historyBytes":1000}}"#)
@@ -95,7 +95,7 @@ struct EventWalkTests {
         #expect(store.history.holds(after: walk.cursor))
     }
 
-    @Test("which keys are watched")
+    @Test("a watch covers one key, or all keys with a prefix")
     func keys() {
         var store = Store()
         for key in ["a", "a/", "a/b", "b/a/", "é"] { _ = store.put(key, "1") }

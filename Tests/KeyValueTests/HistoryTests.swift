@@ -1,5 +1,4 @@
-// The history of a store: what is kept, in whole revisions, alike on every node, and cheap to freeze (rule
-// 24).
+// The event history: limits, whole revisions, determinism and copies (rule 24).
 import JSON
 import KeyValue
 import Testing
@@ -28,7 +27,7 @@ private struct EventRow: Equatable, CustomStringConvertible {
     var description: String { "\(kind) \(id) \(String(decoding: key, as: UTF8.self))" }
 }
 
-extension History {
+extension EventHistory {
     fileprivate func rows(after id: EventID? = nil) -> [EventRow] {
         var rows: [EventRow] = []
         forEach(after: id ?? .end(of: floor)) { event in
@@ -55,7 +54,7 @@ struct HistoryTests {
         return out
     }
 
-    @Test("puts, deletes and transactions are told in order, with their places in the revision")
+    @Test("puts, deletes and transactions become events in order, with their positions in the revision")
     func order() {
         var store = Store()
         _ = store.put("a", "1")
@@ -77,7 +76,7 @@ struct HistoryTests {
         store.history.checkInvariants()
     }
 
-    @Test("what a failed condition or a refused transaction would have done is no event")
+    @Test("failed conditions and refused transactions cause no events")
     func refused() {
         var store = Store()
         _ = store.put("a", "1")
@@ -88,7 +87,7 @@ struct HistoryTests {
         #expect(store.history.rows() == [EventRow(.put, 2, 0, "a", "1")])
     }
 
-    @Test("events go on exactly after any place, within a revision too")
+    @Test("reading can continue after any event, also within a revision")
     func after() {
         var store = Store()
         for number in 0..<1_000 {
@@ -116,7 +115,7 @@ struct HistoryTests {
         #expect(first == Array(all[..<3]))
     }
 
-    @Test("no more events are kept than the bound, and the oldest go first")
+    @Test("the number of events is limited, and the oldest are dropped first")
     func eventsBound() {
         var store = bounded(300)
         for number in 0..<1_000 {
@@ -129,7 +128,7 @@ struct HistoryTests {
         #expect(store.history.rows().last == EventRow(.put, 1_001, 0, "k999", "v"))
     }
 
-    @Test("a place is held from the floor on, and nothing before it")
+    @Test("positions from the floor on are available, and earlier ones are not")
     func holds() {
         var store = bounded(10)
         for number in 0..<50 { _ = store.put("k\(number)", "v") }
@@ -143,7 +142,7 @@ struct HistoryTests {
         #expect(!store.history.holds(after: .end(of: Revision(0))))
     }
 
-    @Test("a revision goes whole, and one that is larger than the bound stays while it is the last")
+    @Test("revisions are dropped as a whole, and the last one may exceed the limit")
     func wholeRevisions() {
         var store = bounded(5)
         let steps = (0..<8).map { #"{"put":{"key":"t\#($0)","value":"v"}}"# }.joined(separator: ",")
@@ -164,7 +163,7 @@ struct HistoryTests {
         #expect(store.history.count == 3)
     }
 
-    @Test("the bytes are bounded too, however few the events")
+    @Test("the bytes of events are limited too")
     func bytesBound() {
         var store = bounded(1_000, bytes: 10_000)
         let value = String(repeating: "v", count: 998)
@@ -174,14 +173,14 @@ struct HistoryTests {
             #expect(store.history.count == min(10, number - 9))
         }
         #expect(store.history.bytes == 10_000)
-        // One that is larger than all there may be is alone.
+        // A single event above the limit is kept alone.
         _ = store.put("large", String(repeating: "v", count: 20_000))
         #expect(store.history.count == 1)
         _ = store.delete("large")
         #expect(store.history.rows().map(\.kind) == [.delete])
     }
 
-    @Test("values that are trimmed are let go but for a small part, though their chunk is not full")
+    @Test("large values are released after trimming, although their chunk has few events")
     func lettingGo() {
         var store = bounded(10_000, bytes: 1 << 20)
         let value = String(repeating: "v", count: 100_000)
@@ -192,7 +191,7 @@ struct HistoryTests {
         store.history.checkInvariants()
     }
 
-    @Test("new bounds trim at once, are part of the state's hash, and are refused where impossible")
+    @Test("new limits apply at once, change the state hash, and are refused if invalid")
     func settings() {
         var (one, other) = (Store(), Store())
         for number in 0..<100 {
@@ -219,13 +218,13 @@ struct HistoryTests {
             #expect(one.apply(bad) == .malformed, "\(bad)")
         }
         #expect(one.settings.historyEvents == 7)
-        // Larger bounds bring nothing back.
+        // Higher limits restore nothing.
         _ = one.apply(settingsCommand(events: 100, bytes: 1_000))
         #expect(one.history.count == 7)
         one.history.checkInvariants()
     }
 
-    @Test("a frozen history stays as it is while the other goes on")
+    @Test("a copy of the history does not change with the original")
     func frozen() {
         var store = bounded(1_000)
         for number in 0..<3_000 { _ = store.put("k\(number % 50)", "\(number)") }
@@ -241,7 +240,7 @@ struct HistoryTests {
         #expect(store.history.rows().first?.id.revision == Revision(5_002))
     }
 
-    @Test("what is kept depends on the commands alone")
+    @Test("the content of the history depends only on the commands")
     func deterministic() {
         var random = SplitMix64(seed: 11)
         var (one, other) = (bounded(50, bytes: 2_000), bounded(50, bytes: 2_000))
@@ -252,7 +251,7 @@ struct HistoryTests {
                 random.next() % 4 == 0
                 ? deleteCommand(Array(key.utf8)) : putCommand(Array(key.utf8), Array(value.utf8))
             _ = one.apply(command)
-            // Freezing now and then must change nothing.
+            // Copies must not affect the result.
             let frozen = step % 7 == 0 ? other : Store()
             _ = other.apply(command)
             #expect(frozen.history.count <= 50)
@@ -275,7 +274,7 @@ struct RestoredHistoryTests {
 
     private func key(_ text: String) -> [UInt8] { Array(text.utf8) }
 
-    @Test("a put that still stands shares its record, and one that does not brings its own")
+    @Test("a current put shares the store's record, and an earlier one has its own")
     func shares() throws {
         for keepsRecords in [true, false] {
             var restoration = restoration(to: 5, after: 2, keepsRecords: keepsRecords)
@@ -286,13 +285,13 @@ struct RestoredHistoryTests {
                 key: key("a").span, value: key("old").span, contentType: Span(), revision: Revision(3),
                 createdRevision: Revision(2), version: 2)
             let new = restoration.addPut(key: key("a").span, revision: Revision(4))
-            let wasWhole = restoration.isHistoryWhole
-            let gone = restoration.addGone(.expire, key: key("b").span, revision: Revision(5))
+            let wasWhole = restoration.isHistoryComplete
+            let gone = restoration.addRemoval(.expire, key: key("b").span, revision: Revision(5))
             let tooLate = restoration.add(
                 key: key("z").span, value: Span(), contentType: Span(), revision: Revision(4),
                 createdRevision: Revision(4), version: 1)
             #expect(isAdded && old && new && gone && !tooLate)
-            let (isWhole, count) = (restoration.isHistoryWhole, restoration.eventsCount)
+            let (isWhole, count) = (restoration.isHistoryComplete, restoration.eventsCount)
             #expect(!wasWhole && isWhole && count == 3)
             let store = restoration.finish()
             guard keepsRecords else { continue }
@@ -305,18 +304,18 @@ struct RestoredHistoryTests {
         }
     }
 
-    @Test("events that no store can have are refused")
+    @Test("invalid events are refused")
     func refuses() {
         var restoration = restoration(to: 5, after: 2)
         let isAdded = restoration.add(
             key: key("a").span, value: key("x").span, contentType: Span(), revision: Revision(3),
             createdRevision: Revision(3), version: 1)
         #expect(isAdded)
-        let early = restoration.addGone(.delete, key: key("b").span, revision: Revision(2))
-        let gap = restoration.addGone(.delete, key: key("b").span, revision: Revision(4))
+        let early = restoration.addRemoval(.delete, key: key("b").span, revision: Revision(2))
+        let gap = restoration.addRemoval(.delete, key: key("b").span, revision: Revision(4))
         let absent = restoration.addPut(key: key("b").span, revision: Revision(3))
-        let unnamed = restoration.addGone(.delete, key: Span(), revision: Revision(3))
-        let noDelete = restoration.addGone(.put, key: key("b").span, revision: Revision(3))
+        let unnamed = restoration.addRemoval(.delete, key: Span(), revision: Revision(3))
+        let noDelete = restoration.addRemoval(.put, key: key("b").span, revision: Revision(3))
         #expect(!early && !gap && !absent && !unnamed && !noDelete)
         let first = restoration.addPut(key: key("a").span, revision: Revision(3))
         let other = restoration.addPut(key: key("a").span, revision: Revision(4))
@@ -324,8 +323,10 @@ struct RestoredHistoryTests {
             key: key("c").span, value: Span(), contentType: Span(), revision: Revision(4),
             createdRevision: Revision(5), version: 1)
         #expect(first && !other && !created)
-        let rest = [4, 4, 5].map { restoration.addGone(.delete, key: key("b").span, revision: Revision($0)) }
-        let beyond = restoration.addGone(.delete, key: key("b").span, revision: Revision(6))
+        let rest = [4, 4, 5].map {
+            restoration.addRemoval(.delete, key: key("b").span, revision: Revision($0))
+        }
+        let beyond = restoration.addRemoval(.delete, key: key("b").span, revision: Revision(6))
         #expect(rest == [true, true, true] && !beyond)
         restoration.finish().history.checkInvariants()
     }

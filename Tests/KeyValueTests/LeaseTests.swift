@@ -1,5 +1,4 @@
-// Leases and keys that end: never before their time by the commands' stamps, and whole (Interface §4, rule
-// 22).
+// Leases and keys that expire: not before their time, and completely (Interface §4, rule 22).
 import KeyValue
 import Testing
 
@@ -37,16 +36,17 @@ extension Store {
     fileprivate func keys() -> [String] { rows().map { String(decoding: $0.key, as: UTF8.self) } }
 }
 
-@Suite("Leases and ends")
+@Suite("Leases and TTLs")
 struct LeaseTests {
-    @Test("commands are JSON, and read back")
+    @Test("commands are JSON, and are decoded unchanged")
     func encoding() {
-        let once = Once(key: [UInt8]("K\""), request: .init(high: 0x0123_4567_89AB_CDEF, low: 1))
+        let idempotencyKey = IdempotencyKey(
+            key: [UInt8]("K\""), request: .init(high: 0x0123_4567_89AB_CDEF, low: 1))
         let at = ClusterTime(milliseconds: 5)
         let put = command {
             Command.appendPut(
                 key: [UInt8]("a").span, value: [UInt8]("x").span, contentType: Span(), precondition: .none,
-                lifetime: .ttl(milliseconds: 1_500), once: once, at: at, to: &$0)
+                lifetime: .ttl(milliseconds: 1_500), idempotencyKey: idempotencyKey, at: at, to: &$0)
         }
         #expect(
             String(decoding: put, as: UTF8.self)
@@ -61,7 +61,7 @@ struct LeaseTests {
     }
 
     @Test(
-        "what no client could have asked is malformed",
+        "values that no client can request are malformed",
         arguments: [
             #"{"at":1,"grant":{"id":"7"}}"#, #"{"at":1,"grant":{"id":"0","ttl":1000}}"#,
             #"{"at":1,"grant":{"id":"07","ttl":1000}}"#, #"{"at":1,"grant":{"ttl":999}}"#,
@@ -80,10 +80,10 @@ struct LeaseTests {
     func malformed(_ text: String) {
         var store = Store()
         #expect(store.apply(text) == .malformed)
-        #expect(store.leaseCount == 0 && store.answerCount == 0 && store.clusterTime == .zero)
+        #expect(store.leaseCount == 0 && store.storedReplyCount == 0 && store.clusterTime == .zero)
     }
 
-    @Test("a lease has the entry's index as its id, the next free one, or the one that is asked for")
+    @Test("a lease gets the requested id, or the first free one from the entry's index on")
     func ids() {
         var store = Store()
         #expect(store.grant() == .granted(lease: 1, ttlMilliseconds: 30_000))
@@ -96,7 +96,7 @@ struct LeaseTests {
         #expect(store.leaseCount == 4 && store.revision == .empty)
     }
 
-    @Test("a key goes with its lease, by the last write's word")
+    @Test("revoking a lease deletes the keys whose last write named it")
     func revoking() {
         var store = Store()
         _ = store.grant(7)
@@ -114,24 +114,24 @@ struct LeaseTests {
         #expect(store.revoke(7) == .leaseNotFound(at: nil))
         #expect(store.delete("c") == .deleted(count: 1, revision: store.revision))
         #expect(store.lease(8)?.keyCount == 0)
-        // Without keys there is no revision.
+        // Revoking a lease without keys makes no revision.
         #expect(store.revoke(8) == .revoked(lease: 8, deleted: 0, revision: store.revision))
         #expect(store.leaseCount == 0)
         store.expire(at: 999)
         #expect(store.keys() == ["b", "d"])
         store.expire(at: 1_000)
-        #expect(store.keys() == ["b"] && store.firstEnd == nil && store.bytes == 2)
+        #expect(store.keys() == ["b"] && store.nextExpiry == nil && store.bytes == 2)
     }
 
-    @Test("an end is counted from the command that is applied, however late its stamp")
+    @Test("a TTL starts when the write is applied, even if its stamp is older")
     func ends() {
         var store = Store()
         _ = store.apply(noneCommand(at: 10_000))
-        // A new leader's clock may be behind what was applied.
+        // A new leader's clock may be behind the store's cluster time.
         store.put("a", .ttl(milliseconds: 1_000), at: 4_000)
-        #expect(store.record([UInt8]("a").span)?.hold.end == ClusterTime(milliseconds: 11_000))
+        #expect(store.record([UInt8]("a").span)?.expiry.end == ClusterTime(milliseconds: 11_000))
         store.put("b", .ttl(milliseconds: 5_000), at: 10_500)
-        #expect(store.firstEnd == ClusterTime(milliseconds: 11_000))
+        #expect(store.nextExpiry == ClusterTime(milliseconds: 11_000))
         store.expire(at: 10_999)
         #expect(store.keys() == ["a", "b"])
         let revision = store.revision
@@ -144,7 +144,7 @@ struct LeaseTests {
         #expect(store.revision == last, "nothing ended, so there is no revision")
     }
 
-    @Test("one revision changes at most 10,000 keys: what is left stays whole, and is asked for again")
+    @Test("one revision changes at most 10,000 keys, and the other leases and keys expire later")
     func bounds() throws {
         var store = Store()
         for id: UInt64 in 1...3 { _ = store.grant(id) }
@@ -158,12 +158,12 @@ struct LeaseTests {
             key: [UInt8]("1/more"), value: [], contentType: [], lifetime: .lease(1))
         #expect(
             store.apply(transactionCommand(Transaction(then: [.get(key: [UInt8]("a")), more])))
-                == .leaseFull(at: Transaction.Place(isThen: true, number: 1, .put)))
+                == .leaseFull(at: Transaction.OperationPosition(isThen: true, number: 1, .put)))
         guard case .written = store.put("1/0", .lease(1)) else { throw Unexpected() }
         store.put("end", .ttl(milliseconds: 1_000))
         let revision = store.revision
         store.expire([2, 3, 1, 99], at: 5_000)
-        // 1 + 6,000, and 4,000 would be one too many; so is 10,000.
+        // 1 + 6,000 keys fit. Another 4,000 would be one too many, and so would 10,000.
         #expect(store.count == 14_000 && store.leaseCount == 2 && store.revision == revision.next)
         store.expire([3, 1], at: 5_000)
         #expect(store.count == 10_000 && store.leaseCount == 1)
@@ -176,7 +176,7 @@ struct LeaseTests {
         #expect(store.count == 0)
     }
 
-    @Test("a transaction that fails gives leases their keys back")
+    @Test("a failed transaction restores the keys of leases")
     func transactions() {
         var store = Store()
         _ = store.grant(7)
@@ -193,14 +193,14 @@ struct LeaseTests {
         let (before, revision) = (store.rows(), store.revision)
         #expect(
             store.apply(transactionCommand(Transaction(then: steps + [missing])))
-                == .leaseNotFound(at: Transaction.Place(isThen: true, number: 3, .put)))
+                == .leaseNotFound(at: Transaction.OperationPosition(isThen: true, number: 3, .put)))
         #expect(store.rows() == before && store.revision == revision)
         #expect(store.keys(of: 7) == [[UInt8]("a")] && store.keys(of: 8).isEmpty)
         #expect(store.lease(7)?.keyCount == 1 && store.lease(8)?.keyCount == 0)
-        #expect(store.firstEnd == ClusterTime(milliseconds: 9_000))
+        #expect(store.nextExpiry == ClusterTime(milliseconds: 9_000))
         _ = store.apply(transactionCommand(Transaction(then: steps)))
         #expect(store.keys(of: 7) == [[UInt8]("n")] && store.keys(of: 8) == [[UInt8]("a")])
-        #expect(store.firstEnd == nil)
+        #expect(store.nextExpiry == nil)
         let compared = Transaction(
             comparisons: [Comparison(key: [UInt8]("a"), .number(.lease, [.init(.eq, 8)]))])
         guard case .transacted(let done) = store.apply(transactionCommand(compared)) else {
@@ -210,7 +210,7 @@ struct LeaseTests {
         #expect(done.succeeded)
     }
 
-    @Test("a frozen copy keeps its leases while the store's go")
+    @Test("a copy keeps its leases when the store revokes them")
     func freezing() {
         var store = Store()
         _ = store.grant(7)

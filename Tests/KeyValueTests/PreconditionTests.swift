@@ -1,4 +1,4 @@
-// If-Match and If-None-Match as the store decides them (RFC 9110 §13.1, Interface §2).
+// If-Match and If-None-Match in the store (RFC 9110 §13.1, Interface §2).
 import KeyValue
 import Testing
 
@@ -82,7 +82,7 @@ struct PreconditionTests {
     }
 
     @Test(
-        "a tag that is no revision never matches",
+        "a tag that is not a revision never matches",
         arguments: [
             "", "0", "07", "+7", "-7", "7 ", "0x7", "abc", "9007199254740992", "99999999999999999999",
         ])
@@ -99,7 +99,7 @@ struct PreconditionTests {
         #expect(Revision(tag: Array("9007199254740991".utf8).span) == .largest)
     }
 
-    @Test("a foreign tag beside a revision leaves the revision")
+    @Test("a tag that is not a revision does not affect the other tags")
     func foreignBesideReal() {
         #expect(matching(("abc", false), ("7", false)) == Precondition(ifMatch: .one(Revision(7))))
         #expect(matching(("7", false), ("abc", false)) == Precondition(ifMatch: .one(Revision(7))))

@@ -1,4 +1,4 @@
-// Commands and records as tests write them: strings in, bytes out.
+// Commands and records for tests, from strings.
 import KeyValue
 
 extension [UInt8] {

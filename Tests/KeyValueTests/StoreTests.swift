@@ -21,7 +21,7 @@ struct StoreTests {
         #expect(store.revision == Revision(2))
     }
 
-    @Test("a write to a key that is there keeps its created revision and counts its version up")
+    @Test("a write to an existing key keeps the created revision, and increments the version")
     func overwrite() {
         var store = Store()
         _ = store.put("a", "x")
@@ -34,7 +34,7 @@ struct StoreTests {
         #expect(store.bytes == 5)
     }
 
-    @Test("a key that was deleted and written again begins anew")
+    @Test("a deleted key that is written again has a new created revision and version 1")
     func recreate() {
         var store = Store()
         _ = store.put("a", "x")
@@ -44,16 +44,13 @@ struct StoreTests {
         #expect(store.put("a", "x") == written(5, created: true, at: 5, version: 1))
     }
 
-    @Test("a write without a content type takes the old one away")
+    @Test("a write without a content type removes the old one")
     func typeIsReplaced() {
         var store = Store()
         _ = store.apply(putCommand([UInt8]("a"), [UInt8]("x"), type: [UInt8]("text/plain")))
         #expect(store.row("a")?.type == [UInt8]("text/plain"))
         _ = store.put("a", "x")
         #expect(store.row("a")?.type == [])
-        var served: [UInt8] = []
-        store.record([UInt8]("a").span)?.appendContentType(to: &served)
-        #expect(served == [UInt8]("application/octet-stream"))
     }
 
     @Test("deleting an absent key changes no revision")
@@ -64,7 +61,7 @@ struct StoreTests {
         #expect(store.revision == Revision(2))
     }
 
-    @Test("If-Match writes only while the key is at the revision, and tells the current one")
+    @Test("If-Match allows a write only at the given revision, and the refusal has the current one")
     func ifMatch() {
         var store = Store()
         let at2 = Precondition(ifMatch: .one(Revision(2)))
@@ -128,7 +125,7 @@ struct StoreTests {
         #expect(store.appliedIndex == 2)
     }
 
-    @Test("indexes may be left out, as those of the cluster's own entries are")
+    @Test("indexes may be skipped, such as those of membership entries")
     func gaps() {
         var store = Store()
         _ = store.apply(noneCommand(at: 0).span, index: 4)
@@ -146,7 +143,7 @@ struct StoreTests {
         #expect(store.row("\u{E4}")?.value == [UInt8]("one"))
     }
 
-    @Test("a frozen copy keeps everything while the store goes on")
+    @Test("a copy does not change with the store")
     func frozen() {
         var store = Store()
         for i in 0..<1_000 { _ = store.put("k\(i)", "v\(i)") }
@@ -160,7 +157,7 @@ struct StoreTests {
         #expect(store.hash != frozen.hash)
     }
 
-    @Test("the last revision there can be is not passed")
+    @Test("the maximum revision is not exceeded")
     func exhausted() {
         let restoration = Restoration(
             revision: .largest, clusterTime: .zero, appliedIndex: 1, hash: 0)

@@ -1,8 +1,8 @@
-// Random transactions and range deletes beside a naive model: a dictionary that is copied and thrown away.
+// Random transactions and range deletes, compared with a simple model: a dictionary that is copied.
 import KeyValue
 import Testing
 
-/// What the store should be: no tree, no drafts, nothing taken back.
+/// The expected content of the store.
 private struct Model {
     struct Entry: Equatable {
         var value: [UInt8]
@@ -18,7 +18,7 @@ private struct Model {
         entries.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map { ($0.key, $0.value) }
     }
 
-    /// What it answers, as text.
+    /// Applies a transaction, and returns the results as text.
     mutating func run(_ transaction: Transaction) -> String {
         let holds = transaction.comparisons.allSatisfy(holds)
         var next = self
@@ -161,7 +161,7 @@ private func steps(_ random: inout SplitMix64) -> [Transaction.Step] {
     return steps
 }
 
-@Test("random transactions do what a naive model does, and what they refuse leaves nothing behind")
+@Test("random transactions have the results of a simple model, and refused ones have no effect")
 func model() {
     var random = SplitMix64(seed: 5)
     var store = Store()
@@ -173,7 +173,7 @@ func model() {
             comparisons: (0..<random.below(3)).map { _ in comparison(&random, model.revision) },
             then: steps(&random), otherwise: steps(&random))
         var command = transactionCommand(transaction, at: UInt64(step))
-        // Now and then it fails at its end, by a second put that no node would propose.
+        // Some transactions fail at the end, because of a second put that no node would propose.
         let breaks = random.below(10) == 0
         if breaks {
             var doomed = transaction
@@ -200,7 +200,7 @@ func model() {
         #expect(rows.map(\.key) == model.sorted.map { $0.0 })
         #expect(rows.map(\.value) == model.sorted.map { $0.1.value })
         #expect(store.bytes == rows.reduce(0) { $0 + $1.key.count + $1.value.count })
-        // A range goes now and then, so that keys come anew.
+        // Delete a range now and then, so that keys are created again.
         let range = KeyRange(start: key(&random), end: random.below(2) == 0 ? key(&random) : nil)
         let doomed = rows.filter { row in
             if row.key.lexicographicallyPrecedes(range.start) { return false }

@@ -8,7 +8,7 @@ struct TransactionTests {
         String(decoding: transactionCommand(transaction, at: at), as: UTF8.self)
     }
 
-    @Test("a transaction is one JSON object, without what is empty")
+    @Test("a transaction is one JSON object without empty parts")
     func encoding() {
         #expect(text(Transaction()) == #"{"at":5,"txn":{}}"#)
         let transaction = Transaction(
@@ -38,7 +38,7 @@ struct TransactionTests {
                 == #"{"at":5,"txn":{"else":[{"get":{"key":"a"}}]}}"#)
     }
 
-    @Test("all of it is one revision, and reads see the writes before them")
+    @Test("a transaction has one revision, and reads see earlier writes")
     func nested() throws {
         var store = Store()
         _ = store.put("old", "1")
@@ -67,7 +67,7 @@ struct TransactionTests {
         #expect(store.bytes == 4)
     }
 
-    @Test("a put means the same, whether its texts stand plain, escaped or as base64")
+    @Test("a put means the same with plain, escaped and base64 strings")
     func forms() {
         let plain = #"{"key":"ab","value":"xyz","type":"t/u","ttl":5000}"#
         let others = [
@@ -95,7 +95,7 @@ struct TransactionTests {
         }
     }
 
-    @Test("without a change there is no revision; what is deleted in vain is none")
+    @Test("a transaction without a change makes no revision, even if it deletes absent keys")
     func unchanged() throws {
         var store = Store()
         _ = store.put("a", "1")
@@ -107,7 +107,7 @@ struct TransactionTests {
         }
     }
 
-    @Test("every comparison, of a key that is there and one that is not")
+    @Test("all comparisons, with present and absent keys")
     func comparisons() throws {
         var store = Store()
         _ = store.put("x", "0")
@@ -140,7 +140,7 @@ struct TransactionTests {
         }
     }
 
-    @Test("more than 10,000 keys at one revision are none, and everything is as it was before")
+    @Test("a transaction that changes more than 10,000 keys has no effect")
     func tooMany() {
         var store = Store()
         for key in 0..<10_001 { _ = store.put("k/\(key)", "v") }
@@ -149,8 +149,9 @@ struct TransactionTests {
         #expect(
             store.apply(rangeCommand(KeyRange(prefix: [UInt8]("k/")))) == .tooManyKeys(count: 10_001, at: nil)
         )
-        func place(_ number: Int, _ kind: Transaction.Place.Kind) -> Transaction.Place {
-            Transaction.Place(isThen: true, number: number, kind)
+        func place(_ number: Int, _ kind: Transaction.OperationPosition.Kind) -> Transaction.OperationPosition
+        {
+            Transaction.OperationPosition(isThen: true, number: number, kind)
         }
         #expect(
             store.transact(then: [put("new", "1"), put("other", "2"), .deleteAll(prefix: [UInt8]("k/"))])
@@ -159,7 +160,7 @@ struct TransactionTests {
             store.transact(then: [.deleteAll(prefix: [UInt8]("k/1")), .deleteAll(prefix: [UInt8]("k/"))])
                 == .tooManyKeys(count: 10_001, at: place(1, .deleteAll)))
         let nearlyAll = (1...9).map { Transaction.Step.deleteAll(prefix: Array("k/\($0)".utf8)) }
-        for (last, kind): (Transaction.Step, Transaction.Place.Kind) in [
+        for (last, kind): (Transaction.Step, Transaction.OperationPosition.Kind) in [
             (put("new", "1"), .put), (.delete(key: [UInt8]("other")), .delete),
         ] {
             #expect(
@@ -179,7 +180,7 @@ struct TransactionTests {
             store.apply(rangeCommand(.all)) == .deleted(count: 0, revision: revision.next.next))
     }
 
-    @Test("an answer beyond 16 MiB is none, and nothing was written")
+    @Test("a transaction whose response exceeds 16 MiB has no effect")
     func tooLarge() throws {
         var store = Store()
         let value = [UInt8](repeating: 0x61, count: 1 << 20)
@@ -190,16 +191,16 @@ struct TransactionTests {
         let more: [Transaction.Step] = [put("w", "2"), .list(prefix: [UInt8]("k"), limit: 16)]
         #expect(
             store.transact(then: more)
-                == .answerTooLarge(at: Transaction.Place(isThen: true, number: 1, .list)))
+                == .answerTooLarge(at: Transaction.OperationPosition(isThen: true, number: 1, .list)))
         #expect(store.rows() == rows)
         let gets = (0..<16).map { Transaction.Step.get(key: Array("k\($0)".utf8)) }
         #expect(
             store.transact(then: [put("w", "3")] + gets)
-                == .answerTooLarge(at: Transaction.Place(isThen: true, number: 16, .get)))
+                == .answerTooLarge(at: Transaction.OperationPosition(isThen: true, number: 16, .get)))
         #expect(store.rows() == rows)
     }
 
-    /// What no client can have asked changes nothing.
+    /// Commands that no client can request.
     static let unaskable: [String] = [
         #"{"at":9,"txn":[]}"#, #"{"at":9,"txn":{"if":{}}}"#, #"{"at":9,"txn":{"then":[{}]}}"#,
         #"{"at":9,"txn":{"then":[],"then":[]}}"#, #"{"at":9,"txn":{"do":[]}}"#,
@@ -244,7 +245,7 @@ struct TransactionTests {
         #expect(store.clusterTime == before.clusterTime && store.hash != before.hash)
     }
 
-    @Test("every cut of a command is malformed, and none traps")
+    @Test("every truncated command is malformed, and none traps")
     func cuts() {
         let transaction = Transaction(
             comparisons: [Comparison(key: [UInt8]("b"), .value([.init(.ge, [0xFF]), .init(.lt, [1])]))],
@@ -257,7 +258,7 @@ struct TransactionTests {
         }
     }
 
-    @Test("a put of a key that another operation of the branch writes is found, and where")
+    @Test("conflicting writes in a branch are found at the later operation")
     func conflicts() {
         let cases: [([Transaction.Step], Int?)] = [
             ([], nil), ([put("a", "1"), put("b", "1")], nil), ([put("a", "1"), put("a", "2")], 1),

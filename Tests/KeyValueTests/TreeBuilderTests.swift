@@ -1,4 +1,4 @@
-// The tree built from rows in order: whole at every count, and one that lives on like any other.
+// Trees that are built from sorted records: complete at every size, and usable like any other.
 import Glibc
 import KeyValue
 import Testing
@@ -34,7 +34,7 @@ struct TreeBuilderTests {
         #expect(next == count)
     }
 
-    @Test("it is whole after any number of records, also right where nodes become full")
+    @Test("a tree is complete for any number of records, also where nodes become full")
     func everyCount() {
         for count in 0...260 { expectWhole(count) }
         // A leaf has 63 records and there is one between two: 64 leaves fill a tree of two levels.
@@ -43,7 +43,7 @@ struct TreeBuilderTests {
 
     // (Sanitizers are slow, and other tests run beside this one.)
     @Test(
-        "three levels full, and a record more",
+        "three full levels, and one more record",
         .timeLimit(.minutes(getenv("RAST_SANITIZER") == nil ? 5 : 30)))
     func threeLevels() {
         for count in [64 * 64 * 64 - 1, 64 * 64 * 64] {
@@ -55,7 +55,7 @@ struct TreeBuilderTests {
         }
     }
 
-    @Test("it takes writes and removals like any other, and its frozen copy stays as it was")
+    @Test("a built tree can be modified, and its copies do not change")
     func livesOn() {
         var random = SplitMix64(seed: 7)
         var tree = tree(5_000)
@@ -69,7 +69,7 @@ struct TreeBuilderTests {
         #expect(frozen.count == 5_000)
     }
 
-    @Test("keys that do not rise are refused, and change nothing")
+    @Test("keys that do not increase are refused without an effect")
     func refuses() {
         var builder = TreeBuilder()
         let outcomes = [

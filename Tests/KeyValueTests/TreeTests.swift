@@ -1,4 +1,4 @@
-// The ordered tree against a sorted array: random operations from given seeds, frozen copies, ranges.
+// The ordered tree, compared with a sorted array: random operations, copies and ranges.
 import KeyValue
 import Testing
 
@@ -11,7 +11,7 @@ private func makeRecord(_ key: [UInt8], _ number: UInt64) -> Record {
         createdRevision: Revision(1), version: number)
 }
 
-/// A sorted array that does what the tree should do.
+/// A sorted array with the operations of the tree.
 private struct Model: Equatable {
     struct Row: Equatable {
         let key: [UInt8]
@@ -66,7 +66,7 @@ extension Tree {
     }
 }
 
-/// How the keys of a run look; each shape hits other ways through a node's heads and prefix.
+/// The shape of the keys in a run. Each shape exercises different cases of heads and prefixes.
 enum KeyShape: CaseIterable, Sendable {
     case short, decimal, longPrefix, zeros, mixed
 
@@ -88,7 +88,7 @@ enum KeyShape: CaseIterable, Sendable {
 
 @Suite("The ordered tree")
 struct TreeTests {
-    @Test("does what a sorted array does, whatever the keys look like", arguments: KeyShape.allCases)
+    @Test("behaves like a sorted array, for all shapes of keys", arguments: KeyShape.allCases)
     func againstModel(shape: KeyShape) {
         for seed: UInt64 in 1...4 {
             var random = SplitMix64(seed: seed)
@@ -100,7 +100,7 @@ struct TreeTests {
                 for step in 0..<operations {
                     let key = shape.key(&random)
                     if random.below(100) < removals {
-                        // Mostly keys that are there.
+                        // Usually remove an existing key.
                         let present =
                             model.rows.isEmpty ? key : model.rows[random.below(model.rows.count)].key
                         let victim = random.below(4) == 0 ? key : present
@@ -158,7 +158,7 @@ struct TreeTests {
         }
     }
 
-    @Test("a range that goes on after each page's last key gives every key once")
+    @Test("continuing after the last key of each page gives every key once")
     func pages() {
         var tree = Tree()
         for number: UInt64 in 0..<1_000 { tree.put(makeRecord(Array("k\(number)".utf8), number)) }
@@ -171,7 +171,7 @@ struct TreeTests {
         #expect(paged == tree.rows())
     }
 
-    @Test("stops where the reader stops, and passes on what it throws")
+    @Test("stops when the closure does, and rethrows its error")
     func stops() {
         struct Enough: Error {}
         var tree = Tree()
@@ -192,7 +192,7 @@ struct TreeTests {
         #expect(seen == 200)
     }
 
-    @Test("a frozen copy shares every node, and a write copies the path to its key and nothing else")
+    @Test("a copy shares all nodes, and a write copies only the path to its key")
     func freezing() {
         var random = SplitMix64(seed: 3)
         var tree = Tree()
@@ -202,7 +202,7 @@ struct TreeTests {
         let present = tree.rows(limit: 10_000)[9_999].key
         tree.put(makeRecord(present, 1))
         #expect((1...tree.depth).contains(tree.nodeCount(notSharedWith: frozen)))
-        // The path belongs to the writer now: writing there again copies nothing.
+        // The path is no longer shared, so the next write there copies nothing.
         let after = tree
         let cost = tree.nodeCount(notSharedWith: frozen)
         tree.put(makeRecord(present, 2))
@@ -230,7 +230,7 @@ struct TreeTests {
     }
 
     @Test(
-        "removing in any order leaves no slack, the right rest, and frozen copies as they were",
+        "removals in any order leave few nodes, the right records, and copies unchanged",
         arguments: Order.allCases)
     func slack(order: Order) {
         var random = SplitMix64(seed: 5)
@@ -257,7 +257,7 @@ struct TreeTests {
         #expect(full.rows() == rows)
     }
 
-    @Test("a frozen copy is read on other threads while writes go on")
+    @Test("a copy can be read on other threads during writes")
     func concurrentReaders() async {
         var tree = Tree()
         for number: UInt64 in 0..<5_000 { tree.put(makeRecord(Array("k\(number)".utf8), number)) }

@@ -1,13 +1,13 @@
-// The two byte ends of a connection: order, bounds, and what is held when nothing is under way.
+// Send and receive buffers, timers, mailboxes and addresses.
 import Glibc
 import Network
 import Testing
 
 @Suite struct ConnectionTests {
-    /// Reads everything that comes until `count` bytes are there.
+    /// Reads until `count` bytes have arrived.
     func receive(_ count: Int, from end: borrowing Descriptor, while flush: () -> Void) -> [UInt8] {
         var pool = BufferPool()
-        var inbound = Inbound()
+        var inbound = ReceiveBuffer()
         var all: [UInt8] = []
         let deadline = monotonicNanoseconds() + 10_000_000_000
         while all.count < count && monotonicNanoseconds() < deadline {
@@ -21,14 +21,14 @@ import Testing
     }
 
     @Test(
-        "small and large parts arrive in the order of appending, however little the kernel takes"
+        "sends small and large slices in order, even if the kernel accepts little at once"
     )
     func order() throws {
         let pair = try Pair.make()
-        // Whatever the machine would let it grow to.
+        // Prevent the kernel from enlarging the buffers.
         hold(64 << 10, in: SO_SNDBUF, of: pair.near.raw)
         hold(64 << 10, in: SO_RCVBUF, of: pair.far.raw)
-        var out = Outbound()
+        var out = SendBuffer()
         var expected: [UInt8] = []
         for round in 0..<40 {
             let small = [UInt8](repeating: UInt8(round), count: round * 37)
@@ -39,10 +39,9 @@ import Testing
             expected += small + large[5..<large.count - 9] + small
         }
         #expect(out.count == expected.count)
-        // More than the kernel holds: the sender is told to wait, and what it holds is bounded by what it was
-        // given.
-        let seen0 = out.flush(to: pair.near)
-        #expect(seen0 == .blocked)
+        // More than the kernel's buffers hold, so the flush blocks.
+        let result = out.flush(to: pair.near)
+        #expect(result == .blocked)
         #expect(out.count > 0 && out.count < expected.count)
         var isDone = false
         let received = receive(expected.count, from: pair.far) {
@@ -52,13 +51,13 @@ import Testing
         #expect(out.isEmpty)
     }
 
-    @Test("a buffer that several are sent stays theirs, whether it goes at once or in parts")
-    func whole() throws {
+    @Test("does not change a shared buffer, whether it is sent at once or in parts")
+    func shared() throws {
         let shared = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
         let kept = shared
         let small: [UInt8] = [1, 2, 3]
-        var out = Outbound()
-        // At once, twice: what was sent is let go of, and nothing of it is sent again.
+        var out = SendBuffer()
+        // At once, twice: sent bytes are released, and not sent again.
         let quick = try Pair.make()
         for _ in 0..<2 {
             out.append(whole: small)
@@ -66,7 +65,7 @@ import Testing
             #expect(flushed == .sent && out.isEmpty && out.bytesHeld == 0)
         }
         #expect(receive(6, from: quick.far) {} == small + small)
-        // In parts, with bytes, a part and a whole one after it.
+        // In parts, followed by copied bytes, a slice and a complete buffer.
         let slow = try Pair.make()
         hold(64 << 10, in: SO_SNDBUF, of: slow.near.raw)
         hold(64 << 10, in: SO_RCVBUF, of: slow.far.raw)
@@ -74,7 +73,7 @@ import Testing
         let first = out.flush(to: slow.near)
         #expect(first == .blocked)
         out.append(small, 0..<small.count)
-        // What follows has not made it a copy.
+        // Appending did not copy the shared buffer.
         #expect(out.bytes == small)
         out.append(shared, 10..<20_000)
         out.append(whole: small)
@@ -87,35 +86,53 @@ import Testing
         #expect(out.isEmpty && shared == kept)
     }
 
-    @Test("much of what others hold is not copied, though it comes in small pieces")
-    func pieces() throws {
+    @Test("sends a large buffer in parts, and leaves the memory of references to their owner")
+    func parts() throws {
         let pair = try Pair.make()
-        var out = Outbound()
-        let piece = (0..<1_500).map { UInt8(truncatingIfNeeded: $0) }
+        let (before, shared) = ([UInt8](repeating: 1, count: 100), [UInt8](repeating: 2, count: 40_000))
+        var out = SendBuffer()
+        out.bytes += before
+        out.append(reference: shared)
+        #expect(out.count == 40_100 && out.bytesHeld < 1_000)
+        let first = out.flush(to: pair.near, bytesMax: 10_000)
+        #expect(first == .paused && out.count == 30_100)
+        out.bytes += before
+        let second = out.flush(to: pair.near, bytesMax: 30_100)
+        #expect(second == .paused && out.count == 100 && out.bytesHeld < 1_000)
+        let last = out.flush(to: pair.near, bytesMax: 10_000)
+        #expect(last == .sent && out.bytesHeld == 0)
+        #expect(receive(40_200, from: pair.far) {} == before + shared + before)
+    }
+
+    @Test("references small slices of shared buffers if much is unsent")
+    func manySlices() throws {
+        let pair = try Pair.make()
+        var out = SendBuffer()
+        let slice = (0..<1_500).map { UInt8(truncatingIfNeeded: $0) }
         let rounds = 1_000
         for _ in 0..<rounds {
-            out.append(piece, 0..<piece.count)
+            out.append(slice, 0..<slice.count)
             #expect(out.bytes.capacity < 64 << 10)
         }
         var isDone = false
-        let received = receive(rounds * piece.count, from: pair.far) {
+        let received = receive(rounds * slice.count, from: pair.far) {
             if !isDone { isDone = out.flush(to: pair.near) == .sent }
         }
-        #expect(received == (0..<rounds).flatMap { _ in piece })
+        #expect(received == (0..<rounds).flatMap { _ in slice })
     }
 
-    @Test("a buffer that is full of unread bytes takes no more until it is read or made larger")
+    @Test("stops receiving when the buffer is full, until bytes are consumed or it is enlarged")
     func bounds() throws {
         let pair = try Pair.make()
-        var out = Outbound()
+        var out = SendBuffer()
         let sent = (0..<BufferPool.bufferBytes + 1_000).map { UInt8(truncatingIfNeeded: $0 / 3) }
         out.bytes = sent
-        let seen1 = out.flush(to: pair.near)
-        #expect(seen1 == .sent)
+        let result = out.flush(to: pair.near)
+        #expect(result == .sent)
         var pool = BufferPool()
-        var inbound = Inbound()
+        var inbound = ReceiveBuffer()
         let deadline = monotonicNanoseconds() + 5_000_000_000
-        var receipt = Receipt.nothing
+        var receipt = ReceiveResult.nothing
         while receipt != .full && monotonicNanoseconds() < deadline {
             receipt = inbound.receive(from: pair.far, pool: &pool)
         }
@@ -132,25 +149,25 @@ import Testing
         #expect(inbound.bytes.isEmpty)
     }
 
-    @Test("a beginning that rests takes only its own room, and goes on where it was")
-    func settled() throws {
+    @Test("keeps an incomplete request in a small buffer, and continues it")
+    func shrunk() throws {
         let pair = try Pair.make()
         var pool = BufferPool()
-        var inbound = Inbound()
+        var inbound = ReceiveBuffer()
         let sent = (0..<BufferPool.bufferBytes + 500).map { UInt8(truncatingIfNeeded: $0 / 3) }
         let deadline = monotonicNanoseconds() + 5_000_000_000
         var start = 0
         for end in [10, 700, 4_000, sent.count] {
-            var out = Outbound()
+            var out = SendBuffer()
             out.bytes = Array(sent[start..<end])
-            let seen = out.flush(to: pair.near)
-            #expect(seen == .sent)
+            let result = out.flush(to: pair.near)
+            #expect(result == .sent)
             while inbound.count < min(end, BufferPool.bufferBytes) && monotonicNanoseconds() < deadline {
                 _ = inbound.receive(from: pair.far, pool: &pool)
             }
-            inbound.settle(to: &pool)
+            inbound.shrinkToFit(to: &pool)
             #expect(Array(inbound.bytes[inbound.unread]) == Array(sent[..<min(end, BufferPool.bufferBytes)]))
-            // Little is cut to size; what is longer keeps its buffer.
+            // Few bytes move to a small buffer. Longer ones keep the pooled buffer.
             #expect(inbound.bytes.count == (end <= 700 ? end : BufferPool.bufferBytes))
             #expect(inbound.bytesHeld == 0)
             start = end
@@ -162,34 +179,34 @@ import Testing
         }
         #expect(Array(inbound.bytes[inbound.unread]) == sent)
         inbound.consume(inbound.count)
-        inbound.settle(to: &pool)
+        inbound.shrinkToFit(to: &pool)
         #expect(inbound.bytes.isEmpty && inbound.bytesHeld == 0)
     }
 
-    @Test("the kernel takes little for a client that does not read; the rest is here, counted")
+    @Test("limits unsent bytes in the kernel, and counts the rest")
     func unread() throws {
         let pair = try Pair.make()
-        var out = Outbound()
+        var out = SendBuffer()
         out.bytes = [UInt8](repeating: 1, count: 16 << 20)
-        let seen = out.flush(to: pair.far)
-        #expect(seen == .blocked)
-        // What is on its way is the receiver's window.
+        let result = out.flush(to: pair.far)
+        #expect(result == .blocked)
+        // The kernel holds at most the receive window.
         #expect(out.count > 8 << 20 && out.bytesHeld >= 16 << 20)
-        var small = Outbound()
+        var small = SendBuffer()
         small.bytes = [1, 2, 3]
         small.bytes.append(contentsOf: [UInt8](repeating: 9, count: 1 << 20))
-        small.takeBack(from: 3)
+        small.truncate(from: 3)
         #expect(small.bytes == [1, 2, 3] && small.bytesHeld < 4_096)
         small.clear()
         #expect(small.bytesHeld == 0)
     }
 
-    @Test("a write to a connection that the other end has reset says so and raises no signal")
+    @Test("reports a reset connection without a signal")
     func broken() throws {
         var pair = try Pair.make()
         pair.far = Descriptor(owning: -1)
-        var out = Outbound()
-        var flush = Flush.sent
+        var out = SendBuffer()
+        var flush = FlushResult.sent
         let deadline = monotonicNanoseconds() + 5_000_000_000
         while flush == .sent && monotonicNanoseconds() < deadline {
             out.bytes.append(1)
@@ -200,30 +217,30 @@ import Testing
 }
 
 @Suite struct TimersTests {
-    @Test("names come back in the order of their moments, and none before its moment")
+    @Test("returns ids in order of their times, and never early")
     func order() {
         var timers = Timers()
         var seed: UInt64 = 42
-        var moments: [UInt64] = []
+        var times: [UInt64] = []
         for _ in 0..<500 {
             seed = seed &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-            moments.append(seed >> 44)
+            times.append(seed >> 44)
             timers.set(seed >> 44, for: seed >> 44)
         }
-        moments.sort()
-        #expect(timers.next == moments.first)
-        #expect(timers.due(at: moments[0] - 1) == nil)
+        times.sort()
+        #expect(timers.next == times.first)
+        #expect(timers.due(at: times[0] - 1) == nil)
         var returned: [UInt64] = []
-        while let name = timers.due(at: moments[250]) { returned.append(name) }
-        #expect(returned == moments.filter { $0 <= moments[250] })
-        while let name = timers.due(at: .max) { returned.append(name) }
-        #expect(returned == moments)
+        while let id = timers.due(at: times[250]) { returned.append(id) }
+        #expect(returned == times.filter { $0 <= times[250] })
+        while let id = timers.due(at: .max) { returned.append(id) }
+        #expect(returned == times)
         #expect(timers.next == nil)
     }
 }
 
 @Suite struct MailboxTests {
-    @Test("what several threads put in comes out whole, and each thread's in its order")
+    @Test("keeps the order of each thread's elements")
     func threads() throws {
         let mailbox = Mailbox<Int>()
         func start(_ thread: Int) throws -> Thread {
@@ -254,7 +271,7 @@ import Testing
         }
     }
 
-    @Test("a full mailbox refuses, and a take with a deadline ends without anything")
+    @Test("refuses elements when full, and returns nothing after a deadline")
     func limits() {
         let mailbox = Mailbox<Int>(capacity: 1)
         #expect(mailbox.put(1))
@@ -273,48 +290,48 @@ import Testing
 
 @Suite struct AddressTests {
     @Test(
-        "host and port are read as people write them",
+        "parses host and port",
         arguments: [
             ("127.0.0.1:8001", "127.0.0.1:8001"), ("[::1]:80", "[::1]:80"),
             ("rast-0.rast:9", "rast-0.rast:9"),
         ])
-    func reading(text: String, expected: String) { #expect(HostPort(text)?.description == expected) }
+    func parses(text: String, expected: String) { #expect(HostPort(text)?.description == expected) }
 
     @Test(
-        "what is no host and port is refused",
+        "rejects invalid hosts and ports",
         arguments: ["", ":80", "a", "a:", "a:x", "a:65536", "::1:80", "[::1]", "a/b:1"])
-    func refusing(text: String) { #expect(HostPort(text) == nil) }
+    func rejects(text: String) { #expect(HostPort(text) == nil) }
 
-    @Test("loopback and unspecified addresses are known")
+    @Test("recognises loopback and unspecified addresses")
     func kinds() throws {
         for (ip, isLoopback, isUnspecified) in [
             ("127.0.0.1", true, false), ("127.3.2.1", true, false), ("::1", true, false),
             ("0.0.0.0", false, true),
             ("::", false, true), ("10.0.0.1", false, false), ("fe80::1", false, false),
         ] {
-            let address = try #require(Address(ip: ip, port: 7))
+            let address = try #require(SocketAddress(ip: ip, port: 7))
             #expect(address.isLoopback == isLoopback)
             #expect(address.isUnspecified == isUnspecified)
         }
-        #expect(Address(ip: "localhost", port: 1) == nil)
+        #expect(SocketAddress(ip: "localhost", port: 1) == nil)
     }
 
     @Test(
-        "a name is looked up on a thread of the resolver, and one that does not exist has no addresses")
+        "resolves names and addresses on the resolver's threads")
     func resolving() throws {
-        let answers = Mailbox<(UInt64, [Address])>()
-        let resolver = Resolver { name, addresses in answers.put((name, addresses)) }
+        let answers = Mailbox<(UInt64, [SocketAddress])>()
+        let resolver = Resolver { id, addresses in answers.put((id, addresses)) }
         #expect(resolver.ask(HostPort(host: "localhost", port: 81), for: 5))
         #expect(resolver.ask(HostPort(host: "127.0.0.1", port: 82), for: 6))
-        var all: [(UInt64, [Address])] = []
+        var all: [(UInt64, [SocketAddress])] = []
         let deadline = monotonicNanoseconds() + 20_000_000_000
         while all.count < 2 && monotonicNanoseconds() < deadline {
-            var taken: [(UInt64, [Address])] = []
+            var taken: [(UInt64, [SocketAddress])] = []
             _ = answers.take(into: &taken, until: deadline)
             all += taken
         }
         try #require(all.count == 2)
-        // Each host is looked up on a thread of its own, so either may be first.
+        // Each host has its own thread, so either can finish first.
         all.sort { $0.0 < $1.0 }
         #expect(all[0].0 == 5 && all[0].1.contains { $0.isLoopback && $0.port == 81 })
         #expect(all[1].0 == 6 && all[1].1.map(\.description) == ["127.0.0.1:82"])

@@ -1,14 +1,14 @@
-// Names to addresses: one that takes long holds up no other.
+// Lookups of different hosts are independent.
 import Network
 import Testing
 
 @Suite struct ResolverTests {
-    private struct Answered: Sendable {
-        let name: UInt64
-        let addresses: [Address]
+    private struct Lookup: Sendable {
+        let id: UInt64
+        let addresses: [SocketAddress]
     }
 
-    /// What comes within ten seconds, until there are so many.
+    /// Takes `count` elements, or those that arrive within 10 s.
     private func take<Element>(_ count: Int, from mailbox: Mailbox<Element>) -> [Element] {
         let deadline = monotonicNanoseconds() + 10_000_000_000
         var all: [Element] = []
@@ -20,44 +20,44 @@ import Testing
         return all
     }
 
-    @Test("a host that takes long holds up no other, and what is asked of it meanwhile shares one look-up")
-    func apart() throws {
-        let answers = Mailbox<Answered>()
+    @Test("does not delay other hosts for a slow one, and shares lookups of the same host")
+    func independent() throws {
+        let answers = Mailbox<Lookup>()
         let gate = Mailbox<Bool>()
-        let address = try #require(Address(ip: "127.0.0.1", port: 1))
+        let address = try #require(SocketAddress(ip: "127.0.0.1", port: 1))
         let begun = Mailbox<String>()
-        let resolver = Resolver { place in
-            begun.put(place.host)
-            if place.host == "slow" {
+        let resolver = Resolver { hostPort in
+            begun.put(hostPort.host)
+            if hostPort.host == "slow" {
                 var opened: [Bool] = []
                 _ = gate.take(into: &opened)
             }
-            return place.host == "nobody" ? [] : [address]
-        } answer: { name, addresses in
-            answers.put(Answered(name: name, addresses: addresses))
+            return hostPort.host == "nobody" ? [] : [address]
+        } callback: { id, addresses in
+            answers.put(Lookup(id: id, addresses: addresses))
         }
         #expect(resolver.ask(HostPort(host: "slow", port: 1), for: 1))
-        // The first is under way before the others are asked.
+        // Wait until the first lookup runs.
         #expect(take(1, from: begun) == ["slow"])
-        for name: UInt64 in 2...5 { #expect(resolver.ask(HostPort(host: "slow", port: 1), for: name)) }
+        for id: UInt64 in 2...5 { #expect(resolver.ask(HostPort(host: "slow", port: 1), for: id)) }
         #expect(resolver.ask(HostPort(host: "quick", port: 1), for: 6))
         #expect(resolver.ask(HostPort(host: "nobody", port: 1), for: 7))
         let first = take(2, from: answers)
-        #expect(Set(first.map(\.name)) == [6, 7])
-        for answer in first { #expect(answer.addresses == (answer.name == 7 ? [] : [address])) }
+        #expect(Set(first.map(\.id)) == [6, 7])
+        for callback in first { #expect(callback.addresses == (callback.id == 7 ? [] : [address])) }
         gate.put(true)
         gate.close()
-        #expect(Set(take(5, from: answers).map(\.name)) == [1, 2, 3, 4, 5])
+        #expect(Set(take(5, from: answers).map(\.id)) == [1, 2, 3, 4, 5])
         #expect(take(3, from: begun).sorted() == ["nobody", "quick", "slow"])
     }
 
-    @Test("more hosts than a cluster can have are refused, and known ones are not")
-    func bound() {
-        let answers = Mailbox<Answered>()
+    @Test("limits the number of hosts, but still serves known ones")
+    func limit() {
+        let answers = Mailbox<Lookup>()
         let resolver = Resolver { _ in
             []
-        } answer: { name, addresses in
-            answers.put(Answered(name: name, addresses: addresses))
+        } callback: { id, addresses in
+            answers.put(Lookup(id: id, addresses: addresses))
         }
         var refused = 0
         for number: UInt64 in 0..<100

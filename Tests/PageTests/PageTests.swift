@@ -1,4 +1,4 @@
-// The dashboard page as it is compiled in: whole, allowed by its own policy, and in need of nobody else.
+// The embedded dashboard page is complete, matches its policy, and loads nothing from elsewhere.
 import CAssets
 import Testing
 
@@ -15,7 +15,7 @@ struct PageTests {
 
     private var text: String { String(decoding: page, as: UTF8.self) }
 
-    /// What stands between `<tag>` and `</tag>`, which must be there once.
+    /// The text between `<tag>` and `</tag>`, which must appear exactly once.
     private func inside(_ tag: String) throws -> [UInt8] {
         let parts = text.split(separator: "<\(tag)>", omittingEmptySubsequences: false)
         try #require(parts.count == 2)
@@ -24,29 +24,29 @@ struct PageTests {
         return [UInt8](ends[0].utf8)
     }
 
-    @Test("the assets are whole")
-    func whole() {
+    @Test("embeds complete files")
+    func complete() {
         #expect(text.hasPrefix("<!doctype html>"))
         #expect(text.hasSuffix("</html>\n"))
-        #expect(page.count < 60 * 1_024)
+        #expect(page.count < 120 * 1_024)
         let openapi = String(decoding: Self.bytes(of: rast_asset_openapi), as: UTF8.self)
         #expect(openapi.hasPrefix("openapi: 3.1."))
         #expect(openapi.contains("\n  /kv/{key}:\n"))
     }
 
-    @Test("the policy names exactly this script and this style", arguments: ["script", "style"])
-    func policyAgrees(tag: String) throws {
+    @Test("has a policy with the hashes of this script and style", arguments: ["script", "style"])
+    func policyHashes(tag: String) throws {
         let policy = String(decoding: policy, as: UTF8.self)
         let hash = base64(sha256(try inside(tag)))
         #expect(
             policy.contains("; \(tag)-src 'sha256-\(hash)';"),
-            "the page was changed: run scripts/check-page --policy")
+            "the page has changed: run scripts/check-page --policy")
         #expect(policy.hasPrefix("default-src 'none'; connect-src 'self'; "))
         #expect(!policy.contains("unsafe"))
         #expect(policy.utf8.allSatisfy { (0x20...0x7E).contains($0) })
     }
 
-    @Test("no text can become markup or code, and nothing is fetched from elsewhere")
+    @Test("cannot turn text into markup or code, and loads nothing from elsewhere")
     func harmless() throws {
         let script = String(decoding: try inside("script"), as: UTF8.self)
         let sinks = [
@@ -54,7 +54,7 @@ struct PageTests {
             "DOMParser", "srcdoc", "createContextualFragment",
         ]
         for sink in sinks { #expect(!script.contains(sink), "\(sink)") }
-        // The only address is a name: that of SVG.
+        // The only URL is the SVG namespace.
         let elsewhere = text.split(separator: "://").dropFirst().map { $0.prefix(40) }.filter {
             !$0.hasPrefix("www.w3.org/2000/svg'")
         }
@@ -63,7 +63,7 @@ struct PageTests {
         #expect(!text.contains(" style="))
     }
 
-    @Test("the hash is SHA-256")
+    @Test("matches known SHA-256 hashes")
     func knownHash() {
         // FIPS 180-4, the examples of one and of two blocks.
         #expect(base64(sha256(Array("abc".utf8))) == "ungWv48Bz+pBQUDeXa4iI7ADYaOWF3qctBD/YfIAFa0=")

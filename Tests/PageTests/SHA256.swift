@@ -1,6 +1,6 @@
-// SHA-256 (FIPS 180-4) and base64 (RFC 4648), as a Content-Security-Policy writes hashes.
+// SHA-256 (FIPS 180-4) and base64 (RFC 4648), for the hashes in a Content-Security-Policy.
 
-/// The SHA-256 of the bytes.
+/// The SHA-256 hash of a message.
 func sha256(_ message: [UInt8]) -> [UInt8] {
     var state = squareRootFractions
     var padded = message
@@ -17,7 +17,7 @@ func sha256(_ message: [UInt8]) -> [UInt8] {
     }
 }
 
-/// One block (§6.2.2).
+/// Processes one block (§6.2.2).
 private func mix(_ block: ArraySlice<UInt8>, into state: inout [UInt32]) {
     var words: [UInt32] = []
     for start in stride(from: block.startIndex, to: block.endIndex, by: 4) {
@@ -47,22 +47,22 @@ private func rotate(_ word: UInt32, _ count: UInt32) -> UInt32 { word >> count |
 
 private let primes: [Int] = (2...311).filter { number in (2..<number).allSatisfy { number % $0 != 0 } }
 
-/// The first 32 bits of the fractions of the square roots of the first eight primes (§5.3.3).
+/// The first 32 fractional bits of the square roots of the first eight primes (§5.3.3).
 private let squareRootFractions = primes.prefix(8).map { prime in
     fraction { root in root * root <= UInt128(prime) << 64 }
 }
 
-/// The same of the cube roots of the first 64 (§4.2.2).
+/// The first 32 fractional bits of the cube roots of the first 64 primes (§4.2.2).
 private let cubeRootFractions = primes.prefix(64).map { prime in
     fraction { root in root * root * root <= UInt128(prime) << 96 }
 }
 
-/// The low 32 bits of the largest number of 36 bits for which `isEnough` holds.
-private func fraction(_ isEnough: (UInt128) -> Bool) -> UInt32 {
+/// The low 32 bits of the largest 37-bit number that satisfies `isBelow`.
+private func fraction(_ isBelow: (UInt128) -> Bool) -> UInt32 {
     var root: UInt128 = 0
     for bit in stride(from: 36, through: 0, by: -1) {
         let larger = root | UInt128(1) << UInt128(bit)
-        if isEnough(larger) { root = larger }
+        if isBelow(larger) { root = larger }
     }
     return UInt32(truncatingIfNeeded: root)
 }

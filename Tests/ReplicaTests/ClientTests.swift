@@ -1,4 +1,4 @@
-// Those who wait: each gets one answer, and it is true (rules 15 and 18).
+// Waiting clients: each gets exactly one correct response (rules 15 and 18).
 import Consensus
 import KeyValue
 import Replica
@@ -20,30 +20,30 @@ struct ClientTests {
         #expect(member.replica.store.record(key.span)?.value == Array("1".utf8))
     }
 
-    @Test("a write that takes too long is unknown, and is not answered again when it is applied")
+    @Test("a write that times out has an unknown outcome, and gets no second response when it is applied")
     func writeTimesOut() {
         var member = Member(1, of: [1, 2, 3])
         member.elect()
         member.acknowledge()
         member.put("a", "1", ticket: 1, deadline: 100)
-        member.pass(150)
+        member.advance(150)
         #expect(member.takeEffects().failure(of: 1) == .timedOut(.unknown))
         member.acknowledge()
         #expect(member.takeEffects().answers(to: 1) == [])
         #expect(member.replica.store.count == 1)
     }
 
-    @Test("a read that takes too long certainly did nothing")
+    @Test("a read that times out was certainly not applied")
     func readTimesOut() {
         var member = Member(1, of: [1, 2, 3])
         member.elect()
         member.acknowledge()
         member.read(ticket: 1, deadline: 100)
-        member.pass(150)
+        member.advance(150)
         #expect(member.takeEffects().failure(of: 1) == .timedOut(.notApplied))
     }
 
-    @Test("a read waits for a round of a majority that began after it")
+    @Test("a read waits for a majority's responses to a later round")
     func readWaitsForRound() throws {
         var member = Member(1, of: [1, 2, 3])
         member.elect()
@@ -53,8 +53,8 @@ struct ClientTests {
         let effects = member.takeEffects()
         #expect(effects.answers(to: 1) == [])
         var round: UInt64?
-        for parcel in member.replica.hasEffects ? [] : effects.parcels(to: 2, .heartbeat) {
-            if case .heartbeat(_, let sent) = try Envelope.request(.heartbeat, parcel.head.span).envelope
+        for peerRequest in member.replica.hasEffects ? [] : effects.peerRequests(to: 2, .heartbeat) {
+            if case .heartbeat(_, let sent) = try Envelope.request(.heartbeat, peerRequest.head.span).envelope
                 .message.body
             {
                 round = sent
@@ -64,23 +64,24 @@ struct ClientTests {
         if let round {
             sent = round
         } else {
-            // The first round was still under way: its answer lets the next one begin.
-            member.answered(by: 2, term: member.replica.raft.term.rawValue, .heard(round: 1))
+            // The first round is still in progress. Its response allows the next one.
+            member.response(by: 2, term: member.replica.raft.term.rawValue, .heard(round: 1))
             let next = member.takeEffects()
             #expect(next.answers(to: 1) == [])
-            let parcel = try #require(next.parcels(to: 2, .heartbeat).last)
+            let peerRequest = try #require(next.peerRequests(to: 2, .heartbeat).last)
             guard
-                case .heartbeat(_, let second) = try Envelope.request(.heartbeat, parcel.head.span).envelope
+                case .heartbeat(_, let second) = try Envelope.request(.heartbeat, peerRequest.head.span)
+                    .envelope
                     .message.body
             else { return }
             sent = second
         }
-        member.answered(by: 2, term: member.replica.raft.term.rawValue, .heard(round: sent))
+        member.response(by: 2, term: member.replica.raft.term.rawValue, .heard(round: sent))
         #expect(member.takeEffects().answers(to: 1) == ["readable"])
     }
 
     @Test(
-        "a write cut from the log stays open until another entry is committed in its place: then, not applied"
+        "a write removed from the log is reported as not applied only when another entry is committed there"
     )
     func orphan() {
         var member = Member(1, of: [1, 2, 3])
@@ -89,42 +90,42 @@ struct ClientTests {
         member.put("a", "1", ticket: 1)
         #expect(member.replica.raft.log.lastIndex == LogIndex(2))
         _ = member.takeEffects()
-        // Another leader, whose log has entries of its own from 1 on; none is committed yet.
-        member.asked(
+        // Another leader has its own entries from index 1 on. None is committed yet.
+        member.request(
             by: 2, term: term + 1, append(after: 0, of: 0, [(term + 1, 3)]),
             lines: lines(from: 1, count: 3, term: term + 1))
         #expect(member.replica.raft.log.lastIndex == LogIndex(3))
         #expect(member.takeEffects().answers(to: 1) == [])
-        member.asked(by: 2, term: term + 1, append(after: 3, of: term + 1, commit: 1))
+        member.request(by: 2, term: term + 1, append(after: 3, of: term + 1, commit: 1))
         #expect(member.takeEffects().answers(to: 1) == [])
-        member.asked(by: 2, term: term + 1, append(after: 3, of: term + 1, commit: 3))
+        member.request(by: 2, term: term + 1, append(after: 3, of: term + 1, commit: 3))
         #expect(member.takeEffects().failure(of: 1) == .timedOut(.notApplied))
         #expect(member.takeEffects().answers(to: 1) == [])
     }
 
-    @Test("a write whose entry survives its leader's fall is answered as written")
+    @Test("a write whose entry survives the deposed leader is answered as written")
     func survivor() {
         var member = Member(1, of: [1, 2, 3])
         member.elect()
         let term = member.replica.raft.term.rawValue
         member.put("a", "1", ticket: 1)
         _ = member.takeEffects()
-        member.asked(by: 2, term: term + 1, append(after: 2, of: term, commit: 2))
+        member.request(by: 2, term: term + 1, append(after: 2, of: term, commit: 2))
         #expect(member.takeEffects().answers(to: 1) == ["written"])
     }
 
-    @Test("a follower names its leader, and nobody once it has been silent for long")
+    @Test("a follower names its leader, unless that has been silent for long")
     func redirect() {
         var member = Member(1, of: [1, 2, 3])
         member.put("a", "1", ticket: 1)
         #expect(member.takeEffects().failure(of: 1) == .noLeader(.election))
-        member.pass(100)
-        member.asked(by: 2, term: 3, .heartbeat(commit: .zero, round: 1))
+        member.advance(100)
+        member.request(by: 2, term: 3, .heartbeat(commit: .zero, round: 1))
         member.put("a", "1", ticket: 2)
         #expect(member.takeEffects().failure(of: 2) == .notLeader(NodeID(2)))
         member.read(ticket: 3)
         #expect(member.takeEffects().failure(of: 3) == .notLeader(NodeID(2)))
-        member.pass(5_000)
+        member.advance(5_000)
         _ = member.takeEffects()
         member.put("a", "1", ticket: 4)
         #expect(member.takeEffects().failure(of: 4) == .noLeader(.noQuorum))
@@ -144,7 +145,7 @@ struct ClientTests {
         #expect(member.replica.store.count == 2)
     }
 
-    @Test("a closing node takes nothing new; one whose disk failed leads no more and says why")
+    @Test("a closing node refuses requests, and a node with a failed disk steps down and gives the reason")
     func closing() {
         var member = Member(1, of: [1])
         member.elect()
@@ -156,7 +157,7 @@ struct ClientTests {
         other.elect()
         other.put("a", "1", ticket: 1)
         other.replica.diskFailed()
-        other.turn()
+        other.endIteration()
         #expect(other.replica.raft.role == .follower)
         other.put("b", "1", ticket: 2)
         other.read(ticket: 3)
@@ -164,15 +165,15 @@ struct ClientTests {
         #expect(effects.failure(of: 2) == .noLeader(.diskFailed))
         #expect(effects.failure(of: 3) == .noLeader(.diskFailed))
         let key = Array("a".utf8)
-        #expect(other.replica.store.record(key.span) != nil, "local reads go on")
+        #expect(other.replica.store.record(key.span) != nil, "local reads continue")
     }
 
-    @Test("nothing is acknowledged before the disk has it")
+    @Test("entries are acknowledged only when they are durable")
     func waitsForDisk() throws {
         var member = Member(2, of: [1, 2, 3])
-        member.pass(10)
+        member.advance(10)
         member.hasQuickDisk = false
-        let exchange = member.asked(
+        let exchange = member.request(
             by: 1, term: 1, append(after: 0, of: 0, [(1, 2)]), lines: lines(from: 1, count: 2, term: 1))
         let effects = member.takeEffects()
         #expect(try effects.answer(to: exchange, .append) == nil)
@@ -180,7 +181,7 @@ struct ClientTests {
             #expect(first == LogIndex(1) && last.index == LogIndex(2))
             member.replica.persisted(write)
         }
-        member.turn()
+        member.endIteration()
         #expect(try member.takeEffects().answer(to: exchange, .append) == .appended(match: LogIndex(2)))
     }
 }

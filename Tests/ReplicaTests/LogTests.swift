@@ -1,4 +1,4 @@
-// Who holds the bytes: the cache of the log's end, what is sent of it, and what is read back from disk.
+// The log cache: entries that are written, sent to peers, and read back from disk.
 import Consensus
 import KeyValue
 import Replica
@@ -7,7 +7,7 @@ import Wire
 
 @Suite("Log cache and peers")
 struct LogTests {
-    /// A leader of three whose own entries and those of node 2 are in step; node 3 has never answered.
+    /// A leader of three members. Node 2 has all entries, and node 3 has never answered.
     private func leader(entries: Int, change: (inout Replica.Settings) -> Void = { _ in }) -> Member {
         var member = Member(1, of: [1, 2, 3], change: change)
         member.elect()
@@ -19,7 +19,7 @@ struct LogTests {
         return member
     }
 
-    @Test("the lines that are persisted and those that are sent are the same, and verify")
+    @Test("the same valid lines are written to disk and sent to peers")
     func sameBytes() throws {
         var member = Member(1, of: [1, 2, 3])
         member.elect()
@@ -28,8 +28,8 @@ struct LogTests {
         member.put("a", "1", ticket: 1)
         let effects = member.takeEffects()
         var written: [UInt8] = []
-        for case .persist(_, let pieces, _, _) in effects {
-            written += pieces.flatMap { $0.bytes[$0.range] }
+        for case .persist(_, let slices, _, _) in effects {
+            written += slices.flatMap { $0.bytes[$0.range] }
         }
         let sent = try #require(effects.appends(to: 2).last)
         #expect(sent.append.count == 1)
@@ -38,12 +38,12 @@ struct LogTests {
     }
 
     @Test("an append holds as many entries as fit, but at least one")
-    func pieces() throws {
+    func appendSizes() throws {
         for (limit, expected) in [(1, [UInt64](repeating: 1, count: 8)), (1 << 20, [8])] {
             var member = leader(entries: 7) { $0.appendBytesMax = limit }
             _ = member.takeEffects()
-            // Node 3 appears with an empty log.
-            member.answered(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
+            // Node 3 answers for the first time, with an empty log.
+            member.response(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
             let appends = try member.takeEffects().appends(to: 3)
             #expect(appends.map(\.append.count).filter { $0 > 0 } == expected)
             var next: UInt64 = 1
@@ -54,84 +54,124 @@ struct LogTests {
         }
     }
 
-    @Test("what the cache no longer has is loaded from disk, checked and sent")
+    @Test("entries that the cache no longer has are read from disk, verified and sent")
     func loads() throws {
         var member = leader(entries: 40) { $0.cacheBytesMax = 1_000 }
         _ = member.takeEffects()
-        member.answered(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
+        member.response(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
         var wanted: (after: LogIndex, through: LogIndex)?
         for case .load(let after, let through, NodeID(3)) in member.takeEffects() {
             wanted = (after, through)
         }
         let load = try #require(wanted)
         #expect(load.after == .zero && load.through >= LogIndex(40))
-        // Nothing more is asked for while the disk is read.
-        member.pass(300)
+        // No further read is requested while the disk is busy.
+        member.advance(300)
         #expect(!member.takeEffects().contains { if case .load = $0 { true } else { false } })
         let term = member.replica.raft.term.rawValue
         let bytes = lines(from: 1, count: 20, term: term)
-        let block = try Block(
+        let block = try EntryBlock(
             bytes.span, in: 0..<bytes.count, after: .zero, runs: [Message.Run(term: Term(term), count: 20)])
         member.replica.loaded([block], for: NodeID(3))
-        member.turn()
+        member.endIteration()
         let sent = try #require(member.takeEffects().appends(to: 3).first { $0.append.count > 0 })
         #expect(sent.append.after == .zero)
         #expect(sent.append.count == 20)
         #expect(sent.lines == bytes)
     }
 
+    @Test("small single writes reserve little more memory than they need")
+    func smallBlocks() {
+        var member = leader(entries: 0)
+        for size in [10, 100, 5_000, 10, 100] {
+            for at: UInt64 in 0..<3 {
+                _ = member.takeEffects()
+                member.put("key", String(repeating: "x", count: size), ticket: UInt64(size) * 10 + at)
+                for case .persist(_, let slices, _, _) in member.takeEffects() {
+                    for slice in slices {
+                        #expect(slice.bytes.capacity <= 2 * slice.bytes.count + 64, "\(size) bytes")
+                    }
+                }
+            }
+        }
+    }
+
+    /// Whether the cache has removed the first of 200 small entries, which are proposed in groups.
+    private func isTrimmed(entriesAtOnce: Int) -> Bool {
+        var member = leader(entries: 0) { $0.cacheBytesMax = 65_000 }
+        let value = [UInt8](repeating: UInt8(ascii: "x"), count: 100)
+        for at in 1...200 {
+            member.replica.put(
+                key: [UInt8](repeating: UInt8(ascii: "k"), count: 10).span, value: value.span,
+                contentType: Span(), precondition: .none, for: Ticket(UInt64(at)), until: member.later(10_000)
+            )
+            guard at % entriesAtOnce == 0 else { continue }
+            member.endIteration()
+            member.acknowledge()
+        }
+        _ = member.takeEffects()
+        member.response(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
+        return member.takeEffects().contains { if case .load = $0 { true } else { false } }
+    }
+
+    @Test("the cache's limit counts memory, of which many small blocks need more than a few large ones")
+    func cacheMemory() {
+        #expect(!isTrimmed(entriesAtOnce: 100))
+        #expect(isTrimmed(entriesAtOnce: 1))
+    }
+
     @Test("loaded entries of another history are not sent")
     func staleLoad() throws {
         var member = leader(entries: 40) { $0.cacheBytesMax = 1_000 }
-        member.answered(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
+        member.response(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
         _ = member.takeEffects()
         let bytes = lines(from: 1, count: 20, term: 1)
-        let block = try Block(
+        let block = try EntryBlock(
             bytes.span, in: 0..<bytes.count, after: .zero, runs: [Message.Run(term: Term(1), count: 20)])
         member.replica.loaded([block], for: NodeID(3))
-        member.turn()
+        member.endIteration()
         let effects = member.takeEffects()
         #expect(try effects.appends(to: 3).allSatisfy { $0.append.count == 0 })
-        #expect(effects.contains { if case .load = $0 { true } else { false } }, "it is asked for again")
+        #expect(effects.contains { if case .load = $0 { true } else { false } }, "it is requested again")
     }
 
-    @Test("what the disk fails to give is asked for again, after a rest")
+    @Test("a failed read from disk is retried after a pause")
     func failedLoad() throws {
         var member = leader(entries: 40) { $0.cacheBytesMax = 1_000 }
-        member.answered(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
+        member.response(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
         _ = member.takeEffects()
         func isWanted() -> Bool {
             member.takeEffects().contains { if case .load = $0 { true } else { false } }
         }
         for _ in 0..<3 {
             member.replica.notLoaded(for: NodeID(3))
-            member.turn()
+            member.endIteration()
             for _ in 0..<9 {
-                #expect(!isWanted(), "it is not pressed")
-                member.pass(10)
+                #expect(!isWanted(), "no retry before the pause ends")
+                member.advance(10)
             }
-            // Heard of again, as by a heartbeat's answer, it is offered what it lacks.
-            member.pass(20)
-            member.answered(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
+            // After a further response, for example to a heartbeat, the leader offers the missing entries.
+            member.advance(20)
+            member.response(by: 3, term: member.replica.raft.term.rawValue, .appended(match: .zero))
             #expect(isWanted())
         }
     }
 
-    @Test("a damaged entry that is met while reading makes the leader step down")
-    func damagedEntry() {
+    @Test("a leader that reads a corrupted entry steps down")
+    func corruptedEntry() {
         var member = leader(entries: 5)
-        member.replica.damaged(at: LogIndex(2))
-        member.turn()
+        member.replica.foundCorruption(at: LogIndex(2))
+        member.endIteration()
         #expect(member.replica.raft.role == .follower)
-        #expect(member.replica.raft.standing == .retired)
+        #expect(member.replica.raft.votingStatus == .retired)
     }
 
-    @Test("a conflict cuts the cache: the new entries are what is applied and persisted")
+    @Test("after a conflict, the new entries are applied and written to disk")
     func truncation() {
         var member = Member(1, of: [1, 2, 3])
-        member.asked(
+        member.request(
             by: 2, term: 1, append(after: 0, of: 0, [(1, 5)]), lines: lines(from: 1, count: 5, term: 1))
-        member.asked(
+        member.request(
             by: 3, term: 2, append(after: 2, of: 1, [(2, 1)], commit: 3),
             lines: lines(from: 3, count: 1, term: 2))
         #expect(member.replica.raft.log.lastIndex == LogIndex(3))
@@ -145,14 +185,14 @@ struct LogTests {
         #expect(member.replica.store.count == 3)
     }
 
-    @Test("entries that are damaged, missing or not the announced ones are refused whole")
+    @Test("an append with corrupted, missing or wrong entries is refused completely")
     func badEntries() {
         let good = lines(from: 1, count: 2, term: 1)
         var flipped = good
         flipped[good.count - 10] ^= 1
         for bad in [flipped, Array(good.dropLast(40)), good + good, lines(from: 2, count: 2, term: 1), []] {
             var member = Member(1, of: [1, 2, 3])
-            let exchange = member.asked(by: 2, term: 1, append(after: 0, of: 0, [(1, 2)]), lines: bad)
+            let exchange = member.request(by: 2, term: 1, append(after: 0, of: 0, [(1, 2)]), lines: bad)
             let effects = member.takeEffects()
             guard case .malformed = effects.refusal(of: exchange) else {
                 Issue.record("\(bad.count) bytes were not refused")
@@ -162,7 +202,7 @@ struct LogTests {
         }
     }
 
-    @Test("messages of another cluster, to another node, from a stranger or from itself are refused")
+    @Test("messages from another cluster, to another node, or from an unknown sender are refused")
     func strangers() {
         func refusal(_ cluster: ClusterID, from: UInt64, to: UInt64) -> PeerRefusal? {
             var member = Member(1, of: [1, 2, 3])
@@ -170,11 +210,11 @@ struct LogTests {
             Envelope(
                 cluster: cluster,
                 message: Message(
-                    from: NodeID(from), to: NodeID(to), boot: Boot(1), term: Term(9),
+                    from: NodeID(from), to: NodeID(to), incarnation: Incarnation(1), term: Term(9),
                     body: .heartbeat(commit: .zero, round: 1))
             ).encode(into: &bytes)
-            member.replica.asked(.heartbeat, body: bytes.span, exchange: Exchange(1))
-            member.turn()
+            member.replica.receivedRequest(.heartbeat, body: bytes.span, exchange: Exchange(1))
+            member.endIteration()
             #expect(member.replica.raft.term == Term(from == 2 && to == 1 && cluster.high == 7 ? 9 : 1))
             return member.takeEffects().refusal(of: Exchange(1))
         }

@@ -1,4 +1,4 @@
-// A member under test: its disk answers when it is told to, its peers say what the test says.
+// A member under test, whose disk and peers are controlled by the test.
 import Consensus
 import KeyValue
 import Replica
@@ -11,49 +11,50 @@ struct Member {
     var replica: Replica
     let id: NodeID
     let peers: [NodeID]
-    /// Everything it asked for and that was not taken yet.
+    /// Effects that the test has not taken yet.
     var effects: [Effect] = []
     /// Whether disk operations complete at once.
     var hasQuickDisk = true
     private var milliseconds: UInt64 = 1
     private var exchanges: UInt64 = 1_000
 
-    /// A member; `known`: it belongs to `cluster` already and has voted before.
+    /// Creates a member. With `known`, it already belongs to `cluster` and has voted.
     init(
         _ id: UInt64, of peers: [UInt64], known: Bool = true, in other: ClusterID? = nil,
         term: Term = Term(1), runs: [Message.Run] = [], store: Store = Store(),
-        snapshot: StoredSnapshot? = nil, isDamaged: Bool = false, isWiped: Bool = false, boot: UInt64 = 1,
+        snapshot: StoredSnapshot? = nil, isCorrupted: Bool = false, hasLostData: Bool = false,
+        incarnation: UInt64 = 1,
         change: (inout Replica.Settings) -> Void = { _ in }
     ) {
         self.id = NodeID(id)
         self.peers = peers.map { NodeID($0) }
         var settings = Replica.Settings(node: NodeID(id), peers: self.peers, url: Array("http://\(id)".utf8))
         change(&settings)
-        let origin = Replica.Origin(
-            boot: Boot(boot), cluster: known ? other ?? cluster : nil,
-            hard: known ? HardState(term: term, vote: nil, count: 1) : nil, snapshot: snapshot,
+        let recovered = Replica.RecoveredState(
+            incarnation: Incarnation(incarnation), cluster: known ? other ?? cluster : nil,
+            hardState: known ? HardState(term: term, vote: nil, count: 1) : nil, snapshot: snapshot,
             base: snapshot?.id ?? .zero, runs: runs, commit: LogIndex(store.appliedIndex), tail: [],
-            replay: Replay(store, marksEvery: settings.markInterval), isDamaged: isDamaged,
-            isWiped: isWiped)
-        replica = Replica(settings: settings, origin: origin, seed: id)
+            replay: Replay(store, checkpointsEvery: settings.checkpointInterval), isCorrupted: isCorrupted,
+            hasLostData: hasLostData)
+        replica = Replica(settings: settings, recovered: recovered, seed: id)
         replica.started()
     }
 
     var now: Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
     func later(_ milliseconds: UInt64) -> Instant { now + .milliseconds(milliseconds) }
 
-    /// Time passes in steps of a tick.
-    mutating func pass(_ milliseconds: UInt64) {
+    /// Lets time pass in steps of 10 ms.
+    mutating func advance(_ milliseconds: UInt64) {
         for _ in 0..<milliseconds / 10 {
             self.milliseconds += 10
             replica.tick(now)
-            turn()
+            endIteration()
         }
     }
 
-    /// Ends the turn, and lets the disk do its part if it is quick.
-    mutating func turn() {
-        replica.turnEnded()
+    /// Ends the iteration, and completes disk operations if `hasQuickDisk` is set.
+    mutating func endIteration() {
+        replica.iterationEnded()
         var taken: [Effect] = []
         replica.takeEffects(into: &taken)
         effects += taken
@@ -62,18 +63,18 @@ struct Member {
         for effect in taken {
             switch effect {
             case .persist(let write, _, _, _): replica.persisted(write)
-            case .storeVote(let hard): replica.stored(hard)
+            case .storeVote(let hardState): replica.stored(hardState)
             case .storeIdentity: replica.storedIdentity()
-            case .clearDamage: replica.clearedDamage()
+            case .clearCorruption: replica.clearedCorruption()
             case .installSnapshot(_, _, let write): replica.persisted(write)
-            case .replied, .readable, .failed, .send, .answer, .refuse, .learnURL, .load, .notice,
-                .takeSnapshot, .snapshotted, .compact, .loadPiece, .receivePiece, .openSnapshot, .release,
-                .rejoined, .storeWiped:
+            case .replied, .readable, .failed, .send, .answer, .refuse, .learnURL, .load, .report,
+                .takeSnapshot, .snapshotted, .compact, .loadChunk, .receiveChunk, .openSnapshot, .release,
+                .rejoined, .storeDataLoss, .setDataAside:
                 continue
             }
             isMore = true
         }
-        if isMore { turn() }
+        if isMore { endIteration() }
         replica.checkInvariants()
     }
 
@@ -83,61 +84,63 @@ struct Member {
         return taken
     }
 
-    // What peers say ---------------------------------------------------------------------------------------
+    // Peers -------------------------------------------------------------------------------------------------
 
-    /// A peer asks; its exchange's number is returned.
+    /// Sends a request of a peer. Returns the id of the exchange.
     @discardableResult
-    mutating func asked(
+    mutating func request(
         by peer: UInt64, term: UInt64, _ body: Message.Body, lines: [UInt8] = []
     ) -> Exchange {
         exchanges += 1
         let envelope = Envelope(
             cluster: cluster,
-            message: Message(from: NodeID(peer), to: id, boot: Boot(1), term: Term(term), body: body))
+            message: Message(
+                from: NodeID(peer), to: id, incarnation: Incarnation(1), term: Term(term), body: body))
         var bytes: [UInt8] = []
         envelope.encode(into: &bytes)
         bytes += lines
-        replica.asked(envelope.route, body: bytes.span, exchange: Exchange(exchanges))
-        turn()
+        replica.receivedRequest(envelope.route, body: bytes.span, exchange: Exchange(exchanges))
+        endIteration()
         return Exchange(exchanges)
     }
 
-    mutating func answered(by peer: UInt64, term: UInt64, _ body: Message.Body) {
+    mutating func response(by peer: UInt64, term: UInt64, _ body: Message.Body) {
         let envelope = Envelope(
             cluster: cluster,
-            message: Message(from: NodeID(peer), to: id, boot: Boot(1), term: Term(term), body: body))
+            message: Message(
+                from: NodeID(peer), to: id, incarnation: Incarnation(1), term: Term(term), body: body))
         var bytes: [UInt8] = []
         envelope.encode(into: &bytes)
-        replica.answered(by: NodeID(peer), route: envelope.route, body: bytes.span)
-        turn()
+        replica.receivedResponse(from: NodeID(peer), route: envelope.route, body: bytes.span)
+        endIteration()
     }
 
     mutating func hello(from peer: UInt64, _ hello: Hello) {
         var bytes: [UInt8] = []
         hello.encode(into: &bytes)
-        replica.answered(by: NodeID(peer), route: .hello, body: bytes.span)
-        turn()
+        replica.receivedResponse(from: NodeID(peer), route: .hello, body: bytes.span)
+        endIteration()
     }
 
-    /// Lets it win an election by the votes of node 2.
+    /// Makes this member the leader, with the votes of node 2.
     mutating func elect() {
         while replica.raft.role != .leader {
-            pass(10)
+            advance(10)
             let term = replica.raft.term.rawValue
             switch replica.raft.role {
-            case .preCandidate: answered(by: 2, term: term + 1, .preVoted(granted: true))
-            case .candidate: answered(by: 2, term: term, .voted(granted: true))
+            case .preCandidate: response(by: 2, term: term + 1, .preVoted(granted: true))
+            case .candidate: response(by: 2, term: term, .voted(granted: true))
             case .follower, .leader: continue
             }
         }
     }
 
-    /// Node 2 acknowledges everything, so that it is committed.
+    /// A peer acknowledges all entries, so that they are committed.
     mutating func acknowledge(by peer: UInt64 = 2) {
-        answered(by: peer, term: replica.raft.term.rawValue, .appended(match: replica.raft.log.lastIndex))
+        response(by: peer, term: replica.raft.term.rawValue, .appended(match: replica.raft.log.lastIndex))
     }
 
-    // What clients say -------------------------------------------------------------------------------------
+    // Clients -----------------------------------------------------------------------------------------------
 
     mutating func put(_ key: String, _ value: String, ticket: UInt64, deadline: UInt64 = 10_000) {
         let key = Array(key.utf8)
@@ -146,17 +149,17 @@ struct Member {
         replica.put(
             key: key.span, value: value.span, contentType: type.span, precondition: .none,
             for: Ticket(ticket), until: later(deadline))
-        turn()
+        endIteration()
     }
 
     mutating func read(ticket: UInt64, deadline: UInt64 = 10_000) {
         replica.read(for: Ticket(ticket), until: later(deadline))
-        turn()
+        endIteration()
     }
 }
 
 extension [Effect] {
-    /// What this ticket was told, in order.
+    /// The responses to this ticket, in order.
     func answers(to ticket: UInt64) -> [String] {
         compactMap { effect in
             switch effect {
@@ -168,27 +171,29 @@ extension [Effect] {
         }
     }
 
-    func failure(of ticket: UInt64) -> Failure? {
+    func failure(of ticket: UInt64) -> RequestFailure? {
         for case .failed(Ticket(ticket), let failure) in self { return failure }
         return nil
     }
 
-    /// The parcels to a peer.
-    func parcels(to peer: UInt64, _ route: PeerRoute) -> [Parcel] {
+    /// The requests to a peer on one route.
+    func peerRequests(to peer: UInt64, _ route: PeerRoute) -> [PeerRequest] {
         compactMap { effect in
-            if case .send(let parcel) = effect, parcel.to == NodeID(peer), parcel.route == route {
-                parcel
+            if case .send(let peerRequest) = effect, peerRequest.to == NodeID(peer),
+                peerRequest.route == route
+            {
+                peerRequest
             } else {
                 nil
             }
         }
     }
 
-    /// The appends to a peer, decoded, each with the bytes of its lines.
+    /// The decoded appends to a peer, with the bytes of their lines.
     func appends(to peer: UInt64) throws -> [(append: Message.Append, lines: [UInt8])] {
         var found: [(append: Message.Append, lines: [UInt8])] = []
-        for parcel in parcels(to: peer, .append) {
-            let bytes = parcel.head + parcel.body.flatMap { $0.bytes[$0.range] }
+        for peerRequest in peerRequests(to: peer, .append) {
+            let bytes = peerRequest.head + peerRequest.body.flatMap { $0.bytes[$0.range] }
             let (envelope, entries) = try Envelope.request(.append, bytes.span)
             guard case .append(let append) = envelope.message.body else { continue }
             found.append((append, [UInt8](bytes[entries])))
@@ -211,9 +216,9 @@ extension [Effect] {
     var storesVote: Bool { contains { if case .storeVote = $0 { true } else { false } } }
 }
 
-/// The lines of entries that put a key each, from `first` on.
+/// The lines of `count` entries from `first` on. Each puts one key.
 func lines(from first: UInt64, count: UInt64, term: UInt64) -> [UInt8] {
-    var block = Block(first: LogIndex(first))
+    var block = EntryBlock(first: LogIndex(first))
     for index in first..<first + count {
         block.begin(index: LogIndex(index), term: Term(term))
         let key = Array("k\(index)".utf8)
@@ -232,5 +237,5 @@ func append(
         Message.Append(
             after: EntryID(term: Term(term), index: LogIndex(index)),
             runs: runs.map { Message.Run(term: Term($0.term), count: $0.count) }, commit: LogIndex(commit),
-            whole: .zero))
+            recoveryIndex: .zero))
 }

@@ -1,10 +1,10 @@
-// Large answers to clients that take gzip, over real sockets: the same content as without, on the same terms.
+// Large responses with gzip over real sockets: the same content as without, with the same guarantees.
 import CZlib
 import Glibc
 import Network
 import Testing
 
-/// What one gzip member holds; nil where the bytes are anything else than exactly one.
+/// The content of one gzip member; nil if the bytes are anything but exactly one.
 func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
     var bytes = bytes
     var stream = z_stream()
@@ -34,9 +34,10 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
     private static let gzip = "Accept-Encoding: gzip\r\n"
     private static let lines = "Accept: application/x-ndjson\r\n"
 
-    /// Writes keys, by transactions of a thousand; `value` makes each one's value, of plain characters.
-    private func write(_ count: Int, to node: OneNode, _ value: (Int) -> String) throws {
-        let writer = try Caller(node.port)
+    /// Writes keys in transactions of a thousand. `value` returns a key's value, without characters to be
+    /// escaped.
+    private func write(_ count: Int, to node: TestNode, _ value: (Int) -> String) throws {
+        let writer = try TestClient(node.port)
         for start in stride(from: 0, to: count, by: 500) {
             let puts = (start..<min(start + 500, count)).map {
                 "{\"put\":{\"key\":\"c\($0 + 10_000)\",\"value\":\"\(value($0))\"}}"
@@ -46,23 +47,23 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         }
     }
 
-    private func stream(_ caller: Caller, _ fields: String, method: String = "GET") throws -> Response {
+    private func stream(_ caller: TestClient, _ fields: String, method: String = "GET") throws -> Response {
         try caller.send("\(method) /kv HTTP/1.1\r\nHost: a\r\n\(fields)\r\n")
         return method == "HEAD" ? try caller.response(isHead: true) : try caller.streamed()
     }
 
-    /// Without the fields that no two answers share.
+    /// Without the fields that differ between two responses.
     private func lasting(_ head: String) -> [Substring] {
         head.split(separator: "\r\n").filter { !$0.hasPrefix("Date: ") }
     }
 
     @Test(
-        "a list of 10,000 keys is the same with gzip and without, as a page and as a stream, and so are heads"
+        "a list of 10,000 keys is the same with and without gzip, as a page and as a stream, also for HEAD"
     )
     func tenThousand() throws {
-        let node = try OneNode()
+        let node = try TestNode()
         try write(10_000, to: node) { "value \($0)" }
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         let page = try caller.ask("GET", "/kv?limit=10000")
         let coded = try caller.ask("GET", "/kv?limit=10000", nil, Self.gzip)
         #expect(page.status == 200 && page.content.count > 1_000_000 && !page.has("Content-Encoding"))
@@ -81,7 +82,7 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         #expect(gunzipped(codedStream.content) == plain.content)
         let streamHead = try stream(caller, Self.lines + Self.gzip, method: "HEAD")
         #expect(lasting(streamHead.head) == lasting(codedStream.head))
-        // The connection goes on after each, and requests that come together are answered in order.
+        // The connection can be used again, and pipelined requests are answered in order.
         try caller.send("GET /kv?limit=5000 HTTP/1.1\r\nHost: a\r\n\(Self.gzip)\r\n")
         try caller.send("GET /kv/c10007 HTTP/1.1\r\nHost: a\r\n\r\n")
         #expect(try caller.response().has("Content-Encoding: gzip"))
@@ -89,11 +90,11 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
     }
 
     @Test(
-        "as it is: without the field, by q=0, where it is liked better, where it is short, and a key's value")
+        "not compressed: without the field, with q=0, where identity is preferred, short bodies, values")
     func asItIs() throws {
-        let node = try OneNode()
+        let node = try TestNode()
         try write(500, to: node) { _ in "aaaaaaaa" }
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         for field in ["gzip;q=0", "*;q=0", "identity, gzip;q=0.5", "br, deflate", "", "gzip;q=0, *"] {
             for target in ["/kv", "/", "/openapi.yaml", "/metrics"] {
                 let answer = try caller.ask("GET", target, nil, "Accept-Encoding: \(field)\r\n")
@@ -106,22 +107,24 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         try caller.send("GET /kv?limit=3 HTTP/1.1\r\nHost: a\r\n\(Self.lines)\(Self.gzip)\r\n")
         let shortStream = try caller.streamed()
         #expect(!shortStream.has("Content-Encoding") && shortStream.text.hasPrefix("{\"key\":"))
-        // Unless a short one is not taken as it is.
+        // If the client does not accept identity, short responses are compressed, too.
         let only = "Accept-Encoding: gzip, identity;q=0\r\n"
         let forced = try caller.ask("GET", "/kv?limit=3", nil, only)
         #expect(forced.has("Content-Encoding: gzip") && gunzipped(forced.content) == short.content)
         try caller.send("GET /kv?limit=3 HTTP/1.1\r\nHost: a\r\n\(Self.lines)\(only)\r\n")
         #expect(gunzipped(try caller.streamed().content) == shortStream.content)
-        // The tag of a value is strong, and is its revision.
+        // A value has a strong tag: its revision.
         #expect(try caller.ask("PUT", "/kv/large", [UInt8](repeating: 0x61, count: 100_000)).status == 201)
         let value = try caller.ask("GET", "/kv/large", nil, only)
-        #expect(value.content.count == 100_000 && !value.has("Content-Encoding") && !value.has("Vary"))
+        #expect(value.content.count == 100_000 && !value.has("Content-Encoding"))
+        // It varies only by whether a browser asks.
+        #expect(value.has("Vary: Accept\r\n"))
     }
 
-    @Test("so is a list of leases, and a short one goes as it is")
+    @Test("a long list of leases is compressed, a short one is not")
     func leases() throws {
-        let node = try OneNode()
-        let caller = try Caller(node.port)
+        let node = try TestNode()
+        let caller = try TestClient(node.port)
         for id in 1...300 {
             let wish = Array(#"{"ttl":"24h","id":"\#(id)"}"#.utf8)
             #expect(try caller.ask("POST", "/leases", wish).status == 201)
@@ -137,10 +140,10 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         #expect(short.status == 200 && !short.has("Content-Encoding") && short.has("Vary: Accept-Encoding"))
     }
 
-    @Test("documents and metrics are compressed, in HTTP/1.0 too")
+    @Test("documents and metrics are compressed, also in HTTP/1.0")
     func documents() throws {
-        let node = try OneNode()
-        let caller = try Caller(node.port)
+        let node = try TestNode()
+        let caller = try TestClient(node.port)
         for target in ["/", "/openapi.yaml"] {
             let plain = try caller.ask("GET", target)
             let coded = try caller.ask("GET", target, nil, Self.gzip)
@@ -156,11 +159,11 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         #expect(text.contains("\nrast_raft_is_leader 1\n"))
     }
 
-    @Test("a stream that is read slowly is one revision, whole, and takes little memory")
+    @Test("a stream that is read slowly is complete, of one revision, and takes little memory")
     func slowly() throws {
-        let node = try OneNode()
+        let node = try TestNode()
         var state: UInt64 = 1
-        // It compresses by half, no more: so it is long on the wire.
+        // The values compress by half at most, so the stream is long.
         let noise = (0..<2_000).map { _ in
             (0..<200).reduce(into: "") { text, _ in
                 state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
@@ -169,8 +172,8 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         }
         try write(2_000, to: node) { noise[$0] }
         let before = node.residentBytes
-        let writer = try Caller(node.port)
-        let reader = try Caller(node.port, receiveBufferBytes: 4_096)
+        let writer = try TestClient(node.port)
+        let reader = try TestClient(node.port, receiveBufferBytes: 4_096)
         try reader.send("GET /kv HTTP/1.1\r\nHost: a\r\n\(Self.lines)\(Self.gzip)\r\n")
         var written = 0
         let coded = try reader.streamed {
@@ -187,19 +190,19 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         #expect(node.grown(since: before) < 8 << 20)
     }
 
-    @Test("who leaves in the middle of a compressed answer leaves nothing behind")
+    @Test("a connection that closes during a compressed response leaves nothing behind")
     func abandoned() throws {
-        let node = try OneNode()
+        let node = try TestNode()
         try write(10_000, to: node) { "value \($0)" }
-        let writer = try Caller(node.port)
+        let writer = try TestClient(node.port)
         for turn in 0..<20 {
-            let reader = try Caller(node.port, receiveBufferBytes: 4_096)
+            let reader = try TestClient(node.port, receiveBufferBytes: 4_096)
             let fields = turn % 2 == 0 ? Self.lines + Self.gzip : Self.gzip
             try reader.send("GET /kv?limit=10000 HTTP/1.1\r\nHost: a\r\n\(fields)\r\n")
-            // Some leave before the answer begins, some in its middle, some have only ended their own half.
+            // Some close before the response begins, some during it, and some close only their own side.
             if turn % 4 >= 2 { #expect(try reader.response().status == 200) }
         }
-        let half = try Caller(node.port)
+        let half = try TestClient(node.port)
         try half.send("GET /kv?limit=10000 HTTP/1.1\r\nHost: a\r\n\(Self.gzip)\r\n")
         half.endSending()
         #expect(gunzipped(try half.response().content) != nil)

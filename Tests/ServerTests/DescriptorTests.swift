@@ -1,30 +1,31 @@
-// Very many connections, and no descriptors left: who is there is served, and it recovers (Interface §10).
+// Very many connections, and no free descriptors: existing clients are served, and the node recovers
+// (Interface §10).
 import Glibc
 import Network
 import Testing
 
 @Suite struct DescriptorTests {
-    @Test("10,000 connections rest, with at most 4 KiB each, and others are served at once")
+    @Test("10,000 idle connections take at most 4 KiB each, and others are served at once")
     func idle() throws {
-        // Client and server are two processes, each with the limit of its own; tests that run beside this one
-        // want some too.
+        // Client and server are two processes with a limit each. Other tests that run at the same time need
+        // some descriptors, too.
         let count = min(10_000, descriptorLimit - 4_000)
         if count < 10_000 {
             print("only \(descriptorLimit) descriptors a process: \(count) connections instead of 10,000")
         }
         try #require(count > 1_000, "ulimit -Hn allows too little to see anything")
-        let node = try OneNode(["--max-connections", "\(count + 50)", "--idle-time", "600s"])
-        #expect(try Caller(node.port).ask("PUT", "/kv/a", [1]).status == 201)
+        let node = try TestNode(["--max-connections", "\(count + 50)", "--idle-time", "600s"])
+        #expect(try TestClient(node.port).ask("PUT", "/kv/a", [1]).status == 201)
         let before = node.residentBytes
-        var resting: [Caller] = []
+        var resting: [TestClient] = []
         for _ in 0..<count {
-            let caller = try Caller(node.port)
+            let caller = try TestClient(node.port)
             #expect(try caller.ask("GET", "/kv/a").content == [1])
             resting.append(caller)
         }
         let each = node.grown(since: before) / count
         #expect(each <= 4_096, "\(each) bytes")
-        let other = try Caller(node.port)
+        let other = try TestClient(node.port)
         for _ in 0..<100 {
             #expect(try other.ask("PUT", "/kv/b", [2]).status < 300)
             #expect(try other.ask("GET", "/kv/b?consistency=local").content == [2])
@@ -35,64 +36,64 @@ import Testing
         }
     }
 
-    @Test("a low limit of descriptors leaves a reserve: probes are served, and files of the log are opened")
+    @Test("with a low limit of descriptors, probes are served and log files are opened")
     func lowLimit() throws {
-        let node = try OneNode(descriptors: 200)
+        let node = try TestNode(descriptors: 200)
         #expect(node.log.contains("only 200 files may be open here: 72 connections are served"))
         let held = try (0..<72).map { _ in
-            let caller = try Caller(node.port)
+            let caller = try TestClient(node.port)
             #expect(try caller.ask("GET", "/kv/a").status == 404)
             return caller
         }
         for _ in 0..<100 {
-            #expect(try Caller(node.port).ask("GET", "/kv/a").status == 503)
-            #expect(try Caller(node.port).ask("GET", "/readyz").status == 200)
+            #expect(try TestClient(node.port).ask("GET", "/kv/a").status == 503)
+            #expect(try TestClient(node.port).ask("GET", "/readyz").status == 200)
         }
-        // Several files of the log, each of 1 MiB.
+        // These values fill several log files of 1 MiB.
         let value = [UInt8](repeating: 1, count: 1 << 20)
         for _ in 0..<5 { #expect(try held[3].ask("PUT", "/kv/big", value).status < 300) }
         #expect(node.openDescriptors < 200)
     }
 
-    @Test("none left at all: who is connected is served, peers too; who comes is turned away; it recovers")
+    @Test("without free descriptors, clients and peers are served, new ones refused, and the node recovers")
     func exhausted() throws {
-        let cluster = try ThreeNodes()
+        let cluster = try TestCluster()
         let leader = cluster.nodes[try cluster.leader()]
-        let old = try Caller(leader.port)
+        let old = try TestClient(leader.port)
         #expect(try old.ask("PUT", "/kv/a", [1]).status == 201)
-        // The log's next file would get the descriptor that is kept for turning away.
+        // Otherwise, the log's next file would get the descriptor that is reserved for refusing connections.
         try until { leader.hasSpare }
         try leader.limitDescriptors(to: leader.openDescriptors)
-        // Numbers below the limit that were free are taken first.
-        var held: [Caller] = []
+        // The kernel uses free descriptors below the limit first.
+        var held: [TestClient] = []
         for _ in 0..<20 {
-            let caller = try Caller(leader.port)
+            let caller = try TestClient(leader.port)
             guard let answer = try? caller.ask("GET", "/livez"), answer.status == 200 else { break }
             held.append(caller)
         }
         #expect(held.count < 20)
-        for _ in 0..<300 { #expect(try Caller(leader.port).isClosed()) }
+        for _ in 0..<300 { #expect(try TestClient(leader.port).isClosed()) }
         for number in 0..<100 {
             #expect(try old.ask("PUT", "/kv/a", Array("\(number)".utf8)).status == 200)
             #expect(try old.ask("GET", "/kv/a").text == "\(number)")
         }
         #expect(leader.log.contains("out of descriptors"))
-        // Files of the log that are to come.
+        // The log needs further files.
         let value = [UInt8](repeating: 1, count: 1 << 20)
         for _ in 0..<4 { #expect(try old.ask("PUT", "/kv/big", value).status < 300) }
         try leader.limitDescriptors(to: descriptorLimit)
-        #expect(try Caller(leader.port).ask("GET", "/kv/a").text == "99")
+        #expect(try TestClient(leader.port).ask("GET", "/kv/a").text == "99")
         #expect(try old.ask("GET", "/status").text.contains("\"role\":\"leader\""))
     }
 
-    @Test("who can neither be accepted nor turned away waits at no cost, and is served when there is room")
+    @Test("a connection that can be neither accepted nor refused waits without load, and is served later")
     func stuck() throws {
-        let node = try OneNode()
-        let old = try Caller(node.port)
+        let node = try TestNode()
+        let old = try TestClient(node.port)
         #expect(try old.ask("GET", "/kv/a").status == 404)
-        // Below all that are open: not even what is closed can be had again.
+        // The limit is below all open descriptors, so closing one does not free another.
         try node.limitDescriptors(to: 3)
-        let waiting = try Caller(node.port)
+        let waiting = try TestClient(node.port)
         let before = node.processorTicks
         for _ in 0..<10 {
             #expect(try old.ask("GET", "/kv/a").status == 404)

@@ -1,10 +1,10 @@
-// openapi.yaml and the routes agree both ways: paths, methods, and which are built.
+// openapi.yaml and the routes agree: paths, methods, and which ones are implemented.
 import API
 import HTTP
 import Testing
 
 @Suite struct DocumentTests {
-    /// The methods of each path, and whether the document says that they are reserved.
+    /// The methods of each path, and whether the document marks them as reserved.
     private static func documented(_ text: String) -> [String: [String: Bool]] {
         var paths: [String: [String: Bool]] = [:]
         var path: String?
@@ -40,15 +40,15 @@ import Testing
 
     @Test("every route is documented with its methods, and every documented path is a route")
     func agreement() throws {
-        let node = try OneNode()
-        let paths = Self.documented(try Caller(node.port).ask("GET", "/openapi.yaml").text)
+        let node = try TestNode()
+        let paths = Self.documented(try TestClient(node.port).ask("GET", "/openapi.yaml").text)
         #expect(Set(paths.keys) == Set(Self.routes.map { "\($0.name)" }))
         for route in Self.routes {
             let documented = paths["\(route.name)"] ?? [:]
             for (name, method) in Self.methods {
                 #expect((documented[name] != nil) == route.takes(method), "\(name) \(route.name)")
                 guard let isReserved = documented[name] else { continue }
-                #expect(isReserved != route.isBuilt(for: method), "\(name) \(route.name)")
+                #expect(isReserved != route.isImplemented(for: method), "\(name) \(route.name)")
             }
             let path = "\(route.name)".replacing("{call}", with: "propose").replacing("{key}", with: "a")
                 .replacing("{id}", with: "7")
@@ -56,20 +56,20 @@ import Testing
         }
     }
 
-    /// Whether a text is one that the parameter may have, by the document.
-    private static func allows(_ text: String, _ parameter: YAML, _ contract: Contract) throws -> Bool {
-        guard let named = parameter["schema"] else { throw Trouble(description: "no schema") }
+    /// Whether the document allows a text for a parameter.
+    private static func allows(_ text: String, _ parameter: YAML, _ contract: APIContract) throws -> Bool {
+        guard let named = parameter["schema"] else { throw TestError(description: "no schema") }
         let schema = try contract.resolved(named)
-        guard let pattern = schema["pattern"]?.text else { throw Trouble(description: "no pattern") }
+        guard let pattern = schema["pattern"]?.text else { throw TestError(description: "no pattern") }
         let longest = schema["maxLength"]?.text.flatMap { Int($0) } ?? .max
         return try Regex(pattern).firstMatch(in: text) != nil && text.utf8.count <= longest
     }
 
-    @Test("what the document allows is what is taken: times, leases, names of writes")
+    @Test("the node accepts what the document allows: times, leases, idempotency keys")
     func values() throws {
-        let node = try OneNode()
-        let caller = try Caller(node.port)
-        let contract = try Contract(try caller.ask("GET", "/openapi.yaml").text)
+        let node = try TestNode()
+        let caller = try TestClient(node.port)
+        let contract = try APIContract(try caller.ask("GET", "/openapi.yaml").text)
         let parameters = try contract.operation("putKey").parameters
         func check(_ name: String, _ values: [String], _ status: (String) throws -> Int) throws {
             let parameter = try #require(parameters.first { $0["name"]?.text == name })

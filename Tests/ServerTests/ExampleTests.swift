@@ -1,34 +1,35 @@
-// Every example of openapi.yaml: each request is sent as it stands there, and each answer is what it says.
+// Every example of openapi.yaml: each request is sent, and each response compared with its example.
 import Foundation
 import Glibc
 import Testing
 
 @Suite struct ExampleTests {
-    /// What cannot be brought about at will in a test of seconds.
+    /// Responses that a test cannot cause reliably within seconds.
     private static let unprovoked: Set = [
-        // Ten thousand proposals under way.
+        // This needs ten thousand proposals under way.
         "getKey 429 application/problem+json",
-        // An answer within the milliseconds between a signal and the end.
+        // This needs a response within the milliseconds between a signal and the end.
         "getKey 503 application/problem+json stopping",
-        // A hand-over that meets another, one that hangs, a disk that fails in the middle of a snapshot.
+        // These need a transfer of leadership during another one, one that hangs, and a disk that fails
+        // during a snapshot.
         "transferLeadership 409 application/problem+json",
         "transferLeadership 504 application/problem+json",
         "snapshot 507 application/problem+json",
     ]
 
-    @Test("every example is sent, and answered as openapi.yaml says; and nothing lacks one")
+    @Test("every example is sent and answered as openapi.yaml says, and no example is missing")
     func examples() throws {
-        let cluster = try ThreeNodes(electionTimeout: 3_000)
-        let callers = try cluster.nodes.map { try Caller($0.port) }
-        let contract = try Contract(try callers[0].ask("GET", "/openapi.yaml").text)
+        let cluster = try TestCluster(electionTimeout: 3_000)
+        let callers = try cluster.nodes.map { try TestClient($0.port) }
+        let contract = try APIContract(try callers[0].ask("GET", "/openapi.yaml").text)
         #expect(try contract.lacking.isEmpty)
-        // The story is told by node 1.
+        // Node 1 must lead in the examples.
         if try cluster.leader() != 0 {
             let json = "Content-Type: application/json\r\n"
             _ = try callers[0].ask("POST", "/cluster/leader?redirect=no", Array("{\"id\":1}".utf8), json)
             try until { try cluster.leader() == 0 }
         }
-        let play = Play(contract: contract, caller: callers[0])
+        let play = ExamplePlayer(contract: contract, caller: callers[0])
         try keys(play)
         try lists(play)
         try transactions(play)
@@ -41,8 +42,8 @@ import Testing
         #expect(try Set(contract.unused) == Self.unprovoked)
     }
 
-    /// Revisions 2 to 9: what a key is answered with.
-    private func keys(_ play: Play) throws {
+    /// Revisions 2 to 9: responses about one key.
+    private func keys(_ play: ExamplePlayer) throws {
         try play.ask(
             "putKey", at: ["key": "@path", "ttl": "@"], with: .example("application/json", "setting"),
             gives: 201)
@@ -53,7 +54,7 @@ import Testing
         try play.ask("putKey", at: ["key": "app/a"], with: .bytes("text/plain", Array("1".utf8)), gives: 201)
         let octets = Content.example("application/octet-stream")
         try play.ask("putKey", at: ["key": "app/b", "timeout": "@"], with: octets, gives: 201)
-        // Twice, and it takes effect once.
+        // It is sent twice, and takes effect once.
         try play.ask(
             "putKey", at: ["key": "greeting", "Idempotency-Key": "@"], with: text, gives: 200, like: "")
         let again = try play.ask(
@@ -79,7 +80,7 @@ import Testing
     }
 
     /// At revision 9.
-    private func lists(_ play: Play) throws {
+    private func lists(_ play: ExamplePlayer) throws {
         try play.ask("listKeys", at: ["prefix": "@", "Accept-Encoding": "@"], gives: 200, like: "whole")
         try play.ask("listKeys", at: ["prefix": "@", "keys": "", "limit": "1"], gives: 200, like: "keys")
         try play.ask("listKeys", at: ["delimiter": "@"], gives: 200, like: "folded")
@@ -87,7 +88,7 @@ import Testing
     }
 
     /// Revisions 10 to 15.
-    private func transactions(_ play: Play) throws {
+    private func transactions(_ play: ExamplePlayer) throws {
         let logo = Content.bytes("image/x-tiny", [0xFF, 0x00, 0xFF])
         try play.ask("putKey", at: ["key": "logo"], with: logo, gives: 201)
         try play.ask("getKey", at: ["key": "logo", "format": "json"], gives: 200, like: "bytes")
@@ -107,8 +108,8 @@ import Testing
         try play.ask("deleteKeys", at: ["prefix": "many/"], gives: 422, like: "tooMany")
     }
 
-    /// What is wrong with a request.
-    private func refusals(_ play: Play, port: UInt16) throws {
+    /// Invalid requests.
+    private func refusals(_ play: ExamplePlayer, port: UInt16) throws {
         try play.ask("getKey", at: ["key": "a"], gives: 400, like: "", query: "tll=1")
         try play.ask("getKey", at: ["key": "a"], gives: 403, like: "", fields: "Origin: http://elsewhere\r\n")
         try play.ask("status", gives: 405, like: "", method: "POST")
@@ -119,15 +120,15 @@ import Testing
         )
         try play.ask("putKey", at: ["key": "a", "lease": "99"], with: text, gives: 409, like: "")
         try play.ask("putKey", at: ["key": "a"], gives: 411, like: "")
-        // Nothing can follow on these connections.
-        let large = Play(contract: play.contract, caller: try Caller(port))
+        // These connections are closed after the response.
+        let large = ExamplePlayer(contract: play.contract, caller: try TestClient(port))
         try large.ask("putKey", at: ["key": "a"], gives: 413, like: "", fields: "Content-Length: 1048577\r\n")
-        let expecting = Play(contract: play.contract, caller: try Caller(port))
+        let expecting = ExamplePlayer(contract: play.contract, caller: try TestClient(port))
         try expecting.ask(
             "putKey", at: ["key": "a"], with: text, gives: 417, like: "", fields: "Expect: a-miracle\r\n")
     }
 
-    private func leases(_ play: Play) throws {
+    private func leases(_ play: ExamplePlayer) throws {
         let own: Set = ["id", "revision"]
         let granted = try play.ask(
             "grantLease", with: .example("application/json", "any"), gives: 201, like: "", masked: own)
@@ -145,8 +146,8 @@ import Testing
         try play.ask("getLease", at: ["id": "7"], gives: 404, like: "")
     }
 
-    /// What a node says of itself.
-    private func node(_ play: Play) throws {
+    /// The status of a node.
+    private func node(_ play: ExamplePlayer) throws {
         for probe in ["livez", "healthz"] { try play.ask(probe, gives: 200, like: "", type: "text/plain") }
         try play.ask("readyz", gives: 200, like: "plain", type: "text/plain")
         try play.ask("readyz", at: ["verbose": ""], gives: 200, like: "verbose", type: "text/plain")
@@ -159,17 +160,17 @@ import Testing
         try play.ask("transferLeadership", with: leader, gives: 404, like: "")
     }
 
-    private func watches(_ play: Play, port: UInt16) throws {
-        let watcher = Play(contract: play.contract, caller: try Caller(port))
+    private func watches(_ play: ExamplePlayer, port: UInt16) throws {
+        let watcher = ExamplePlayer(contract: play.contract, caller: try TestClient(port))
         try watcher.events(["prefix": "@", "since": "8"], accept: "text/event-stream")
-        let lines = Play(contract: play.contract, caller: try Caller(port))
+        let lines = ExamplePlayer(contract: play.contract, caller: try TestClient(port))
         try lines.events(["key": "owner", "since": "10"], accept: "application/x-ndjson", skipping: 1)
     }
 
-    /// A cluster of one, which keeps one event, and one whose disk is full from the beginning.
-    private func alone(_ contract: Contract) throws {
-        let node = try OneNode(["--history-events", "1"])
-        let play = Play(contract: contract, caller: try Caller(node.port))
+    /// A cluster of one node that keeps one event, and one whose disk is full from the beginning.
+    private func alone(_ contract: APIContract) throws {
+        let node = try TestNode(["--history-events", "1"])
+        let play = ExamplePlayer(contract: contract, caller: try TestClient(node.port))
         try play.ask(
             "peerCall", at: ["call": "hello"], with: .example("application/json", "hello"), gives: 200,
             like: "hello")
@@ -179,26 +180,30 @@ import Testing
         for _ in 0..<3 { _ = try play.caller.ask("PUT", "/kv/a", [0x61]) }
         try play.ask("watch", at: ["since": "1", "timeout": "1s"], gives: 410, like: "", masked: ["oldest"])
         // More than any disk has.
-        let full = try OneNode(["--disk-reserve", "1099511627776"])
-        let writer = Play(contract: contract, caller: try Caller(full.port))
+        let full = try TestNode(["--disk-reserve", "1099511627776"])
+        let writer = ExamplePlayer(contract: contract, caller: try TestClient(full.port))
         try until { try writer.caller.ask("PUT", "/kv/a", [0x61]).status == 507 }
         try writer.ask("putKey", at: ["key": "a"], with: .bytes("text/plain", [0x61]), gives: 507, like: "")
     }
 
-    /// What is answered by those who do not lead, and by one whom the others have left.
-    private func losses(_ contract: Contract, _ cluster: ThreeNodes, _ callers: [Caller]) throws {
+    /// Responses of nodes that do not lead, and of one without a quorum.
+    private func losses(_ contract: APIContract, _ cluster: TestCluster, _ callers: [TestClient]) throws {
         let (first, second) = (
-            Play(contract: contract, caller: callers[0]), Play(contract: contract, caller: callers[1])
+            ExamplePlayer(contract: contract, caller: callers[0]),
+            ExamplePlayer(contract: contract, caller: callers[1])
         )
         _ = cluster.nodes[2].end(SIGKILL)
         try until { try callers[0].ask("GET", "/status").text.contains("\"healthy\":false") }
-        let own: Set = ["id", "revision", "keys", "bytes", "leases", "watchers", "snapshotBytes"]
+        let own: Set = [
+            "id", "revision", "keys", "bytes", "leases", "watchers", "memoryBytes", "maxBytes",
+            "snapshotBytes",
+        ]
         try first.ask("status", gives: 200, like: "", masked: own)
         try first.ask("transferLeadership", with: .example("application/json"), gives: 200, like: "")
         try until { try callers[1].ask("GET", "/status").text.contains("\"role\":\"leader\"") }
         try first.ask("getKey", at: ["key": "a"], gives: 307, like: "")
         _ = cluster.nodes[0].end(SIGKILL)
-        // It leads until it has missed the others for an election timeout.
+        // It leads until it has not heard the others for an election timeout.
         try second.ask("getKey", at: ["key": "a", "timeout": "50ms"], gives: 504, like: "")
         let text = Content.bytes("text/plain", [0x61])
         try second.ask("putKey", at: ["key": "a", "timeout": "50ms"], with: text, gives: 504, like: "")

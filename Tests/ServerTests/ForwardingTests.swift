@@ -1,15 +1,15 @@
-// Three nodes: what a follower does itself, what it sends on, and what it says when it cannot (Interface §5).
+// Three nodes: what a follower does itself, what it forwards, and its response if it cannot (Interface §5).
 import Glibc
 import Network
 import Testing
 
 @Suite struct ForwardingTests {
-    let cluster: ThreeNodes
-    let leader: OneNode
-    let follower: OneNode
-    let other: OneNode
+    let cluster: TestCluster
+    let leader: TestNode
+    let follower: TestNode
+    let other: TestNode
     init() throws {
-        cluster = try ThreeNodes()
+        cluster = try TestCluster()
         let place = try cluster.leader()
         leader = cluster.nodes[place]
         follower = cluster.nodes[(place + 1) % 3]
@@ -17,9 +17,9 @@ import Testing
     }
 
     @Test(
-        "a follower redirects, and with redirect=no or credentials it asks the leader in the client's stead")
+        "a follower redirects; with redirect=no or credentials it forwards to the leader")
     func writes() throws {
-        let caller = try Caller(follower.port)
+        let caller = try TestClient(follower.port)
         let redirected = try caller.ask("PUT", "/kv/a?timeout=2s", [1])
         #expect(redirected.status == 307)
         #expect(redirected.has("Location: http://127.0.0.1:\(leader.port)/kv/a?timeout=2s"))
@@ -28,7 +28,9 @@ import Testing
         #expect(put.status == 201 && put.has("ETag: \"2\"") && put.has("Date: "))
         #expect(put.text == "{\"key\":\"a\",\"revision\":2,\"createdRevision\":2,\"version\":1}\n")
         #expect(put.head.components("Rast-Node: ") == 1)
-        let ids = try [follower, leader].map { try Caller($0.port).ask("GET", "/livez").field("Rast-Node") }
+        let ids = try [follower, leader].map {
+            try TestClient($0.port).ask("GET", "/livez").field("Rast-Node")
+        }
         #expect(put.field("Rast-Node") == ids[0] && ids[0] != ids[1])
         let credentials = "Authorization: Bearer x\r\n"
         #expect(
@@ -46,9 +48,9 @@ import Testing
         #expect(try caller.ask("GET", "/kv/a", nil, credentials).status == 404)
     }
 
-    @Test("large values, chunked ones and keys with escapes arrive whole at the leader")
+    @Test("large values, chunked ones and keys with escapes reach the leader completely")
     func contents() throws {
-        let caller = try Caller(follower.port)
+        let caller = try TestClient(follower.port)
         let value = (0..<1 << 20).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
         #expect(try caller.ask("PUT", "/kv/big?redirect=no", value).status == 201)
         try caller.send(
@@ -60,15 +62,15 @@ import Testing
         #expect(try caller.response().status == 100)
         try caller.send("ok")
         #expect(try caller.response().status == 201)
-        let reader = try Caller(other.port)
+        let reader = try TestClient(other.port)
         #expect(try reader.ask("GET", "/kv/big?redirect=no").content == value)
         #expect(try reader.ask("GET", "/kv/x/y%20z?redirect=no").text == "abcdefg")
         #expect(try reader.ask("GET", "/kv/e?redirect=no").text == "ok")
     }
 
-    @Test("what is sent on keeps the order of its connection, and a read behind a write sees it")
+    @Test("forwarded requests keep the order of their connection, and a read after a write sees it")
     func order() throws {
-        let caller = try Caller(follower.port)
+        let caller = try TestClient(follower.port)
         var requests = ""
         for number in 100..<300 {
             requests += "PUT /kv/n?redirect=no HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\n\(number)"
@@ -81,10 +83,10 @@ import Testing
         }
     }
 
-    @Test("a follower's linearizable read sees every write that was acknowledged, wherever that was")
+    @Test("a follower's linearizable read sees every acknowledged write of any node")
     func followerReads() throws {
-        let writers = [try Caller(leader.port), try Caller(other.port)]
-        let reader = try Caller(follower.port)
+        let writers = [try TestClient(leader.port), try TestClient(other.port)]
+        let reader = try TestClient(follower.port)
         for number in 0..<100 {
             let put = try writers[number % 2].ask("PUT", "/kv/r?redirect=no", Array("\(number)".utf8))
             #expect(put.status == (number == 0 ? 201 : 200))
@@ -98,10 +100,10 @@ import Testing
         #expect(try reader.ask("GET", "/kv/r?redirect=no").status == 200)
     }
 
-    @Test("leadership goes where it is asked to, through any node, and the members say so")
+    @Test("leadership is transferred to the given member, through any node, and the members show it")
     func transfer() throws {
-        let caller = try Caller(follower.port)
-        let id = try #require(Int(try Caller(other.port).ask("GET", "/livez").field("Rast-Node") ?? ""))
+        let caller = try TestClient(follower.port)
+        let id = try #require(Int(try TestClient(other.port).ask("GET", "/livez").field("Rast-Node") ?? ""))
         #expect(try caller.ask("POST", "/cluster/leader", []).status == 307)
         #expect(try caller.ask("POST", "/cluster/leader?redirect=no", Array("{\"id\":9}".utf8)).status == 404)
         #expect(
@@ -109,24 +111,24 @@ import Testing
         let done = try caller.ask("POST", "/cluster/leader?redirect=no", Array("{\"id\":\(id)}".utf8))
         #expect(done.status == 200 && done.text.hasPrefix("{\"members\":[{\"id\":1,"))
         #expect(try cluster.leader() == id - 1)
-        let same = try Caller(other.port).ask("POST", "/cluster/leader", Array("{\"id\":\(id)}".utf8))
+        let same = try TestClient(other.port).ask("POST", "/cluster/leader", Array("{\"id\":\(id)}".utf8))
         #expect(same.status == 200 && same.text.contains("\"matchIndex\":"))
-        // The leader's view, wherever it is asked for.
+        // Every node returns the leader's view.
         #expect(try caller.ask("GET", "/cluster/members").text.contains("\"matchIndex\":"))
         #expect(try caller.ask("PUT", "/kv/after?redirect=no", [1]).status == 201)
     }
 
-    @Test("only members may send requests on, to the node they mean; a receiver that does not lead refuses")
+    @Test("only members may forward requests, and only to the right node; one that does not lead refuses")
     func strangers() throws {
-        let status = try Caller(follower.port).ask("GET", "/status").text
+        let status = try TestClient(follower.port).ask("GET", "/status").text
         let cluster = try #require(status.split(separator: "\"cluster\":{\"id\":\"").last?.prefix(32))
         let ids = try [follower, leader, other].map {
-            try #require(Int(try Caller($0.port).ask("GET", "/livez").field("Rast-Node") ?? ""))
+            try #require(Int(try TestClient($0.port).ask("GET", "/livez").field("Rast-Node") ?? ""))
         }
         func propose(_ cluster: Substring, from: Int, to: Int, _ request: String) throws -> Response {
             let body =
                 "{\"cluster\":\"\(cluster)\",\"from\":\(from),\"boot\":1,\"to\":\(to),\"term\":1}\n\(request)"
-            return try Caller(follower.port).ask(
+            return try TestClient(follower.port).ask(
                 "POST", "/raft/propose", Array(body.utf8), "Content-Type: application/x-ndjson\r\n")
         }
         let put = "PUT /kv/p HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx"
@@ -144,19 +146,19 @@ import Testing
         #expect(try propose(cluster, from: ids[2], to: ids[0], String(put.dropLast())).status == 400)
         let garbage = try propose(cluster, from: ids[2], to: ids[0], "x\r\n\r\n")
         #expect(garbage.status == 200 && garbage.text.hasPrefix("HTTP/1.1 400 "))
-        #expect(try Caller(follower.port).ask("GET", "/kv/p?redirect=no").status == 404)
+        #expect(try TestClient(follower.port).ask("GET", "/kv/p?redirect=no").status == 404)
     }
 }
 
 @Suite struct ForwardingFailureTests {
     @Test(
-        "a leader that stops answering: unknown, in time; a follower alone says that nothing was applied"
+        "a leader stops responding: the outcome is unknown, in time; the follower alone applies nothing"
     )
     func lostLeader() throws {
-        let cluster = try ThreeNodes(["--redirect", "no"], electionTimeout: 3_000)
+        let cluster = try TestCluster(["--redirect", "no"], electionTimeout: 3_000)
         let place = try cluster.leader()
         let follower = cluster.nodes[(place + 1) % 3]
-        let caller = try Caller(follower.port)
+        let caller = try TestClient(follower.port)
         #expect(try caller.ask("PUT", "/kv/a", [1]).status == 201)
         #expect(try caller.ask("GET", "/kv/a").status == 200)
         kill(cluster.nodes[place].process, SIGSTOP)
@@ -167,7 +169,7 @@ import Testing
         #expect(took >= 300 && took < 2_500)
         #expect(try caller.ask("GET", "/kv/a?timeout=100ms").status == 504)
         #expect(try caller.ask("GET", "/kv/a?consistency=local").status == 200)
-        // Without the leader its own word is all there is, and it comes in time.
+        // Without the leader, the follower returns its own view, in time.
         #expect(try caller.ask("GET", "/cluster/members?timeout=100ms").status == 200)
         kill(cluster.nodes[place].process, SIGCONT)
         var status = 0
@@ -178,27 +180,28 @@ import Testing
         #expect(status == 200)
     }
 
-    @Test("a leader that is gone: what cannot be sent is not applied, and says so")
+    @Test("the leader is gone: a request that cannot be sent is not applied, and the response says so")
     func goneLeader() throws {
-        let cluster = try ThreeNodes(["--redirect", "no"], electionTimeout: 3_000)
+        let cluster = try TestCluster(["--redirect", "no"], electionTimeout: 3_000)
         let place = try cluster.leader()
-        let caller = try Caller(cluster.nodes[(place + 1) % 3].port)
+        let caller = try TestClient(cluster.nodes[(place + 1) % 3].port)
         #expect(try caller.ask("PUT", "/kv/a", [1]).status == 201)
         #expect(try caller.ask("GET", "/kv/a").status == 200)
-        _ = cluster.nodes[place].end(SIGKILL)
+        // With the third node, the follower would wait for the next leader.
+        for node in [place, (place + 2) % 3] { _ = cluster.nodes[node].end(SIGKILL) }
         let refused = try caller.ask("PUT", "/kv/a", [2])
         #expect(refused.status == 503 && refused.text.contains("leader_unreachable"))
         #expect(refused.has("Retry-After: "))
         #expect(try caller.ask("GET", "/kv/a?consistency=local").content == [1])
     }
 
-    @Test("one client's short time takes nothing from others whom the leader is asked for, nor from its next")
+    @Test("a client's short timeout does not affect other forwarded requests, nor its own next one")
     func shortTime() throws {
-        let cluster = try ThreeNodes(["--redirect", "no"], electionTimeout: 3_000)
+        let cluster = try TestCluster(["--redirect", "no"], electionTimeout: 3_000)
         let place = try cluster.leader()
         let follower = cluster.nodes[(place + 1) % 3]
-        let patient = try Caller(follower.port)
-        let hasty = try Caller(follower.port)
+        let patient = try TestClient(follower.port)
+        let hasty = try TestClient(follower.port)
         #expect(try hasty.ask("PUT", "/kv/before", [1]).status == 201)
         kill(cluster.nodes[place].process, SIGSTOP)
         try patient.send("PUT /kv/a?timeout=20s HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\n1")
@@ -206,7 +209,7 @@ import Testing
         #expect(lost.status == 504 && lost.text.contains("\"outcome\":\"unknown\""))
         #expect(try hasty.ask("GET", "/cluster/members?timeout=50ms").status == 200)
         #expect(patient.statusSoFar() == nil)
-        // The leader's answers to those two come before the one to this.
+        // The leader's responses to the two earlier requests come before this one's.
         try hasty.send("PUT /kv/c?timeout=20s HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\n3")
         kill(cluster.nodes[place].process, SIGCONT)
         let first = try patient.response()
@@ -216,17 +219,17 @@ import Testing
         #expect(try hasty.ask("GET", "/kv/a").text == "1")
     }
 
-    @Test("what has not left the follower when its time is over is never applied, and the client is told so")
+    @Test("a request that has not left the follower by its timeout is never applied, as its response says")
     func takenBack() throws {
-        let cluster = try ThreeNodes(["--redirect", "no"], electionTimeout: 3_000)
+        let cluster = try TestCluster(["--redirect", "no"], electionTimeout: 3_000)
         let place = try cluster.leader()
         let follower = cluster.nodes[(place + 1) % 3]
-        #expect(try Caller(follower.port).ask("PUT", "/kv/before", [1]).status == 201)
+        #expect(try TestClient(follower.port).ask("PUT", "/kv/before", [1]).status == 201)
         kill(cluster.nodes[place].process, SIGSTOP)
-        // More than the kernel takes for a process that stands still.
+        // More than the kernel buffers for a stopped process.
         let value = [UInt8](repeating: 7, count: 1 << 20)
         let callers = try (0..<16).map { number in
-            let caller = try Caller(follower.port)
+            let caller = try TestClient(follower.port)
             try caller.send(
                 "PUT /kv/w\(number)?timeout=300ms HTTP/1.1\r\nHost: a\r\n"
                     + "Content-Length: \(value.count)\r\n\r\n")
@@ -240,20 +243,20 @@ import Testing
         for number in unsent where answers[number].status != 429 {
             #expect(answers[number].text.contains("leader_unreachable"))
         }
-        // Behind all that is on its way.
-        try until { try Caller(follower.port).ask("PUT", "/kv/before", [2]).status == 200 }
-        let reader = try Caller(follower.port)
+        // These writes come after everything that is in flight.
+        try until { try TestClient(follower.port).ask("PUT", "/kv/before", [2]).status == 200 }
+        let reader = try TestClient(follower.port)
         for number in unsent { #expect(try reader.ask("GET", "/kv/w\(number)").status == 404) }
     }
 
-    @Test("a lease whose keys take more than any transaction's answer comes through a follower")
+    @Test("a lease with more keys than fit in any transaction's response is forwarded completely")
     func largeLease() throws {
-        let cluster = try ThreeNodes(["--redirect", "no"], electionTimeout: 4_000)
+        let cluster = try TestCluster(["--redirect", "no"], electionTimeout: 4_000)
         let (_, follower) = try cluster.leaderAndFollower()
-        let caller = try Caller(follower.port)
+        let caller = try TestClient(follower.port)
         let wish = Array(#"{"ttl":"1h","id":"77"}"#.utf8)
         #expect(try caller.ask("POST", "/leases", wish).status == 201)
-        // JSON has six bytes for each of theirs.
+        // JSON escapes each of these bytes with six.
         let tail = String(repeating: "\\u0001", count: 1_020)
         let keys = (1_000..<4_000).map { "\"\($0)\(tail)\"" }
         for first in stride(from: 0, to: keys.count, by: 600) {
@@ -283,7 +286,7 @@ extension Response {
 }
 
 extension String {
-    /// How often a part stands in it.
+    /// How often a part occurs in it.
     func components(_ part: String) -> Int {
         split(separator: part, omittingEmptySubsequences: false).count - 1
     }

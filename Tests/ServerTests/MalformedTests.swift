@@ -1,8 +1,8 @@
-// Every way to be wrong that `malformed.requests` has, sent to a running node, and a good request after it.
+// Every malformed request in `malformed.requests`, sent to a running node, followed by a valid request.
 import Foundation
 import Testing
 
-/// A line of the table.
+/// A row of the table.
 private struct Malformed {
     let status: Int
     let code: String
@@ -28,34 +28,34 @@ private struct Malformed {
 }
 
 @Suite struct MalformedTests {
-    private let node: OneNode
+    private let node: TestNode
     init() throws {
-        node = try OneNode()
-        #expect(try Caller(node.port).ask("PUT", "/kv/good", Array("fine".utf8)).status == 201)
+        node = try TestNode()
+        #expect(try TestClient(node.port).ask("PUT", "/kv/good", Array("fine".utf8)).status == 201)
     }
 
-    @Test("what is malformed gets its status and code, whole or in two pieces, and a good request follows it")
+    @Test("a malformed request gets its status and code, in one piece or two, and a valid one follows it")
     func table() throws {
         let table = try Malformed.all()
         #expect(table.count >= 150)
         for row in table {
-            let bytes = Table.bytes(row.text)
+            let bytes = RequestNotation.bytes(row.text)
             for cut in [0, bytes.count / 2, bytes.count - 1] {
                 try #require(try isRefused(row, bytes, cut: cut), "\(row.text.prefix(200)) cut at \(cut)")
             }
         }
         // None of them has changed anything.
-        let keys = try Caller(node.port).ask("GET", "/kv?keys")
+        let keys = try TestClient(node.port).ask("GET", "/kv?keys")
         #expect(keys.text.contains("\"revision\":2,\"count\":1,"))
     }
 
-    /// Whether the refusal is what the row says, in form too, and what follows is served.
+    /// Whether the refusal is as the row says, with a valid form, and the next request is served.
     private func isRefused(_ row: Malformed, _ bytes: [UInt8], cut: Int) throws -> Bool {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         try caller.send(Array(bytes[..<cut]))
-        // The loop has one thread: when this is answered, it has read what was sent before.
-        if cut > 0 { _ = try Caller(node.port).ask("GET", "/livez") }
-        // A node that has seen enough answers before the rest comes, and may not take it any more.
+        // The loop has one thread: a response here shows that it has read everything sent before.
+        if cut > 0 { _ = try TestClient(node.port).ask("GET", "/livez") }
+        // A node that has read enough responds before the rest arrives, and may not accept it any more.
         _ = try caller.sendSome(Array(bytes[cut...]))
         let answer = try caller.response(isHead: false)
         try #require(answer.status >= 400, "\(row.text.prefix(200))")
@@ -71,7 +71,7 @@ private struct Malformed {
         #expect(answer.has("Accept-Encoding: identity\r\n") == (row.status == 415))
         #expect(answer.has("Connection: close\r\n") == !row.survives)
         if !row.survives { #expect(caller.isClosed()) }
-        let next = row.survives ? caller : try Caller(node.port)
+        let next = row.survives ? caller : try TestClient(node.port)
         let good = try next.ask("GET", "/kv/good")
         return good.status == 200 && good.text == "fine" && answer.status == row.status
             && problem["code"] as? String == row.code

@@ -1,10 +1,10 @@
-// What a node tells of itself over real sockets: metrics that count what was done, documents, slow requests.
+// Metrics, documents and slow requests over real sockets.
 import Testing
 
 @Suite struct MetricsTests {
-    /// The samples, by name and labels; each line must be one, or a comment.
-    private func samples(_ node: OneNode) throws -> [String: Double] {
-        let answer = try Caller(node.port).ask("GET", "/metrics")
+    /// The samples, by name and labels. Each line must be a sample or a comment.
+    private func samples(_ node: TestNode) throws -> [String: Double] {
+        let answer = try TestClient(node.port).ask("GET", "/metrics")
         #expect(answer.status == 200 && answer.has("Content-Type: text/plain; version=0.0.4; charset=utf-8"))
         var samples: [String: Double] = [:]
         for line in answer.text.split(separator: "\n") where !line.hasPrefix("# ") {
@@ -16,10 +16,10 @@ import Testing
         return samples
     }
 
-    @Test("every request is counted once, by route and status, and the rest is what the node has done")
+    @Test("every request is counted once by route and status, and the other metrics match the node's work")
     func counts() throws {
-        let node = try OneNode()
-        let caller = try Caller(node.port)
+        let node = try TestNode()
+        let caller = try TestClient(node.port)
         for number in 0..<10 { #expect(try caller.ask("PUT", "/kv/m\(number)", [1, 2, 3]).status == 201) }
         for _ in 0..<5 { #expect(try caller.ask("GET", "/kv/m1").status == 200) }
         #expect(try caller.ask("GET", "/kv/none").status == 404)
@@ -49,10 +49,10 @@ import Testing
         #expect(samples["rast_http_connections"] == 2)
     }
 
-    @Test("the page and the document are served, and answer HEAD alike")
+    @Test("the dashboard and the document are served, with the same head for HEAD")
     func documents() throws {
-        let node = try OneNode()
-        let caller = try Caller(node.port)
+        let node = try TestNode()
+        let caller = try TestClient(node.port)
         let page = try caller.ask("GET", "/")
         #expect(page.status == 200 && page.text.lowercased().hasPrefix("<!doctype html>"))
         #expect(
@@ -64,10 +64,10 @@ import Testing
         withExtendedLifetime(node) {}
     }
 
-    @Test("a request over the threshold is told of in the log, with what it was and how long it took")
+    @Test("a request over the threshold is logged with its target and duration")
     func slow() throws {
-        let node = try OneNode(["--slow-request", "20ms"])
-        let caller = try Caller(node.port)
+        let node = try TestNode(["--slow-request", "20ms"])
+        let caller = try TestClient(node.port)
         #expect(try caller.ask("GET", "/kv/a?consistency=local&min-revision=99&timeout=50ms").status == 504)
         #expect(try caller.ask("GET", "/livez").status == 200)
         #expect(node.end(15) == 0)

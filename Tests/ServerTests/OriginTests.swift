@@ -1,13 +1,13 @@
-// Which web pages may ask a node, and as whom it may be asked (Interface §11).
+// Which origins and hosts a node accepts (Interface §11).
 import Testing
 
 @Suite struct OriginTests {
-    @Test("--allow-origin and --allow-host: what is named is served, the rest gets 403, on every route")
+    @Test("--allow-origin and --allow-host: only the given ones are served; others get 403, on every route")
     func places() throws {
-        let node = try OneNode([
+        let node = try TestNode([
             "--allow-origin", "https://kv.example.com,http://b:8080", "--allow-host", "kv.example.com,b:1",
         ])
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         func status(_ line: String, host: String, origin: String? = nil) throws -> Int {
             let fields = origin.map { "Origin: \($0)\r\n" } ?? ""
             try caller.send("\(line) HTTP/1.1\r\nHost: \(host)\r\n\(fields)Content-Length: 0\r\n\r\n")
@@ -25,13 +25,15 @@ import Testing
             #expect(try status(line, host: "kv.example.com", origin: "http://evil") == 403)
         }
         #expect(try status("GET /kv/a", host: "kv.example.com") == 200)
+        try caller.send("GET /kv/a HTTP/1.1\r\nHost: kv.example.com\r\nOrigin: http://evil\r\n\r\n")
+        #expect(try caller.response().text.contains("nor in --allow-origin."))
     }
 
-    @Test("a cluster whose nodes accept one name goes on: peers and what they send on are accepted")
+    @Test("a cluster whose nodes accept one host name accepts peers and forwarded requests")
     func peers() throws {
-        let cluster = try ThreeNodes(["--allow-host", "kv.example.com", "--redirect", "no"])
+        let cluster = try TestCluster(["--allow-host", "kv.example.com", "--redirect", "no"])
         let place = try cluster.leader()
-        let caller = try Caller(cluster.nodes[(place + 1) % 3].port)
+        let caller = try TestClient(cluster.nodes[(place + 1) % 3].port)
         try caller.send("PUT /kv/a HTTP/1.1\r\nHost: kv.example.com\r\nContent-Length: 1\r\n\r\nx")
         #expect(try caller.response().status == 201)
         try caller.send("PUT /kv/a HTTP/1.1\r\nHost: test\r\nContent-Length: 1\r\n\r\nx")

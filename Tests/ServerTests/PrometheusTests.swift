@@ -1,10 +1,9 @@
-// The metrics of a node under some load, read by a parser that nobody here wrote (Debian's
-// python3-prometheus-client).
+// A node's metrics, read by an independent parser (Debian's python3-prometheus-client).
 import Foundation
 import Network
 import Testing
 
-/// What that parser makes of a family.
+/// A metric family as the parser returns it.
 private struct Family: Decodable {
     let kind: String
     let help: String
@@ -20,17 +19,21 @@ private struct Family: Decodable {
 }
 
 @Suite struct PrometheusTests {
-    /// Every name of Interface §7, and its kind.
+    /// Every name of Interface §7, and its type.
     private static let documented = [
         "rast_build_info": "gauge", "rast_http_requests_total": "counter",
         "rast_http_request_duration_seconds": "histogram", "rast_disk_sync_duration_seconds": "histogram",
         "rast_raft_commit_duration_seconds": "histogram", "rast_raft_apply_duration_seconds": "histogram",
-        "rast_peer_round_trip_seconds": "histogram", "rast_raft_term": "gauge", "rast_condition": "gauge",
+        "rast_loop_seconds": "histogram",
+        "rast_peer_round_trip_seconds": "histogram", "rast_member_healthy": "gauge",
+        "rast_member_lag": "gauge", "rast_raft_term": "gauge", "rast_condition": "gauge",
         "rast_raft_states_differ": "gauge",
         "rast_raft_is_leader": "gauge", "rast_raft_has_leader": "gauge",
         "rast_raft_leader_changes_total": "counter", "rast_raft_commit_index": "gauge",
         "rast_raft_applied_index": "gauge", "rast_raft_last_index": "gauge", "rast_store_revision": "gauge",
         "rast_store_keys": "gauge", "rast_store_bytes": "gauge", "rast_leases": "gauge",
+        "rast_store_memory_bytes": "gauge", "rast_store_max_bytes": "gauge",
+        "rast_history_memory_bytes": "gauge",
         "rast_watchers": "gauge", "rast_disk_free_bytes": "gauge", "rast_disk_log_bytes": "gauge",
         "rast_disk_reserve_bytes": "gauge",
         "rast_http_connections": "gauge", "rast_http_connection_bytes": "gauge",
@@ -51,7 +54,7 @@ private struct Family: Decodable {
         json.dump(found, sys.stdout)
         """
 
-    /// Debian's own Python, for which its package is.
+    /// Debian's own Python, since the package is made for it.
     private func parsed(_ text: [UInt8]) throws -> [String: Family] {
         let process = Process()
         process.executableURL = URL(filePath: "/usr/bin/python3")
@@ -70,11 +73,11 @@ private struct Family: Decodable {
         return try JSONDecoder().decode([String: Family].self, from: result)
     }
 
-    @Test("a Prometheus parser reads every documented name, with its help and kind, and what was counted")
+    @Test("a Prometheus parser reads every documented name with help, type and value")
     func families() throws {
-        let cluster = try ThreeNodes()
+        let cluster = try TestCluster()
         let leader = cluster.nodes[try cluster.leader()]
-        let caller = try Caller(leader.port)
+        let caller = try TestClient(leader.port)
         for number in 0..<200 {
             #expect(try caller.ask("PUT", "/kv/p\(number)", Array("\(number)".utf8)).status == 201)
             #expect(try caller.ask("GET", "/kv/p\(number)?redirect=no").status == 200)
@@ -83,7 +86,7 @@ private struct Family: Decodable {
         let answer = try caller.ask("GET", "/metrics")
         let families = try parsed(answer.content)
         for (name, kind) in Self.documented {
-            // The parser knows counters by their names without _total.
+            // The parser omits _total from the names of counters.
             let isCounter = kind == "counter"
             let family = try #require(families[isCounter ? String(name.dropLast(6)) : name], "\(name)")
             #expect(family.kind == kind && !family.help.isEmpty, "\(name)")
@@ -105,13 +108,16 @@ private struct Family: Decodable {
             #expect(count >= 50 && family.sum("rast_raft_\(name)_duration_seconds_sum") > 0, "\(name)")
         }
         let requests = try #require(families["rast_http_requests"]).samples
-        let puts = requests.filter { $0.labels["route"] == "/kv/{key}" && $0.labels["method"] == "PUT" }
+        // (Errors are counted from 0.)
+        let puts = requests.filter {
+            $0.labels["route"] == "/kv/{key}" && $0.labels["method"] == "PUT" && $0.value > 0
+        }
         #expect(puts.map(\.value) == [200] && puts.first?.labels["status"] == "201")
         let trips = try #require(families["rast_peer_round_trip_seconds"]).samples
         #expect(Set(trips.compactMap { $0.labels["peer"] }).count == 2)
     }
 
-    /// Buckets rise to the count, and end with one for what is longer than all.
+    /// Buckets are cumulative, and end with the total count.
     private func checkHistograms(_ families: [String: Family]) throws {
         for (name, family) in families where family.kind == "histogram" {
             var series: [[String: String]: [(bound: Double, count: Double)]] = [:]

@@ -1,13 +1,13 @@
-// Keys over real sockets: what a client may send, in whatever pieces, and what comes back (Interface §2, §5).
+// Keys over real sockets: requests in any number of pieces, and their responses (Interface §2, §5).
 import Testing
 
 @Suite struct RequestTests {
-    let node: OneNode
-    init() throws { node = try OneNode() }
+    let node: TestNode
+    init() throws { node = try TestNode() }
 
-    @Test("a key is written, read, replaced and removed, each with its status and revision")
+    @Test("a key is written, read, replaced and deleted, each with its status and revision")
     func life() throws {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         let created = try caller.ask("PUT", "/kv/a", Array("one".utf8), "Content-Type: text/plain\r\n")
         #expect(created.status == 201)
         #expect(created.has("ETag: \"2\""))
@@ -25,9 +25,9 @@ import Testing
         #expect(try caller.ask("GET", "/kv/a").status == 404)
     }
 
-    @Test("conditions are decided when the write is applied, and name the present tag")
+    @Test("conditions are evaluated when the write is applied, and the response has the current tag")
     func conditions() throws {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         #expect(try caller.ask("PUT", "/kv/a", [1], "If-None-Match: *\r\n").status == 201)
         let second = try caller.ask("PUT", "/kv/a", [2], "If-None-Match: *\r\n")
         #expect(second.status == 412 && second.has("ETag: \"2\""))
@@ -38,18 +38,18 @@ import Testing
         #expect(try caller.ask("GET", "/kv/a", nil, "If-None-Match: \"3\"\r\n").status == 304)
     }
 
-    @Test("a request is understood in whatever pieces its bytes come")
+    @Test("a request is understood however its bytes are split")
     func pieces() throws {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         let request = Array("PUT /kv/p HTTP/1.1\r\nHost: test\r\nContent-Length: 5\r\n\r\nhello".utf8)
         for byte in request { try caller.send([byte]) }
         #expect(try caller.response().status == 201)
         #expect(try caller.ask("GET", "/kv/p").text == "hello")
     }
 
-    @Test("pipelined requests are answered in their order, a write before the read behind it")
+    @Test("pipelined requests are answered in order, and a read after a write sees it")
     func pipelining() throws {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         var requests = ""
         for number in 0..<200 {
             requests += "PUT /kv/n HTTP/1.1\r\nHost: test\r\nContent-Length: 3\r\n\r\n\(number + 100)"
@@ -62,9 +62,9 @@ import Testing
         }
     }
 
-    @Test("chunked content is put together, and what follows it on the connection is understood")
+    @Test("a chunked body is joined, and the next request on the connection is understood")
     func chunked() throws {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         let value = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 &* 7 / 5) }
         try caller.send("PUT /kv/c HTTP/1.1\r\nHost: test\r\nTransfer-Encoding: chunked\r\n\r\n")
         var rest = value[...]
@@ -81,10 +81,10 @@ import Testing
         #expect(try caller.response().content == value)
     }
 
-    @Test("values up to the limit come back byte for byte; those beyond it are refused before they are read")
+    @Test("values up to the limit are returned unchanged; larger ones are refused before they are read")
     func limits() throws {
         let value = (0..<1 << 20).map { UInt8(truncatingIfNeeded: $0 ^ $0 >> 8) }
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         #expect(try caller.ask("PUT", "/kv/v", value).status == 201)
         #expect(try caller.ask("GET", "/kv/v").content == value)
         #expect(try caller.ask("PUT", "/kv/v", []).status == 200)
@@ -94,14 +94,14 @@ import Testing
         #expect(refused.status == 413 && refused.has("Connection: close"))
         #expect(caller.isClosed())
 
-        let second = try Caller(node.port)
+        let second = try TestClient(node.port)
         try second.send("PUT /kv/v HTTP/1.1\r\nHost: test\r\nTransfer-Encoding: chunked\r\n\r\n100001\r\n")
         #expect(try second.response().status == 413)
     }
 
-    @Test("100 Continue comes where the content is wanted, and the final status where it is not")
+    @Test("100 Continue is sent before the body, but not if that is much too large")
     func expectations() throws {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         try caller.send(
             "PUT /kv/e HTTP/1.1\r\nHost: test\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n")
         #expect(try caller.response().status == 100)
@@ -113,26 +113,26 @@ import Testing
         #expect(caller.isClosed())
     }
 
-    @Test("who ends sending after a request still gets the answer")
+    @Test("a client that closes its side after a request still gets the response")
     func halfClosed() throws {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         try caller.send("PUT /kv/h HTTP/1.1\r\nHost: test\r\nContent-Length: 1\r\n\r\nx")
         caller.endSending()
         #expect(try caller.response().status == 201)
         #expect(caller.isClosed())
     }
 
-    @Test("content that is cut short changes nothing")
+    @Test("an incomplete body changes nothing")
     func cutShort() throws {
         do {
-            let caller = try Caller(node.port)
+            let caller = try TestClient(node.port)
             try caller.send("PUT /kv/cut HTTP/1.1\r\nHost: test\r\nContent-Length: 10\r\n\r\nhalf")
         }
-        #expect(try Caller(node.port).ask("GET", "/kv/cut").status == 404)
+        #expect(try TestClient(node.port).ask("GET", "/kv/cut").status == 404)
     }
 
     @Test(
-        "what is no request is answered with 400, and the connection ends",
+        "invalid requests get 400, and the connection ends",
         arguments: [
             "GARBAGE\r\n\r\n", "GET / HTTP/1.1\r\n\r\n", "GET / HTTP/1.1\nHost: a\n\n",
             "PUT /kv/a HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n",
@@ -140,15 +140,15 @@ import Testing
             "PUT /kv/a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
         ])
     func garbage(request: String) throws {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         try caller.send(request)
         #expect(try caller.response().status == 400)
         #expect(caller.isClosed())
     }
 
-    @Test("routes, methods, and what is not built yet")
+    @Test("routes, methods, and reserved ones")
     func routes() throws {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         #expect(try caller.ask("GET", "/nowhere").status == 404)
         let post = try caller.ask("POST", "/kv/a", [])
         #expect(post.status == 405 && post.has("Allow: GET, HEAD, PUT, DELETE, OPTIONS"))

@@ -1,4 +1,4 @@
-// Many clients that are slow to send or to read: others are served meanwhile, and memory is bounded.
+// Many clients that send or read slowly: others are served meanwhile, and memory is limited.
 import Glibc
 import Network
 import Testing
@@ -6,12 +6,12 @@ import Testing
 @Suite struct SlowTests {
     private static let many = 500
 
-    /// Makes a hundred small requests, which are answered as if nothing else happened.
-    private func serve(_ node: OneNode) throws {
-        let caller = try Caller(node.port)
+    /// Sends a hundred small requests, which must be answered as fast as usual.
+    private func serve(_ node: TestNode) throws {
+        let caller = try TestClient(node.port)
         for number in 0..<50 {
             let value = Array("\(number)".utf8)
-            // Beside other tests on a busy machine a disk may take its time.
+            // During other tests on a busy machine, the disk may take long.
             let put = try caller.ask("PUT", "/kv/other?timeout=30s", value)
             #expect(put.status == 200 || put.status == 201, "\(put.text)")
             let get = try caller.ask("GET", "/kv/other?timeout=30s")
@@ -19,19 +19,19 @@ import Testing
         }
     }
 
-    @Test("heads and contents that come slowly: others are served, each holds what it sent, and each is told")
+    @Test("slow heads and bodies: others are served, each takes what it has sent, and each gets its timeout")
     func senders() throws {
         _ = descriptorLimit
-        let node = try OneNode(["--head-time", "3s"])
+        let node = try TestNode(["--head-time", "3s"])
         try serve(node)
         let before = node.residentBytes
         let heads = try (0..<Self.many).map { _ in
-            let caller = try Caller(node.port)
+            let caller = try TestClient(node.port)
             try caller.send("GET /kv/a HTTP/1.1\r\nHost: a\r\nX-Slow:")
             return caller
         }
         let contents = try (0..<Self.many).map { _ in
-            let caller = try Caller(node.port)
+            let caller = try TestClient(node.port)
             try caller.send("PUT /kv/slow HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n\r\nx")
             return caller
         }
@@ -41,13 +41,13 @@ import Testing
             #expect(try caller.response().status == 408)
             #expect(caller.isClosed())
         }
-        #expect(try Caller(node.port).ask("GET", "/kv/slow").status == 404)
+        #expect(try TestClient(node.port).ask("GET", "/kv/slow").status == 404)
     }
 
-    @Test("whoever drips content byte by byte has no more time than one who sends nothing")
+    @Test("a client that sends single bytes has no more time than a silent one")
     func drip() throws {
-        let node = try OneNode(["--head-time", "400ms"])
-        let caller = try Caller(node.port)
+        let node = try TestNode(["--head-time", "400ms"])
+        let caller = try TestClient(node.port)
         try caller.send("PUT /kv/slow HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n\r\n")
         let began = monotonicNanoseconds()
         while caller.statusSoFar() == nil, monotonicNanoseconds() < began + 8_000_000_000 {
@@ -57,13 +57,13 @@ import Testing
         #expect(caller.statusSoFar() == 408)
     }
 
-    @Test("what comes as fast as it may is taken, though it takes longer than the time for a head")
+    @Test("a body that arrives at the minimum rate is accepted, though it takes longer than a head may")
     func steady() throws {
-        let node = try OneNode(["--head-time", "1s"])
-        let caller = try Caller(node.port)
+        let node = try TestNode(["--head-time", "1s"])
+        let caller = try TestClient(node.port)
         let value = [UInt8](repeating: 1, count: 900_000)
         try caller.send("PUT /kv/steady HTTP/1.1\r\nHost: a\r\nContent-Length: \(value.count)\r\n\r\n")
-        // 50 pieces in two seconds: 450 KB/s, where 16 KiB/s would do.
+        // 50 parts in two seconds: 450 KB/s, while 16 KiB/s would be enough.
         for piece in 0..<50 {
             try caller.send(Array(value[piece * 18_000..<(piece + 1) * 18_000]))
             usleep(40_000)
@@ -72,29 +72,29 @@ import Testing
     }
 
     @Test(
-        "large answers that nobody reads: memory is bounded in all, others are served, large answers too",
+        "large responses that no client reads: total memory is limited, and others are served",
         arguments: [
             "GET /kv/big HTTP/1.1|Host: a||", "GET /kv?prefix=b HTTP/1.1|Host: a||",
             "GET /kv?prefix=b HTTP/1.1|Host: a|Accept: application/x-ndjson||",
         ])
     func readers(request: String) throws {
         _ = descriptorLimit
-        let node = try OneNode(["--max-connection-memory", "\(32 << 20)"])
-        let writer = try Caller(node.port)
+        let node = try TestNode(["--max-connection-memory", "\(32 << 20)"])
+        let writer = try TestClient(node.port)
         let big = [UInt8](repeating: 0x61, count: 1 << 20)
         for key in ["big", "b1", "b2"] { #expect(try writer.ask("PUT", "/kv/\(key)", big).status == 201) }
         _ = try writer.ask("GET", "/kv?prefix=b")
         let before = node.residentBytes
         let slow = try (0..<Self.many).map { _ in
-            let caller = try Caller(node.port, receiveBufferBytes: 4_096)
-            try caller.send(Table.bytes(request))
+            let caller = try TestClient(node.port, receiveBufferBytes: 4_096)
+            try caller.send(RequestNotation.bytes(request))
             return caller
         }
         try serve(node)
         let grown = node.grown(since: before)
         #expect(grown < 64 << 20, "\(grown) bytes")
-        // Those who have not read for two seconds make room for one who does.
-        let reader = try Caller(node.port)
+        // Connections without progress for two seconds are closed for one that reads.
+        let reader = try TestClient(node.port)
         var answer = try reader.ask("GET", "/kv/big")
         let deadline = monotonicNanoseconds() + 20_000_000_000
         while answer.status != 200, monotonicNanoseconds() < deadline {

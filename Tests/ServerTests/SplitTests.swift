@@ -1,7 +1,7 @@
-// Valid requests, cut in two at every byte: a running node answers them the same.
+// Valid requests, split in two at every byte: a running node answers them in the same way.
 import Testing
 
-/// Requests in the notation of `Table`, and how many final answers each has.
+/// Requests in the notation of `RequestNotation`, and the number of final responses to each.
 private let valid: [(String, answers: Int)] = [
     ("GET /kv/k HTTP/1.1|Host: a||", 1),
     ("GET /kv/k HTTP/1.1|hOsT:  h:80 \\t|X:|X-Long: {40*b}||", 1),
@@ -46,18 +46,18 @@ private let valid: [(String, answers: Int)] = [
 ]
 
 @Suite struct SplitTests {
-    private let node: OneNode
-    private let other: Caller
+    private let node: TestNode
+    private let other: TestClient
     init() throws {
-        node = try OneNode()
-        other = try Caller(node.port)
+        node = try TestNode()
+        other = try TestClient(node.port)
         #expect(try other.ask("PUT", "/kv/k", Array("first".utf8)).status == 201)
     }
 
-    @Test("cut at every byte, a request is answered as when it comes whole", arguments: valid.indices)
+    @Test("split at any byte, a request gets the same response as in one piece", arguments: valid.indices)
     func everyByte(index: Int) throws {
         let (text, answers) = valid[index]
-        let bytes = Table.bytes(text)
+        let bytes = RequestNotation.bytes(text)
         let whole = try answered(bytes, cut: 0, answers)
         #expect(whole.count == answers)
         for cut in 1..<bytes.count {
@@ -66,12 +66,12 @@ private let valid: [(String, answers: Int)] = [
         }
     }
 
-    /// The final answers, with what differs from one time to the next left out.
+    /// The final responses, without the parts that differ from run to run.
     private func answered(_ bytes: [UInt8], cut: Int, _ count: Int) throws -> [String] {
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         if cut > 0 {
             try caller.send(Array(bytes[..<cut]))
-            // The loop has one thread: when this is answered, it has read what was sent before.
+            // The loop has one thread: a response here shows that it has read everything sent before.
             #expect(try other.ask("GET", "/livez").status == 200)
         }
         try caller.send(Array(bytes[cut...]))
@@ -92,7 +92,7 @@ private let valid: [(String, answers: Int)] = [
     private func normal(_ answer: Response) -> String {
         let lines = answer.head.split(separator: "\r\n").filter { !$0.hasPrefix("Date: ") }
         let first = lines.first.map(String.init) ?? ""
-        // Revisions and versions go on from write to write, and lengths with them.
+        // Revisions and versions rise with each write, and lengths with them.
         let rest = lines.dropFirst().joined(separator: "\n") + "\n" + answer.text
         var digits = ""
         for character in rest where !(character.isNumber && digits.last == "#") {

@@ -1,4 +1,4 @@
-// What is checked before a node runs: its directory, its flags, and what people are told.
+// Checks before a node runs: its directory, its flags, and the error messages.
 import Consensus
 import Glibc
 import Network
@@ -6,14 +6,14 @@ import Server
 import Testing
 
 @Suite struct StartTests {
-    @Test("a directory that is in use is refused, and the holder is named")
+    @Test("a directory in use is refused, with the process that uses it")
     func locked() throws {
         var template = Array("/tmp/rast-lock-XXXXXX".utf8CString)
         try #require(mkdtemp(&template) != nil)
         let path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         defer {
             unlink("\(path)/a/b/lock")
-            for folder in ["a/b/log", "a/b", "a", ""] { rmdir("\(path)/\(folder)") }
+            for folder in ["a/b/log", "a/b/snapshot", "a/b", "a", ""] { rmdir("\(path)/\(folder)") }
         }
         do {
             let held = try DataDirectory.open("\(path)/a/b")
@@ -26,42 +26,43 @@ import Testing
             #expect(try DataDirectory.openToRead("\(path)/a/b").logFiles().isEmpty)
             withExtendedLifetime(held) {}
         }
-        // At once, though a test beside this one may be starting a process.
+        // The lock is free at once, even while another test is starting a process.
         _ = try DataDirectory.open("\(path)/a/b")
     }
 
-    @Test("what is no data directory is not read as one")
+    @Test("a folder that is no data directory is not read")
     func notADirectory() {
         #expect(throws: StartFailure.self) { try DataDirectory.openToRead("/proc") }
         #expect(throws: StartFailure.self) { try DataDirectory.open("/proc/self/exe/data") }
         #expect(throws: StartFailure.self) { try DataDirectory.open("") }
     }
 
-    @Test("peers are read with their ids, sorted; this node must be among them")
+    @Test("peers are read with their ids and sorted; this node must be among them")
     func peers() throws {
-        let peers = try Server.Configuration.peers("2=http://127.0.0.1:2,1=http://127.0.0.1:1/")
+        let peers = try Server.NodeConfiguration.peers("2=http://127.0.0.1:2,1=http://127.0.0.1:1/")
         let place = try #require(HostPort("127.0.0.1:2"))
-        let configuration = try Server.Configuration(
+        let configuration = try Server.NodeConfiguration(
             node: NodeID(2), listen: place, advertise: nil, peers: peers, data: "x")
         #expect(configuration.peers.map(\.id.rawValue) == [1, 2])
         #expect(configuration.advertise.description == "http://127.0.0.1:2")
         #expect(throws: UsageError.self) {
-            try Server.Configuration(node: NodeID(3), listen: place, advertise: nil, peers: peers, data: "x")
+            try Server.NodeConfiguration(
+                node: NodeID(3), listen: place, advertise: nil, peers: peers, data: "x")
         }
     }
 
     @Test(
-        "wrong peers are refused",
+        "invalid peers are refused",
         arguments: [
             "", "1", "1=", "x=http://a:1", "0=http://a:1", "1=ftp://a:1", "1=http://a:1,1=http://b:1",
             "1=http://a:1/path", "1=https://a:1", "9007199254740992=http://a:1",
         ])
     func wrongPeers(text: String) {
-        #expect(throws: UsageError.self) { try Server.Configuration.peers(text) }
+        #expect(throws: UsageError.self) { try Server.NodeConfiguration.peers(text) }
     }
 
     @Test(
-        "a URL that could break a line, a string or a bound is refused: it is told to peers and clients",
+        "a URL that could break a line, a string or a limit is refused, since peers and clients get it",
         arguments: [
             "http://a\"b:1", "http://a\\b:1", "http://a\r\nb:1", "http://a b:1", "http://h\u{e9}:1",
             "http://" + String(repeating: "a", count: 254) + ":1",
@@ -70,19 +71,19 @@ import Testing
         #expect(throws: UsageError.self) { try BaseURL(text, for: "--advertise") }
     }
 
-    @Test("the longest host, IPv6 and names with dashes are URLs")
+    @Test("the longest host, IPv6 and names with dashes are valid in URLs")
     func goodURL() throws {
         for host in [String(repeating: "a", count: 253), "[::1]", "rast-0.rast_peers.svc", "127.0.0.1"] {
             _ = try BaseURL("http://\(host):8001", for: "--advertise")
         }
     }
 
-    @Test("peers on other machines need a word of trust; times must allow elections")
+    @Test("peers on other machines need a flag; times must allow elections")
     func checks() throws {
         let place = try #require(HostPort("127.0.0.1:2"))
-        var configuration = try Server.Configuration(
+        var configuration = try Server.NodeConfiguration(
             node: NodeID(1), listen: place, advertise: nil,
-            peers: try Server.Configuration.peers("1=http://127.0.0.1:1,2=http://10.1.2.3:1"), data: "x")
+            peers: try Server.NodeConfiguration.peers("1=http://127.0.0.1:1,2=http://10.1.2.3:1"), data: "x")
         #expect(throws: UsageError.self) { try configuration.check() }
         configuration.isInsecurePeersAllowed = true
         try configuration.check()
@@ -107,7 +108,7 @@ import Testing
     }
 
     @Test(
-        "times are read as people write them",
+        "durations are read in all notations",
         arguments: [
             ("500ms", 500), ("2s", 2_000), ("1.5s", 1_500), ("3", 3_000), ("2m", 120_000),
             ("1h", 3_600_000),
@@ -117,7 +118,7 @@ import Testing
     }
 
     @Test(
-        "what is no time is refused",
+        "invalid durations are refused",
         arguments: ["", "ms", "-1s", "1d", "1e3s", "x", "1..2s", "99999999999999999s"])
     func noTimes(text: String) { #expect(interval(text) == nil) }
 }

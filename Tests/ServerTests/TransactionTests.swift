@@ -1,24 +1,26 @@
-// Transactions and range deletes over real sockets: on the leader, through a follower, by many at once.
+// Transactions and range deletes over real sockets: on the leader, through a follower, from many clients.
 import Glibc
 import Network
 import Testing
 
 @Suite struct TransactionTests {
-    let cluster: ThreeNodes
-    let leader: OneNode
-    let follower: OneNode
+    let cluster: TestCluster
+    let leader: TestNode
+    let follower: TestNode
     init() throws {
-        cluster = try ThreeNodes()
+        cluster = try TestCluster()
         (leader, follower) = try cluster.leaderAndFollower()
     }
 
-    private static func transact(_ caller: Caller, _ text: String, _ query: String = "") throws -> Response {
+    private static func transact(
+        _ caller: TestClient, _ text: String, _ query: String = ""
+    ) throws -> Response {
         try caller.ask("POST", "/txn\(query)", Array(text.utf8))
     }
 
-    @Test("a transaction is one revision on every node, whoever was asked; a follower redirects or asks")
+    @Test("a transaction is one revision on every node; a follower redirects or forwards it")
     func everywhere() throws {
-        let caller = try Caller(leader.port)
+        let caller = try TestClient(leader.port)
         let first = try Self.transact(
             caller,
             #"{"if":[{"key":"a","exists":false}],"then":["#
@@ -29,7 +31,7 @@ import Testing
                 + #"{"get":{"key":"a","value":"1","encoding":"utf-8","#
                 + #""contentType":"application/octet-stream",\#(numbers)}}]}"# + "\n")
         #expect(first.status == 200 && first.head.contains("Rast-Revision: 2\r\n"))
-        let other = try Caller(follower.port)
+        let other = try TestClient(follower.port)
         let again =
             #"{"if":[{"key":"a","exists":false}],"else":[{"delete":{"prefix":"a"}},{"get":{"key":"a"}}]}"#
         let redirected = try Self.transact(other, again)
@@ -42,14 +44,14 @@ import Testing
         let flaw = try Self.transact(other, #"{"then":[{"get":{"key":""}}]}"#, "?redirect=no")
         #expect(flaw.status == 400 && flaw.text.contains("At /then/0/get/key: "))
         for node in cluster.nodes {
-            let read = try Caller(node.port).ask("GET", "/kv/a?redirect=no")
+            let read = try TestClient(node.port).ask("GET", "/kv/a?redirect=no")
             #expect(read.status == 404 && read.has("Rast-Revision: 3"))
         }
     }
 
-    @Test("a range is deleted through any node, and what is not said is not deleted")
+    @Test("a range is deleted through any node, and other keys are not")
     func ranges() throws {
-        let caller = try Caller(follower.port)
+        let caller = try TestClient(follower.port)
         for key in ["a/1", "a/2", "b/1", "c"] {
             #expect(try caller.ask("PUT", "/kv/\(key)?redirect=no", [1]).status == 201)
         }
@@ -70,11 +72,11 @@ import Testing
                 == "{\"deleted\":1,\"revision\":8}\n")
     }
 
-    @Test("the largest transactions and answers pass a follower; a larger one is 413 or answer_too_large")
+    @Test("a follower forwards the largest transactions; larger ones get 413 or answer_too_large")
     func sizes() throws {
-        let caller = try Caller(follower.port)
+        let caller = try TestClient(follower.port)
         let value = String(repeating: "v", count: 1 << 20)
-        // Three values fill most of a body.
+        // Three values nearly fill a body.
         for first in stride(from: 0, to: 15, by: 3) {
             let puts = (first..<first + 3).map { #"{"put":{"key":"k\#($0)","value":"\#(value)"}}"# }
             let body = #"{"then":[\#(puts.joined(separator: ","))]}"#
@@ -89,52 +91,52 @@ import Testing
         let refused = try Self.transact(caller, list, "?redirect=no&timeout=60s")
         #expect(refused.status == 400 && refused.text.contains("\"answer_too_large\""))
         #expect(try caller.ask("GET", "/kv/w?format=json&redirect=no").text.contains("\"version\":1}"))
-        let large = try Caller(leader.port).ask(
+        let large = try TestClient(leader.port).ask(
             "POST", "/txn", [UInt8](repeating: 0x20, count: (4 << 20) + 1))
         #expect(large.status == 413)
     }
 
-    @Test("500 puts under an Idempotency-Key take effect once, and their answer is given again")
+    @Test("500 puts with an Idempotency-Key take effect once, and the response is repeated")
     func named() throws {
-        let caller = try Caller(follower.port)
+        let caller = try TestClient(follower.port)
         let puts = (0..<500).map { #"{"put":{"key":"n/\#($0)","value":"1","ttl":"1h"}}"# }
         let body = Array(#"{"then":[\#(puts.joined(separator: ",")),{"get":{"key":"n/7"}}]}"#.utf8)
         let name = "Idempotency-Key: five hundred\r\n"
         let first = try caller.ask("POST", "/txn?redirect=no", body, name)
         #expect(first.status == 200 && first.text.contains("\"ttl\":3600}"))
-        // Until less is left of the key's life than the first answer said.
+        // Wait until the key's remaining TTL is less than in the first response.
         try until { try caller.ask("GET", "/kv/n/7?format=json&redirect=no").text.contains("\"ttl\":359") }
-        let again = try Caller(leader.port).ask("POST", "/txn", body, name)
+        let again = try TestClient(leader.port).ask("POST", "/txn", body, name)
         #expect(again.status == 200 && again.text == first.text && again.has("Idempotency-Replayed: true"))
     }
 
-    @Test("what fails when it is applied names its operation, through a follower too")
+    @Test("a transaction that fails when it is applied names its operation, also through a follower")
     func places() throws {
-        let caller = try Caller(follower.port)
+        let caller = try TestClient(follower.port)
         let leaseless = try Self.transact(
             caller, #"{"then":[{"put":{"key":"a","value":""}},{"put":{"key":"b","value":"","lease":"99"}}]}"#,
             "?redirect=no")
         #expect(leaseless.status == 409 && leaseless.text.contains("At /then/1/put/lease: there is no such"))
     }
 
-    @Test("many that add to two counters by comparing lose nothing, and never see one without the other")
+    @Test("concurrent increments of two counters lose nothing, and never show one without the other")
     func counters() async throws {
         let ports = cluster.nodes.map(\.port)
         let setup = #"{"then":[{"put":{"key":"x","value":"0"}},{"put":{"key":"y","value":"0"}}]}"#
-        #expect(try Self.transact(try Caller(leader.port), setup).status == 200)
+        #expect(try Self.transact(try TestClient(leader.port), setup).status == 200)
         try await withThrowingTaskGroup(of: Void.self) { group in
             for place in 0..<6 { group.addTask { try Self.add(30, at: ports[place % 3]) } }
             try await group.waitForAll()
         }
         for key in ["x", "y"] {
-            let read = try Caller(leader.port).ask("GET", "/kv/\(key)?format=json&redirect=no")
+            let read = try TestClient(leader.port).ask("GET", "/kv/\(key)?format=json&redirect=no")
             #expect(read.text.contains("\"value\":\"180\"") && read.text.contains("\"version\":181}"))
         }
     }
 
-    /// Adds one so many times to both; after each failure it knows the values of that moment.
+    /// Adds one to both counters `count` times. A failed comparison returns their current values.
     private static func add(_ times: Int, at port: UInt16) throws {
-        let caller = try Caller(port)
+        let caller = try TestClient(port)
         var known = 0
         var done = 0
         while done < times {

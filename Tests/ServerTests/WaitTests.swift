@@ -3,38 +3,39 @@ import Glibc
 import Network
 import Testing
 
-extension Caller {
+extension TestClient {
     fileprivate func begin(_ target: String, _ fields: String = "") throws {
         try send("GET \(target) HTTP/1.1\r\nHost: localhost\r\n\(fields)\r\n")
     }
 }
 
-/// What it took, in milliseconds.
+/// How long `body` takes, in milliseconds.
 private func milliseconds(_ body: () throws -> Void) throws -> Double {
     let start = monotonicNanoseconds()
     try body()
     return Double(monotonicNanoseconds() - start) / 1e6
 }
 
-@Suite("Reads that wait")
+@Suite("Long polls")
 struct WaitTests {
-    private func put(_ key: String, _ value: String, at node: OneNode) throws {
-        #expect(try Caller(node.port).ask("PUT", "/kv/\(key)?redirect=no", Array(value.utf8)).status < 300)
+    private func put(_ key: String, _ value: String, at node: TestNode) throws {
+        #expect(
+            try TestClient(node.port).ask("PUT", "/kv/\(key)?redirect=no", Array(value.utf8)).status < 300)
     }
 
-    /// Until somebody waits at that node.
-    private func isWaiting(at node: OneNode) throws {
-        let caller = try Caller(node.port)
-        try until { try !caller.ask("GET", "/status").text.contains("\"watchers\":0}") }
+    /// Waits until a long poll has reached that node.
+    private func isWaiting(at node: TestNode) throws {
+        let caller = try TestClient(node.port)
+        try until { try !caller.ask("GET", "/status").text.contains("\"watchers\":0,") }
     }
 
-    @Test("a put or a delete after the revision ends it, and nothing else does")
+    @Test("only a put or a delete of the key after the revision ends a long poll")
     func changes() throws {
-        let node = try OneNode()
+        let node = try TestNode()
         try put("a", "1", at: node)
-        // By after, and from now on; another key's change is none.
+        // With `after`, and from now on. Changes of other keys do not count.
         for after in ["&after=2", ""] {
-            let caller = try Caller(node.port)
+            let caller = try TestClient(node.port)
             try put("a", "1", at: node)
             let revision = try caller.ask("GET", "/kv/a").head
             #expect(revision.contains("Rast-Revision"))
@@ -44,7 +45,7 @@ struct WaitTests {
             try isWaiting(at: node)
             try put("ab", "x", at: node)
             try put("b", "x", at: node)
-            // Time enough for an answer that must not come.
+            // Time enough for a wrong response to arrive.
             usleep(150_000)
             #expect(caller.statusSoFar() == nil)
             try put("a", "new", at: node)
@@ -53,18 +54,18 @@ struct WaitTests {
             let next = answer.head.split(separator: "Rast-Revision: ")[1].prefix { $0.isNumber }
             try caller.begin("/kv/a?wait=20s&after=\(next)")
             try isWaiting(at: node)
-            #expect(try Caller(node.port).ask("DELETE", "/kv/a").status == 200)
+            #expect(try TestClient(node.port).ask("DELETE", "/kv/a").status == 200)
             let gone = try caller.response()
             #expect(gone.status == 404)
         }
     }
 
-    @Test("what has changed already is answered at once, deletes too")
+    @Test("an earlier change is answered at once, also a delete")
     func already() throws {
-        let node = try OneNode()
+        let node = try TestNode()
         try put("a", "1", at: node)
         try put("b", "1", at: node)
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         let took = try milliseconds { () throws in
             #expect(try caller.ask("GET", "/kv/a?wait=20s&after=1").text == "1")
             #expect(try caller.ask("GET", "/kv/a?wait=20s&after=0").text == "1")
@@ -77,11 +78,11 @@ struct WaitTests {
         #expect(took < 15_000)
     }
 
-    @Test("when the time is over it reads afresh: 304, 200 or 404")
+    @Test("after its time, a long poll reads the key: 304, 200 or 404")
     func timeOver() throws {
-        let node = try OneNode()
+        let node = try TestNode()
         try put("a", "1", at: node)
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         for (target, fields, status) in [
             ("/kv/a?wait=300ms&after=2", "", 200),
             ("/kv/a?wait=300ms&after=2", "If-None-Match: \"2\"\r\n", 304),
@@ -94,20 +95,20 @@ struct WaitTests {
             }
             #expect(took >= 299 && took < 15_000, "\(target)")
         }
-        // The connection goes on as after any other answer.
+        // The connection can be used again.
         #expect(try caller.ask("GET", "/livez").text == "ok\n")
     }
 
-    @Test("of an absent key whose history is gone nothing is known: at once")
+    @Test("without history, an absent key is answered at once")
     func compacted() throws {
-        let node = try OneNode(["--history-events", "5"])
+        let node = try TestNode(["--history-events", "5"])
         for number in 0..<20 { try put("k\(number)", "1", at: node) }
-        let caller = try Caller(node.port)
+        let caller = try TestClient(node.port)
         let took = try milliseconds { () throws in
             #expect(try caller.ask("GET", "/kv/absent?wait=20s&after=3").status == 404)
         }
         #expect(took < 15_000)
-        // A key that is there tells by its own revision.
+        // The revision of an existing key shows whether it has changed.
         try caller.begin("/kv/k1?wait=20s&after=3")
         try isWaiting(at: node)
         #expect(caller.statusSoFar() == nil)
@@ -115,16 +116,16 @@ struct WaitTests {
         #expect(try caller.response().text == "2")
     }
 
-    @Test("many wait for one key, and go with their connections")
+    @Test("many long polls wait for one key, and end with their connections")
     func many() throws {
-        let node = try OneNode()
-        let callers = try (0..<100).map { _ in try Caller(node.port) }
+        let node = try TestNode()
+        let callers = try (0..<100).map { _ in try TestClient(node.port) }
         for caller in callers { try caller.begin("/kv/a?wait=60s&after=1") }
-        var others = try (0..<20).map { _ in try Caller(node.port) }
+        var others = try (0..<20).map { _ in try TestClient(node.port) }
         for other in others { try other.begin("/kv/b?wait=60s&after=1") }
-        let asking = try Caller(node.port)
+        let asking = try TestClient(node.port)
         func watchers(_ count: Int) throws -> Bool {
-            try asking.ask("GET", "/status").text.contains("\"watchers\":\(count)}")
+            try asking.ask("GET", "/status").text.contains("\"watchers\":\(count),")
         }
         try until { try watchers(120) }
         others.removeAll()
@@ -134,19 +135,19 @@ struct WaitTests {
         #expect(try watchers(0))
     }
 
-    @Test("a follower sends the client to the leader, or waits itself where it may not")
+    @Test("a follower redirects a long poll to the leader, or waits itself with redirect=no")
     func followers() throws {
-        let cluster = try ThreeNodes()
+        let cluster = try TestCluster()
         let leader = try cluster.leader()
         let follower = cluster.nodes[(leader + 1) % 3]
-        let caller = try Caller(follower.port)
+        let caller = try TestClient(follower.port)
         for query in ["wait=20s", "wait=20s&after=1"] {
             let redirect = try caller.ask("GET", "/kv/a?\(query)")
             #expect(redirect.status == 307)
             #expect(redirect.has("Location: http://127.0.0.1:\(cluster.nodes[leader].port)/kv/a?\(query)"))
         }
         for (place, query) in ["redirect=no", "redirect=no&after=1", "consistency=local"].enumerated() {
-            let caller = try Caller(follower.port)
+            let caller = try TestClient(follower.port)
             let key = "k\(place)"
             try caller.begin("/kv/\(key)?wait=20s&\(query)")
             try isWaiting(at: follower)

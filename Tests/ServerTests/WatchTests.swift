@@ -1,4 +1,4 @@
-// Watches over real sockets: every event once and in order, whatever the form and wherever it goes on
+// Watches over real sockets: every event once and in order, in each format and from each position
 // (Interface §3).
 import Glibc
 import Network
@@ -6,22 +6,22 @@ import Testing
 
 private let lines = "Accept: application/x-ndjson\r\n"
 
-extension Caller {
-    /// A watch in lines, after its opening progress.
+extension TestClient {
+    /// A watch in lines, after its first progress event.
     fileprivate convenience init(_ port: UInt16, watching target: String, _ fields: String = "") throws {
         try self.init(port)
         let head = try open(target, lines + fields)
-        guard head.status == 200 else { throw Trouble(description: "\(head.head)\(head.text)") }
+        guard head.status == 200 else { throw TestError(description: "\(head.head)\(head.text)") }
         guard try line()?.contains("\"event\":\"progress\"") == true else {
-            throw Trouble(description: "no opening")
+            throw TestError(description: "no opening")
         }
     }
 
-    /// The ids and keys of the next events, progress aside, as `11.0 a`.
+    /// The ids and keys of the next events without progress events, as `11.0 a`.
     fileprivate func events(_ count: Int) throws -> [String] {
         var events: [String] = []
         while events.count < count {
-            guard let line = try line() else { throw Trouble(description: "cut after \(events)") }
+            guard let line = try line() else { throw TestError(description: "cut after \(events)") }
             if !line.contains("\"event\":\"progress\"") { events.append(Self.short(line)) }
         }
         return events
@@ -38,7 +38,7 @@ extension Caller {
 
     fileprivate func put(_ key: String, _ value: String = "x") throws {
         let answer = try ask("PUT", "/kv/\(key)?redirect=no", Array(value.utf8))
-        if answer.status > 201 { throw Trouble(description: "PUT: \(answer.status) \(answer.text)") }
+        if answer.status > 201 { throw TestError(description: "PUT: \(answer.status) \(answer.text)") }
     }
 
     fileprivate func revision() throws -> Int {
@@ -51,10 +51,10 @@ extension Caller {
 struct WatchTests {
     @Test("server-sent events, byte for byte")
     func serverSent() throws {
-        let node = try OneNode()
-        let writer = try Caller(node.port)
+        let node = try TestNode()
+        let writer = try TestClient(node.port)
         try writer.put("before")
-        let watch = try Caller(node.port)
+        let watch = try TestClient(node.port)
         let head = try watch.open("/watch?prefix=a")
         #expect(head.status == 200 && head.has("Content-Type: text/event-stream"))
         #expect(head.has("Rast-Revision: 2") && head.has("X-Accel-Buffering: no"))
@@ -95,10 +95,10 @@ struct WatchTests {
         }
     }
 
-    @Test("a stream goes on exactly after every id, in each form of it")
+    @Test("a stream continues exactly after every id, in each notation")
     func resumes() throws {
-        let node = try OneNode()
-        let writer = try Caller(node.port)
+        let node = try TestNode()
+        let writer = try TestClient(node.port)
         for number in 0..<20 {
             try writer.put("a/\(number)")
             try writer.put("b/\(number)")
@@ -109,7 +109,7 @@ struct WatchTests {
         }
         for (target, count) in [("/watch?prefix=a/", 60), ("/watch?key=a/x", 20), ("/watch", 100)] {
             let since = target == "/watch" ? "?since=1" : "&since=1"
-            let all = try Caller(node.port, watching: target + since).events(count)
+            let all = try TestClient(node.port, watching: target + since).events(count)
             #expect(Set(all).count == count)
             for (place, event) in all.enumerated().dropLast() {
                 let id = String(event.prefix { $0 != " " })
@@ -117,22 +117,22 @@ struct WatchTests {
                 let next = min(rest, 3)
                 let wanted = Array(all[(place + 1)..<(place + 1 + next)])
                 let query = target + (target == "/watch" ? "?" : "&") + "since=\(id)"
-                #expect(try Caller(node.port, watching: query).events(next) == wanted)
-                // The header goes before the query.
+                #expect(try TestClient(node.port, watching: query).events(next) == wanted)
+                // The header has priority over the query.
                 let field = "Last-Event-ID: \(id)\r\n"
-                #expect(try Caller(node.port, watching: target + since, field).events(next) == wanted)
+                #expect(try TestClient(node.port, watching: target + since, field).events(next) == wanted)
             }
         }
     }
 
-    @Test("nested prefixes and keys: each watcher gets its own, also when others come and go")
+    @Test("nested prefixes and keys: each watcher gets its events, also while others come and go")
     func topics() throws {
-        let node = try OneNode()
-        let writer = try Caller(node.port)
+        let node = try TestNode()
+        let writer = try TestClient(node.port)
         let targets = [
             "prefix=", "prefix=a", "prefix=a/b", "prefix=a/b/c", "prefix=b", "key=a/b", "prefix=a/bb",
         ]
-        var watches = try targets.map { try Caller(node.port, watching: "/watch?\($0)") }
+        var watches = try targets.map { try TestClient(node.port, watching: "/watch?\($0)") }
         let keys = ["a", "a/b", "a/b/c", "a/b/c/d", "a/bb", "b", "c"]
         func expect(_ round: Int) throws {
             let first = try writer.revision() + 1
@@ -146,34 +146,34 @@ struct WatchTests {
             }
         }
         try expect(0)
-        // The middle of the chain goes, and comes back after its children.
+        // The middle of the chain is removed, and added again after its children.
         for place in [2, 5, 0, 1] {
-            watches[place] = try Caller(node.port, watching: "/watch?\(targets[place])")
+            watches[place] = try TestClient(node.port, watching: "/watch?\(targets[place])")
             try expect(place + 1)
         }
         #expect(try writer.ask("GET", "/metrics").text.contains("\nrast_watchers "))
     }
 
-    @Test("what is older than the history is 410, on a node that was started with the bound")
+    @Test("events before the history are 410, on a node with a limit of events")
     func compacted() throws {
-        let node = try OneNode(["--history-events", "10"])
-        let writer = try Caller(node.port)
+        let node = try TestNode(["--history-events", "10"])
+        let writer = try TestClient(node.port)
         for number in 0..<30 { try writer.put("k\(number)") }
-        let gone = try Caller(node.port).open("/watch?since=20")
+        let gone = try TestClient(node.port).open("/watch?since=20")
         #expect(gone.status == 410 && gone.text.contains("\"oldest\":21"))
         #expect(gone.has("Rast-Revision: 31"))
-        #expect(try Caller(node.port, watching: "/watch?since=21").events(10).first == "22 k20")
-        #expect(try Caller(node.port).open("/watch", "Last-Event-ID: 21.0\r\n").status == 410)
+        #expect(try TestClient(node.port, watching: "/watch?since=21").events(10).first == "22 k20")
+        #expect(try TestClient(node.port).open("/watch", "Last-Event-ID: 21.0\r\n").status == 410)
     }
 
-    @Test("a revision that is not there yet is waited for, and nothing up to it is sent")
+    @Test("a watch of a future revision waits for it, and sends nothing before")
     func future() throws {
-        let node = try OneNode()
-        let writer = try Caller(node.port)
-        let watch = try Caller(node.port)
+        let node = try TestNode()
+        let writer = try TestClient(node.port)
+        let watch = try TestClient(node.port)
         #expect(try watch.open("/watch?since=5", lines).status == 200)
         #expect(try watch.line() == #"{"event":"progress","id":"5","revision":5}"#)
-        let part = try Caller(node.port, watching: "/watch?since=6.0")
+        let part = try TestClient(node.port, watching: "/watch?since=6.0")
         for number in 0..<4 { try writer.put("k\(number)") }
         #expect(
             try writer.ask(
@@ -185,13 +185,13 @@ struct WatchTests {
         #expect(try part.events(2) == ["6 q", "7 last"])
     }
 
-    @Test("a thousand events to a hundred watchers in both forms, none lost, none twice")
+    @Test("a thousand events reach a hundred watchers in both formats, none lost and none twice")
     func many() throws {
-        let node = try OneNode()
+        let node = try TestNode()
         let watches = try (0..<100).map { number in
-            try Caller(node.port, watching: number % 2 == 0 ? "/watch?prefix=k" : "/watch")
+            try TestClient(node.port, watching: number % 2 == 0 ? "/watch?prefix=k" : "/watch")
         }
-        let writer = try Caller(node.port)
+        let writer = try TestClient(node.port)
         var wanted: [String] = []
         for number in 0..<1_000 {
             try writer.put("k\(number)", String(repeating: "v", count: number % 300))
@@ -200,28 +200,28 @@ struct WatchTests {
         for watch in watches { #expect(try watch.events(1_000) == wanted) }
     }
 
-    @Test("who comes and who goes while hundreds are served: every stream is whole")
+    @Test("watchers come and go while hundreds are served, and every stream is complete")
     func coming() throws {
-        let node = try OneNode()
-        var watches = try (0..<300).map { _ in try Caller(node.port, watching: "/watch?prefix=k") }
-        var late: [(watch: Caller, sent: Int)] = []
-        let writer = try Caller(node.port)
+        let node = try TestNode()
+        var watches = try (0..<300).map { _ in try TestClient(node.port, watching: "/watch?prefix=k") }
+        var late: [(watch: TestClient, sent: Int)] = []
+        let writer = try TestClient(node.port)
         let (count, batch) = (600, 20)
         for start in stride(from: 0, to: count, by: batch) {
-            // Not waited for: events are on their way while others come and go.
+            // Without a pause, so that events are on their way while others come and go.
             for number in start..<start + batch {
                 try writer.send("PUT /kv/k\(number) HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nv")
             }
             watches.removeFirst(5)
-            watches.append(try Caller(node.port, watching: "/watch?prefix=k&since=1"))
-            late.append((try Caller(node.port, watching: "/watch?prefix=k"), start + batch))
+            watches.append(try TestClient(node.port, watching: "/watch?prefix=k&since=1"))
+            late.append((try TestClient(node.port, watching: "/watch?prefix=k"), start + batch))
             watches.removeFirst(2)
             for _ in 0..<batch { #expect(try writer.response().status == 201) }
         }
         let wanted = (0..<count).map { "\($0 + 2) k\($0)" }
         #expect(watches.count == 120)
         for watch in watches { #expect(try watch.events(count) == wanted) }
-        // Whoever named no place has everything from some moment before its beginning on.
+        // A watcher without a position gets everything after some moment before its response.
         for (watch, sent) in late where sent < count {
             let first = try #require(wanted.firstIndex(of: try watch.events(1)[0]))
             #expect(first <= sent)
@@ -230,19 +230,19 @@ struct WatchTests {
         }
     }
 
-    @Test("who does not read is cut off, told so, and costs the node little", .timeLimit(.minutes(10)))
+    @Test("a watcher that does not read is cut off and told so, at little cost", .timeLimit(.minutes(10)))
     func lagging() throws {
-        let node = try OneNode([
+        let node = try TestNode([
             "--history-events", "200", "--max-connection-memory", "16777216", "--idle-time", "600s",
         ])
-        let slow = try (0..<20).map { _ in try Caller(node.port, receiveBufferBytes: 4_096) }
+        let slow = try (0..<20).map { _ in try TestClient(node.port, receiveBufferBytes: 4_096) }
         for watch in slow { _ = try watch.open("/watch?prefix=k", lines) }
-        let quick = try Caller(node.port, watching: "/watch?prefix=z")
-        let writer = try Caller(node.port)
+        let quick = try TestClient(node.port, watching: "/watch?prefix=z")
+        let writer = try TestClient(node.port)
         let before = node.residentBytes
         let value = String(repeating: "v", count: 100_000)
         for number in 0..<1_000 { try writer.put("k\(number % 10)", value) }
-        // 64 MiB of the log's cache, 20 MiB of history, and 16 MiB of connections.
+        // 64 MiB of log cache, 20 MiB of history, and 16 MiB for connections.
         #expect(node.grown(since: before) < 250 << 20)
         try writer.put("z")
         #expect(try quick.events(1) == ["1002 z"])
@@ -252,42 +252,42 @@ struct WatchTests {
             while let line = try watch.line() {
                 if line.contains("\"event\":\"lagging\"") {
                     toldCount += 1
-                    // It resumes by its last id, which is gone by now.
-                    #expect(Caller.part(of: line, after: "\"id\":\"") == "\(last)")
+                    // It continues after its last id, whose successors are gone by now.
+                    #expect(TestClient.part(of: line, after: "\"id\":\"") == "\(last)")
                     #expect(try watch.line() == nil)
                     break
                 }
-                let id = Int(Caller.part(of: line, after: "\"id\":\"")) ?? 0
+                let id = Int(TestClient.part(of: line, after: "\"id\":\"")) ?? 0
                 #expect(id == last || id == last + 1)
                 last = id
             }
             #expect(last < 1_001)
         }
-        // The others were ended while their room was wanted.
+        // The other watchers were closed when their memory was needed.
         #expect(toldCount > 0)
     }
 
-    @Test("idle times and short bounds do not end a watch; progress comes every 15 seconds")
+    @Test("idle timeouts and short limits do not end a watch; a progress event comes every 15 seconds")
     func idle() throws {
-        let node = try OneNode(["--idle-time", "500ms", "--head-time", "500ms"])
+        let node = try TestNode(["--idle-time", "500ms", "--head-time", "500ms"])
         let start = monotonicNanoseconds()
-        let watch = try Caller(node.port, watching: "/watch?prefix=a")
-        let writer = try Caller(node.port)
+        let watch = try TestClient(node.port, watching: "/watch?prefix=a")
+        let writer = try TestClient(node.port)
         try writer.put("b")
         #expect(try watch.line() == #"{"event":"progress","id":"2","revision":2}"#)
         let seconds = Double(monotonicNanoseconds() - start) / 1e9
         #expect(seconds > 13 && seconds < 25)
-        try Caller(node.port).put("a")
+        try TestClient(node.port).put("a")
         #expect(try watch.events(1) == ["3 a"])
     }
 
-    @Test("a node that shuts down cuts its watches, without an end, and at once")
+    @Test("a node that shuts down cuts off its watches at once")
     func stopping() throws {
-        let node = try OneNode()
-        let watches = try (0..<20).map { _ in try Caller(node.port, watching: "/watch") }
-        let waiting = try Caller(node.port)
+        let node = try TestNode()
+        let watches = try (0..<20).map { _ in try TestClient(node.port, watching: "/watch") }
+        let waiting = try TestClient(node.port)
         try waiting.send("GET /kv/a?wait=60s&after=1 HTTP/1.1\r\nHost: a\r\n\r\n")
-        try Caller(node.port).put("b")
+        try TestClient(node.port).put("b")
         #expect(node.end(SIGTERM, within: 30) == 0)
         #expect(!node.log.contains("requests that are still in flight"))
         for watch in watches {
@@ -298,14 +298,14 @@ struct WatchTests {
         #expect(answer.status == 503 && answer.text.contains("shutting_down"))
     }
 
-    @Test("connections that go take their watches with them")
+    @Test("closed connections end their watches")
     func going() throws {
-        let node = try OneNode()
-        var watches = try (0..<50).map { _ in try Caller(node.port, watching: "/watch?prefix=a") }
-        let writer = try Caller(node.port)
+        let node = try TestNode()
+        var watches = try (0..<50).map { _ in try TestClient(node.port, watching: "/watch?prefix=a") }
+        let writer = try TestClient(node.port)
         #expect(try writer.ask("GET", "/status").text.contains("\"watchers\":50"))
         watches.removeFirst(49)
-        try until { try writer.ask("GET", "/status").text.contains("\"watchers\":1}") }
+        try until { try writer.ask("GET", "/status").text.contains("\"watchers\":1,") }
         try writer.put("a")
         #expect(try watches[0].events(1) == ["2 a"])
     }
@@ -313,21 +313,21 @@ struct WatchTests {
 
 @Suite("Watches in a cluster")
 struct ClusterWatchTests {
-    @Test("any node is watched, and a stream goes on at another when its node is gone")
+    @Test("any node can be watched, and a stream continues on another one after its node has ended")
     func hops() throws {
-        let cluster = try ThreeNodes()
+        let cluster = try TestCluster()
         let leader = try cluster.leader()
         var alive = [0, 1, 2]
         let follower = (leader + 1) % 3
-        var watch = try Caller(cluster.nodes[follower].port, watching: "/watch?prefix=k")
+        var watch = try TestClient(cluster.nodes[follower].port, watching: "/watch?prefix=k")
         var seen: [String] = []
-        let writer = try Caller(cluster.nodes[(leader + 2) % 3].port)
+        let writer = try TestClient(cluster.nodes[(leader + 2) % 3].port)
         for number in 0..<20 { try writer.put("k\(number)") }
         seen += try watch.events(10)
-        // To the leader, which is then killed, and on to the last one.
+        // First to the leader, which is then killed, then to the last one.
         func hop(to place: Int) throws {
             let id = seen.last.map { String($0.prefix { $0 != " " }) } ?? ""
-            watch = try Caller(
+            watch = try TestClient(
                 cluster.nodes[place].port, watching: "/watch?prefix=k", "Last-Event-ID: \(id)\r\n")
         }
         try hop(to: leader)
@@ -341,7 +341,7 @@ struct ClusterWatchTests {
             try until {
                 let answer = try writer.ask(
                     "PUT", "/kv/k\(number)?redirect=no", Array("x".utf8), "If-None-Match: *\r\n")
-                // Where the outcome was unknown, the key is there by now.
+                // If the outcome was unknown, the key exists by now.
                 return answer.status == 201 || answer.status == 412
             }
         }
@@ -349,30 +349,30 @@ struct ClusterWatchTests {
         #expect(seen == (0..<40).map { "\($0 + 2) k\($0)" })
     }
 
-    @Test("the bounds of the leader hold on every node, and so does what is gone")
+    @Test("the leader's history limits hold on every node")
     func bounds() throws {
-        let cluster = try ThreeNodes(["--history-events", "7"])
-        let writer = try Caller(cluster.nodes[0].port)
+        let cluster = try TestCluster(["--history-events", "7"])
+        let writer = try TestClient(cluster.nodes[0].port)
         for number in 0..<20 { try writer.put("k\(number)") }
         for node in cluster.nodes {
-            let caller = try Caller(node.port)
+            let caller = try TestClient(node.port)
             try until { try caller.revision() >= 21 }
-            #expect(try Caller(node.port).open("/watch?since=13").text.contains("\"oldest\":14"))
-            #expect(try Caller(node.port, watching: "/watch?since=14").events(7).last == "21 k19")
+            #expect(try TestClient(node.port).open("/watch?since=13").text.contains("\"oldest\":14"))
+            #expect(try TestClient(node.port, watching: "/watch?since=14").events(7).last == "21 k19")
         }
     }
 
-    @Test("a node without a quorum goes on with an id, and says why it cannot begin with now")
+    @Test("without a quorum, a watch can continue after an id, but cannot begin with the current revision")
     func withoutQuorum() throws {
-        let cluster = try ThreeNodes()
-        try Caller(cluster.nodes[0].port).put("a")
+        let cluster = try TestCluster()
+        try TestClient(cluster.nodes[0].port).put("a")
         let follower = (try cluster.leader() + 1) % 3
         let node = cluster.nodes[follower]
-        try until { try Caller(node.port).revision() >= 2 }
+        try until { try TestClient(node.port).revision() >= 2 }
         for place in 0..<3 where place != follower { kill(cluster.nodes[place].process, SIGKILL) }
-        #expect(try Caller(node.port, watching: "/watch?since=1").events(1) == ["2 a"])
-        try until { try Caller(node.port).ask("GET", "/readyz").status == 503 }
-        let refused = try Caller(node.port).open("/watch?timeout=1s")
+        #expect(try TestClient(node.port, watching: "/watch?since=1").events(1) == ["2 a"])
+        try until { try TestClient(node.port).ask("GET", "/readyz").status == 503 }
+        let refused = try TestClient(node.port).open("/watch?timeout=1s")
         #expect(refused.status == 503 && refused.text.contains("no_leader"))
     }
 }

@@ -1,16 +1,16 @@
-// The part of YAML in which openapi.yaml is written: block and flow collections, anchors, literal text.
+// Reads the part of YAML that openapi.yaml uses: block and flow collections, anchors, literal text.
 
-/// A value of a YAML document. Those that an alias names are one.
+/// A value of a YAML document. An anchor and its aliases are the same object.
 final class YAML {
     enum Content {
         case mapping([(name: String, value: YAML)])
         case sequence([YAML])
         case text(String)
-        /// Not in quotes: null, true, false, a number, or text.
+        /// Without quotes: null, true, false, a number, or text.
         case plain(String)
     }
     var content: Content
-    /// The first line is 1.
+    /// Counted from 1.
     let line: Int
 
     init(_ content: Content, line: Int) {
@@ -18,7 +18,7 @@ final class YAML {
         self.line = line
     }
 
-    /// The member of that name; nil where there is none, or this is no mapping.
+    /// The member of that name; nil if there is none, or this is no mapping.
     subscript(_ name: String) -> YAML? { members.first { $0.name == name }?.value }
 
     var members: [(name: String, value: YAML)] {
@@ -34,7 +34,7 @@ final class YAML {
     }
 }
 
-/// Reads a document line by line; throws ``Trouble`` with the line's number.
+/// Reads a document line by line. Throws ``TestError`` with the line's number.
 struct YAMLReader {
     private var lines: [(indent: Int, text: Substring)]
     private var place = 0
@@ -53,11 +53,11 @@ struct YAMLReader {
         }
     }
 
-    private func trouble(_ what: String) -> Trouble {
-        Trouble(description: "line \(place + 1): \(what)")
+    private func trouble(_ what: String) -> TestError {
+        TestError(description: "line \(place + 1): \(what)")
     }
 
-    /// Goes on to the next line that says something. Answers how far it stands in; nil at the end.
+    /// Moves to the next line with content. Answers its indentation; nil at the end.
     private mutating func nextIndent() -> Int? {
         while place < lines.count, lines[place].text.isEmpty || lines[place].text.hasPrefix("#") {
             place += 1
@@ -67,7 +67,7 @@ struct YAMLReader {
 
     // Block style ------------------------------------------------------------------------------------------
 
-    /// The collection whose lines stand in so far.
+    /// The collection whose lines have this indentation.
     private mutating func block(_ indent: Int) throws -> YAML {
         let line = place + 1
         guard nextIndent() == indent else { throw trouble("an indent that fits nothing") }
@@ -76,7 +76,7 @@ struct YAMLReader {
             while nextIndent() == indent, lines[place].text.hasPrefix("- ") {
                 let rest = lines[place].text.dropFirst(2)
                 if Self.entry(rest) != nil {
-                    // A mapping that begins behind the hyphen.
+                    // A mapping that begins after the hyphen.
                     lines[place] = (indent + 2, rest)
                     items.append(try block(indent + 2))
                 } else {
@@ -95,7 +95,7 @@ struct YAMLReader {
         return YAML(.mapping(members), line: line)
     }
 
-    /// A line as a name and what follows its colon; nil where it is no such line.
+    /// A line's name and the text after its colon; nil if it has none.
     private static func entry(_ line: Substring) -> (String, Substring)? {
         if let quote = line.first, quote == "'" || quote == "\"" {
             guard let end = line.dropFirst().firstIndex(of: quote) else { return nil }
@@ -113,7 +113,7 @@ struct YAMLReader {
         return nil
     }
 
-    /// What stands behind a name or a hyphen, in this line or those below.
+    /// The value after a name or a hyphen, in this line or the next ones.
     private mutating func value(_ text: Substring, _ indent: Int) throws -> YAML {
         var rest = text.drop { $0 == " " }
         let line = place + 1
@@ -125,7 +125,7 @@ struct YAMLReader {
         let value: YAML
         if rest.isEmpty || rest.hasPrefix("#") {
             place += 1
-            // A sequence may stand no further in than its name.
+            // A sequence may have the indentation of its name.
             if let next = nextIndent(), next > indent || next == indent && lines[place].text.hasPrefix("- ") {
                 value = try block(next)
             } else {
@@ -143,7 +143,7 @@ struct YAMLReader {
         return value
     }
 
-    /// Text in lines of their own, as `|` keeps or `>` folds them; with `-` no line's end at the end.
+    /// Text in lines of their own: `|` keeps their ends, `>` joins the lines, and `-` removes the last end.
     private mutating func literal(_ mark: Substring, _ indent: Int) -> String {
         place += 1
         var taken: [String] = []
@@ -159,7 +159,7 @@ struct YAMLReader {
     }
 }
 
-/// What stands in one line: a scalar, an alias, or a collection in brackets.
+/// A value in one line: a scalar, an alias, or a collection in brackets.
 private struct Flow {
     private let characters: [Character]
     private let number: Int
@@ -174,7 +174,7 @@ private struct Flow {
 
     private var next: Character? { place < characters.count ? characters[place] : nil }
 
-    private func trouble(_ what: String) -> Trouble { Trouble(description: "line \(number): \(what)") }
+    private func trouble(_ what: String) -> TestError { TestError(description: "line \(number): \(what)") }
 
     private mutating func skipSpaces() { while next == " " { place += 1 } }
 

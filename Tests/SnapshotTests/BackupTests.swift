@@ -1,4 +1,4 @@
-// Backups (Interface §8): there and back, as other programs read and make them, and damaged in every place.
+// Backups: round trips, compatibility with other gzip programs, corruption (Interface §8).
 import CZlib
 import Consensus
 import KeyValue
@@ -6,59 +6,59 @@ import Snapshot
 import Testing
 import Wire
 
-/// The file that a store's backup is.
+/// The backup of a store.
 private func backup(_ store: Store) -> [UInt8] {
-    var encoder = BackupEncoder(head: store.head(jointMembership), store: store)
+    var encoder = BackupEncoder(store.metadata(jointMembership), of: store)
     var file: [UInt8] = []
-    while let piece = encoder.next() { file += piece }
+    while let chunk = encoder.next() { file += chunk }
     return file
 }
 
 private func restored(
-    _ file: [UInt8], pieceBytes: Int = 1 << 20
+    _ file: [UInt8], chunkBytes: Int = 1 << 20
 ) throws(BackupError) -> SnapshotDecoder.Decoded {
     var decoder = BackupDecoder()
-    var place = 0
-    while place < file.count {
-        let end = min(place + pieceBytes, file.count)
-        try decoder.feed(file.span.extracting(place..<end))
-        place = end
+    var offset = 0
+    while offset < file.count {
+        let end = min(offset + chunkBytes, file.count)
+        try decoder.feed(file.span.extracting(offset..<end))
+        offset = end
     }
     return try decoder.finish()
 }
 
-private func backupRefusal(_ file: [UInt8], pieceBytes: Int = 1 << 20) -> BackupError? {
+private func backupRefusal(_ file: [UInt8], chunkBytes: Int = 1 << 20) -> BackupError? {
     do throws(BackupError) {
-        _ = try restored(file, pieceBytes: pieceBytes)
+        _ = try restored(file, chunkBytes: chunkBytes)
         return nil
     } catch {
         return error
     }
 }
 
-/// What zlib makes of a whole file of gzip members.
+/// Inflates all members of a gzip file with zlib.
 private func inflated(_ file: [UInt8]) -> [UInt8] {
     var file = file
     var out = [UInt8](repeating: 0, count: 64 << 20)
     var stream = z_stream()
     inflateInit2_(&stream, 31, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size))
     defer { inflateEnd(&stream) }
-    let room = out.count
+    let capacity = out.count
     var total = 0
     file.withUnsafeMutableBufferPointer { source in
         out.withUnsafeMutableBufferPointer { target in
             stream.next_in = source.baseAddress
             stream.avail_in = UInt32(source.count)
             stream.next_out = target.baseAddress
-            stream.avail_out = UInt32(room)
+            stream.avail_out = UInt32(capacity)
             while inflate(&stream, Z_NO_FLUSH) == Z_STREAM_END, stream.avail_in > 0 { inflateReset(&stream) }
-            total = room - Int(stream.avail_out)
+            total = capacity - Int(stream.avail_out)
         }
     }
     return Array(out[..<total])
 }
 
-/// One gzip member of these bytes, as any other program makes it.
+/// Compresses these bytes into one gzip member, as other programs do.
 private func gzipped(_ bytes: [UInt8]) -> [UInt8] {
     var bytes = bytes
     var out = [UInt8](repeating: 0, count: bytes.count + 1_000)
@@ -66,28 +66,28 @@ private func gzipped(_ bytes: [UInt8]) -> [UInt8] {
     deflateInit2_(
         &stream, 9, Z_DEFLATED, 31, 9, Z_DEFAULT_STRATEGY, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size))
     defer { deflateEnd(&stream) }
-    let room = out.count
+    let capacity = out.count
     var total = 0
     bytes.withUnsafeMutableBufferPointer { source in
         out.withUnsafeMutableBufferPointer { target in
             stream.next_in = source.baseAddress
             stream.avail_in = UInt32(source.count)
             stream.next_out = target.baseAddress
-            stream.avail_out = UInt32(room)
+            stream.avail_out = UInt32(capacity)
             #expect(deflate(&stream, Z_FINISH) == Z_STREAM_END)
-            total = room - Int(stream.avail_out)
+            total = capacity - Int(stream.avail_out)
         }
     }
     return Array(out[..<total])
 }
 
 private func sampleStore(_ count: Int, valueBytes: Int = 100, seed: UInt64 = 1) -> Store {
-    var chance = Chance(seed: seed)
+    var random = SplitMix64(seed: seed)
     var store = Store()
     for number in 0..<count {
         let isText = number % 3 > 0
         store.put(
-            Array("key \(number)".utf8), chance.bytes(valueBytes, in: isText ? 0x20...0x7E : 0...255),
+            Array("key \(number)".utf8), random.bytes(valueBytes, in: isText ? 0x20...0x7E : 0...255),
             type: isText ? Array("text/plain".utf8) : [])
     }
     return store
@@ -95,15 +95,16 @@ private func sampleStore(_ count: Int, valueBytes: Int = 100, seed: UInt64 = 1) 
 
 @Suite("Backups")
 struct BackupTests {
-    @Test("a store comes back the same, in pieces of any size")
+    @Test("decoding returns the encoded store, for chunks of any size")
     func roundTrip() throws {
         for store in [
             Store(), sampleStore(1), sampleStore(3_000, valueBytes: 500), sampleStore(2, valueBytes: 3 << 20),
         ] {
             let file = backup(store)
             for size in [100_000, 1 << 20, file.count] {
-                let decoded = try restored(file, pieceBytes: size)
-                #expect(decoded.head == store.head(jointMembership).ofBackup)
+                let decoded = try restored(file, chunkBytes: size)
+                let head = SnapshotHead(store.metadata(jointMembership), of: store.forNewCluster())
+                #expect(decoded.head == head)
                 #expect(decoded.store.rows() == store.rows())
                 #expect(decoded.store.hash == store.hash)
                 #expect(decoded.store.revision == store.revision)
@@ -112,11 +113,11 @@ struct BackupTests {
         let store = sampleStore(30)
         let file = backup(store)
         for size in 1...file.count {
-            #expect(try restored(file, pieceBytes: size).store.rows() == store.rows())
+            #expect(try restored(file, chunkBytes: size).store.rows() == store.rows())
         }
     }
 
-    @Test("inflated it is a header, a line for each key, and a last line")
+    @Test("an inflated backup has a header, a line for each key, and a last line")
     func lines() throws {
         var store = Store()
         store.put("a", "x", type: "text/plain")
@@ -136,13 +137,13 @@ struct BackupTests {
         #expect(lines[3].contains("\"keys\":2"))
     }
 
-    @Test("one that another program has inflated and compressed anew is taken, as one member or as many")
+    @Test("a backup may be recompressed by another program, into one or several members")
     func recompressed() throws {
         let store = sampleStore(5_000, valueBytes: 400)
         let text = inflated(backup(store))
         #expect(text.count > 2 << 20)
         #expect(try restored(gzipped(text)).store.rows() == store.rows())
-        #expect(try restored(gzipped(text), pieceBytes: 1_000).store.rows() == store.rows())
+        #expect(try restored(gzipped(text), chunkBytes: 1_000).store.rows() == store.rows())
         var parts: [UInt8] = []
         for start in stride(from: 0, to: text.count, by: 333_333) {
             parts += gzipped(Array(text[start..<min(start + 333_333, text.count)]))
@@ -150,71 +151,71 @@ struct BackupTests {
         #expect(try restored(parts + gzipped([])).store.rows() == store.rows())
     }
 
-    @Test("output that ends with the room for it, and input with that, is not left behind")
-    func exactlyFull() throws {
-        // Highly compressible: the last byte of input brings more than one buffer of output.
+    @Test("all output is read if it exactly fills the buffer at the end of the input")
+    func fullBuffer() throws {
+        // The values are highly compressible, so the last byte of input leads to several buffers of output.
         var store = Store()
         for count in [256 << 10, (256 << 10) - 1, 512 << 10, 1 << 20] {
             store.put("key \(count)", String(repeating: "v", count: count))
             let file = backup(store)
             for size in [1, 7, file.count] {
-                #expect(try restored(file, pieceBytes: size).store.rows() == store.rows())
+                #expect(try restored(file, chunkBytes: size).store.rows() == store.rows())
             }
         }
     }
 
-    @Test("every bit flipped is refused, or changes nothing of what is restored")
-    func flipped() {
+    @Test("a backup with a changed bit is refused, or restores the same store")
+    func changedBits() {
         let store = sampleStore(12)
         let file = backup(store)
-        var taken = 0
-        for place in file.indices {
+        var accepted = 0
+        for offset in file.indices {
             for bit in 0..<8 {
                 var changed = file
-                changed[place] ^= 1 << bit
+                changed[offset] ^= 1 << bit
                 do throws(BackupError) {
-                    // Some bits of gzip's header mean nothing: time, system, flags of speed.
+                    // Some bits of the gzip header have no effect: time, operating system, compression level.
                     let decoded = try restored(changed)
                     #expect(decoded.store.rows() == store.rows())
-                    taken += 1
+                    accepted += 1
                 } catch {
                     #expect(error.offset <= UInt64(file.count))
                 }
             }
         }
-        // The time's four bytes, the system's, that of speed, and a few flags.
-        #expect(taken > 0 && taken <= 8 * 6 + 8)
+        // Four bytes for the time, one for the system, one for the level, and a few flags.
+        #expect(accepted > 0 && accepted <= 8 * 6 + 8)
     }
 
-    @Test("the place of damage is the part that holds it")
-    func place() throws {
+    @Test("an error has the offset of the corrupted gzip member")
+    func memberOffset() throws {
         let store = sampleStore(8_000, valueBytes: 600)
         let file = backup(store)
-        let members = places(of: [0x1F, 0x8B, 0x08, 0], in: file)
+        let members = offsets(of: [0x1F, 0x8B, 0x08, 0], in: file)
         #expect(members.count > 3)
         for (start, end) in zip(members, members.dropFirst()) {
             var changed = file
             changed[(start + end) / 2] ^= 0x40
-            let refused = backupRefusal(changed, pieceBytes: 10_000)
+            let refused = backupRefusal(changed, chunkBytes: 10_000)
             #expect(refused?.member == UInt64(start))
             #expect(refused.map { $0.offset > UInt64(start) && $0.offset <= UInt64(end) + 10_000 } ?? false)
         }
     }
 
-    @Test("every shorter file is refused as one that ends too early")
+    @Test("a truncated backup is refused as incomplete")
     func truncated() {
         let file = backup(sampleStore(12))
         for count in 0..<file.count {
-            let refused = backupRefusal(Array(file[..<count]), pieceBytes: 1 + count / 3)
+            let refused = backupRefusal(Array(file[..<count]), chunkBytes: 1 + count / 3)
             #expect(refused?.problem == .end, "\(count) bytes")
             #expect(refused?.offset == UInt64(count))
         }
     }
 
-    @Test("parts left out, twice, or behind the end are refused, and so is what is no gzip")
-    func parts() {
+    @Test("missing, repeated and trailing members are refused, and so are files that are not gzip")
+    func members() {
         let file = backup(sampleStore(8_000, valueBytes: 600))
-        let members = places(of: [0x1F, 0x8B, 0x08, 0], in: file)
+        let members = offsets(of: [0x1F, 0x8B, 0x08, 0], in: file)
         let (second, third) = (members[1], members[2])
         #expect(backupRefusal(Array(file[..<second] + file[third...])) != nil)
         #expect(backupRefusal(Array(file[..<third] + file[second...])) != nil)
@@ -227,7 +228,34 @@ struct BackupTests {
         #expect(backupRefusal([]) != nil)
     }
 
-    @Test("a snapshot's blocks are none of a backup's rows")
+    @Test("a lease with too many keys is refused, also if the backup is only verified")
+    func fullLease() throws {
+        var text: [UInt8] = []
+        SnapshotHead(
+            cluster: cluster, last: EntryID(term: Term(1), index: LogIndex(5)),
+            configuration: ClusterConfiguration(index: .zero, membership: Membership(voters: [NodeID(1)])),
+            revision: 2, clusterTime: 0, hash: 0, keys: 10_001, bytes: 50_005, leases: 1, answers: 0,
+            history: SnapshotHead.HistorySummary(events: 0, after: 2)
+        ).encode(into: &text)
+        text += Array("{\"lease\":\"7\",\"ttl\":1000}\n".utf8)
+        for number in 10_000...20_000 {
+            text += Array(
+                "{\"key\":\"\(number)\",\"value\":\"\",\"revision\":2,\"createdRevision\":2,\"version\":1,"
+                    .utf8)
+            text += Array("\"lease\":\"7\"}\n".utf8)
+        }
+        for keepsRecords in [true, false] {
+            var decoder = BackupDecoder(keepsRecords: keepsRecords)
+            do throws(BackupError) {
+                try decoder.feed(gzipped(text).span)
+                Issue.record("accepted")
+            } catch {
+                #expect(error.description.contains("a row that is impossible at this position"))
+            }
+        }
+    }
+
+    @Test("a snapshot with blocks is not a valid backup")
     func blocks() {
         #expect(backupRefusal(gzipped(encoded(sampleStore(3)))) != nil)
     }

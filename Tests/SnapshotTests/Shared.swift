@@ -1,12 +1,13 @@
-// What the tests of this room share: chance from a seed, stores of many shapes, files as bytes.
+// Shared by the tests of this module: a seeded random number generator, and functions that fill, encode and
+// decode stores.
 import Consensus
 import KeyValue
 import Snapshot
 import Testing
 import Wire
 
-/// SplitMix64: the same numbers from the same seed.
-struct Chance: RandomNumberGenerator {
+/// A seeded random number generator.
+struct SplitMix64: RandomNumberGenerator {
     private var state: UInt64
     init(seed: UInt64) { state = seed }
     mutating func next() -> UInt64 {
@@ -49,11 +50,10 @@ extension Store {
         _ = apply(command.span, index: appliedIndex + 1)
     }
 
-    /// The header of this store's snapshot.
-    func head(_ membership: Membership = Membership(voters: [NodeID(1)])) -> SnapshotHead {
-        SnapshotHead(
+    func metadata(_ membership: Membership = Membership(voters: [NodeID(1)])) -> SnapshotMetadata {
+        SnapshotMetadata(
             cluster: cluster, last: EntryID(term: Term(3), index: LogIndex(max(appliedIndex, 1))),
-            configuration: Configuration(index: .zero, membership: membership), of: self)
+            configuration: ClusterConfiguration(index: .zero, membership: membership))
     }
 
     func rows() -> [RecordRow] {
@@ -66,7 +66,7 @@ extension Store {
     }
 }
 
-/// A record's fields, comparable.
+/// The fields of a record, for comparisons.
 struct RecordRow: Equatable {
     let key: [UInt8]
     let value: [UInt8]
@@ -83,49 +83,59 @@ struct RecordRow: Equatable {
     }
 }
 
-/// All pieces of a store's snapshot, one after the other.
-func encoded(_ store: Store, _ head: SnapshotHead? = nil) -> [UInt8] {
-    var encoder = SnapshotEncoder(head: head ?? store.head(), store: store)
+extension SnapshotHead.HistorySummary {
+    /// A history with the default limits.
+    init(events: UInt64, after: UInt64) {
+        let limits = Store.Settings.standard
+        self.init(
+            events: events, after: after, eventsMax: UInt64(limits.historyEvents),
+            bytesMax: UInt64(limits.historyBytes))
+    }
+}
+
+/// The snapshot of a store.
+func encoded(_ store: Store, _ metadata: SnapshotMetadata? = nil) -> [UInt8] {
+    var encoder = SnapshotEncoder(metadata ?? store.metadata(), of: store)
     var file: [UInt8] = []
-    while let piece = encoder.next() { file += piece }
+    while let chunk = encoder.next() { file += chunk }
     #expect(encoder.bytes == UInt64(file.count))
     #expect(encoder.sum == checksum(file.span, in: 0..<file.count))
     return file
 }
 
-/// The file read in pieces of a size.
+/// Decodes a file in chunks of this size.
 func decoded(
-    _ file: [UInt8], pieceBytes: Int = 1 << 20
+    _ file: [UInt8], chunkBytes: Int = 1 << 20
 ) throws(SnapshotError) -> SnapshotDecoder.Decoded {
     var decoder = SnapshotDecoder()
-    var place = 0
-    while place < file.count {
-        let end = min(place + pieceBytes, file.count)
-        try decoder.feed(file.span.extracting(place..<end))
-        place = end
+    var offset = 0
+    while offset < file.count {
+        let end = min(offset + chunkBytes, file.count)
+        try decoder.feed(file.span.extracting(offset..<end))
+        offset = end
     }
     return try decoder.finish()
 }
 
-/// Why the file is refused; nil if it is not.
-func refusal(_ file: [UInt8], pieceBytes: Int = 1 << 20) -> SnapshotError? {
+/// The error for an invalid file; nil if the file is valid.
+func refusal(_ file: [UInt8], chunkBytes: Int = 1 << 20) -> SnapshotError? {
     do throws(SnapshotError) {
-        _ = try decoded(file, pieceBytes: pieceBytes)
+        _ = try decoded(file, chunkBytes: chunkBytes)
         return nil
     } catch {
         return error
     }
 }
 
-/// Where these bytes stand in others.
-func places(of wanted: [UInt8], in bytes: [UInt8]) -> [Int] {
-    var places: [Int] = []
+/// The offsets at which `wanted` occurs in `bytes`.
+func offsets(of wanted: [UInt8], in bytes: [UInt8]) -> [Int] {
+    var offsets: [Int] = []
     bytes.withUnsafeBufferPointer { bytes in
-        for place in 0..<max(0, bytes.count - wanted.count + 1) where bytes[place] == wanted[0] {
+        for offset in 0..<max(0, bytes.count - wanted.count + 1) where bytes[offset] == wanted[0] {
             var length = 1
-            while length < wanted.count, bytes[place + length] == wanted[length] { length += 1 }
-            if length == wanted.count { places.append(place) }
+            while length < wanted.count, bytes[offset + length] == wanted[length] { length += 1 }
+            if length == wanted.count { offsets.append(offset) }
         }
     }
-    return places
+    return offsets
 }

@@ -1,9 +1,9 @@
-// Each rule can fail: a small source that breaks it, and one beside it that does not.
+// Tests of the rules: small sources that break them, and others that do not.
 import Testing
 
-@Suite("Each rule finds what it is for")
+@Suite("Rules")
 struct RuleTests {
-    private func source(_ text: String, in target: String = "Room") -> SourceFile {
+    private func source(_ text: String, in target: String = "Module") -> SourceFile {
         SourceFile(path: "Sources/\(target)/File.swift", text: text)
     }
 
@@ -11,7 +11,7 @@ struct RuleTests {
 
     // MARK: Tokens
 
-    @Test("comments are no tokens, and strings are one, whatever stands in them")
+    @Test("the scanner skips comments, and returns each string as one token")
     func scanning() {
         let text = #"""
             let a = "x // \(f("}")) { \" y" /* one /* two */ { */ + b // }
@@ -31,17 +31,17 @@ struct RuleTests {
         #expect(tokens(of: ##"#"a " \("# b"##).map(\.text) == [#"a " \("#, "b"])
     }
 
-    @Test("a token knows whether it touches the one before")
+    @Test("tokens know whether they are adjacent to the previous one")
     func adjacency() {
         #expect(tokens(of: "try! a !b").map(\.isAdjacent) == [false, true, false, false, true])
     }
 
     // MARK: Imports
 
-    private let wire = Room(
-        name: "Wire", isPure: true, standsOn: ["Consensus", "CZlib"], systemModules: [])
+    private let wire = Module(
+        name: "Wire", isDeterministic: true, dependencies: ["Consensus", "CZlib"], systemModules: [])
 
-    @Test("an import of the system or of a room above is found, in every way to write it")
+    @Test("forbidden imports are found in every syntax")
     func arrows() {
         let file = source(
             """
@@ -52,16 +52,16 @@ struct RuleTests {
             import struct Replica.Ticket
             let text = "import Dispatch"
             """)
-        #expect(lines(Rules.arrows(file, in: wire)) == [4, 5])
+        #expect(lines(Rules.imports(file, of: wire)) == [4, 5])
     }
 
-    @Test("the manifest is read: targets, their rooms and their products")
+    @Test("targets and their dependencies are read from the manifest")
     func manifest() {
         let declared = manifestDependencies(
             in: tokens(
                 of: """
                     .package(url: "https://example.org/x", from: "1.0.0"),
-                    room("Wire", ["Consensus", "JSON"], settings: pure), // "Replica"
+                    target("Wire", ["Consensus", "JSON"], settings: checked), // "Replica"
                     .executableTarget(
                         name: "rast",
                         dependencies: ["Server", .product(name: "Logging", package: "swift-log")]),
@@ -70,23 +70,62 @@ struct RuleTests {
         #expect(declared == ["Wire": ["Consensus", "JSON"], "rast": ["Server", "Logging"], "CLinux": []])
     }
 
-    @Test("an arrow that only the manifest has is found, and one that only the sources have")
+    @Test("differences between manifest, module table and imports are found")
     func agreement() {
         let files = [source("import Consensus\n")]
         let declared: [String: Set<String>] = ["Wire": ["CZlib", "Replica"]]
-        #expect(Rules.manifestArrows(declared, house: [wire]).count == 1)
+        #expect(
+            Rules.dependencies(declared, of: [wire]).map(\.problem) == [
+                "Wire must not depend on Replica: the module table does not list it",
+                "Wire does not depend on Consensus, which the module table lists",
+            ])
         #expect(
             Rules.agreement(wire, declared: declared, files: files).map(\.problem) == [
-                "Wire imports Consensus and does not name it",
-                "Wire names CZlib and does not import it",
-                "Wire names Replica and does not import it",
+                "Wire imports Consensus and does not declare it",
+                "Wire declares CZlib and does not import it",
+                "Wire declares Replica and does not import it",
             ])
         #expect(Rules.agreement(wire, declared: ["Wire": ["Consensus"]], files: files) == [])
     }
 
+    // MARK: Pages
+
+    private func page(_ text: String, at path: String = "docs/a.md") -> Page { Page(path: path, text: text) }
+
+    @Test("links to missing files and headings are found, except in code")
+    func links() {
+        let guide = page("# A `b`: c\n## Twice\n## Twice\n", at: "docs/guide/b.md")
+        let links = [
+            "[a](guide/b.md) [b](guide/b.md#a-b-c) [c](guide/b.md#twice-1)", "[d](../README.md)",
+            "[e](#here)", "[f](guide/c.md)", "[g](guide/b.md#twice-2)", "[h](../../README.md)", "[i](#there)",
+            "```", "[j](k)", "```", "<http://localhost/> [k](https://example.org/#l)", "# Here",
+        ]
+        let found = Rules.brokenLinks(page(links.joined(separator: "\n")), among: [guide]) {
+            ["README.md", "docs/guide/b.md"].contains($0)
+        }
+        #expect(lines(found) == [4, 5, 6, 7])
+    }
+
+    @Test("the module table is read from a page")
+    func modules() {
+        let text = """
+            ## Modules
+            | module | kind | depends on | must not |
+            | --- | --- | --- | --- |
+            | Wire | deterministic | Consensus, CZlib | |
+            | CZlib | C | | |
+            | Server | shell | | |
+
+            | another | table |
+            """
+        let found = Module.all(in: page(text))
+        #expect(found.first == wire && found.map(\.name) == ["Wire", "Server"])
+        #expect(found.last?.systemModules.contains("Glibc") == true && found.last?.dependencies == [])
+    }
+
     // MARK: Sizes
 
-    @Test("a first line that is not a comment, or says nothing, is found")
+    @Test("a first line without a meaningful comment is found")
     func firstLine() {
         #expect(Rules.firstLine(source("// The bytes of entries, on disk and on the wire.\n")) == [])
         for text in [
@@ -96,7 +135,7 @@ struct RuleTests {
         }
     }
 
-    @Test("the 111th column and the 401st line are too many")
+    @Test("lines over 110 columns and files over 400 lines are found")
     func linesAndFiles() {
         let wide = String(repeating: "é", count: 110)
         #expect(lines(Rules.lineWidth(source("\n\(wide)\n\(wide)x\n"))) == [3])
@@ -105,7 +144,7 @@ struct RuleTests {
     }
 
     @Test(
-        "a body of more than 60 lines is found, whatever it belongs to",
+        "bodies of more than 60 lines are found in every kind of declaration",
         arguments: [
             "func a<T>(_ b: [Int: (T) -> Void]) throws(E) -> [T] where T: P", "init?(a: Int)",
             "var a: Int", "subscript(a: Int) -> Int", "deinit",
@@ -118,7 +157,7 @@ struct RuleTests {
         #expect(lines(Rules.functionLength(source(text(bodyLines: 59)))) == [2])
     }
 
-    @Test("what has no body does not borrow the next one")
+    @Test("declarations without a body are not given the next one")
     func noBody() {
         let long = "{\n" + String(repeating: "x\n", count: 70) + "}\n"
         #expect(Rules.functionLength(source("protocol P {\nfunc a() -> Int\nvar b: Int { get }\n}\n")) == [])
@@ -129,7 +168,7 @@ struct RuleTests {
 
     // MARK: Names
 
-    @Test("folders and types whose names say nothing are found")
+    @Test("folders and types with meaningless names are found")
     func names() {
         let paths = ["Sources/Wire/Block.swift", "Sources/Wire/Utils/A.swift", "Tests/Common"]
         #expect(Rules.folderNames(paths).map(\.path) == Array(paths.dropFirst()))
@@ -146,7 +185,7 @@ struct RuleTests {
 
     // MARK: Traps
 
-    @Test("forced tries and casts are found, and a negation after try is not")
+    @Test("forced tries and casts are found, but not a negation after try")
     func forced() {
         #expect(lines(Rules.forced(source("try! a\nb as! C\ntry !a\n\"try!\"\ntry? a\n"))) == [1, 2])
     }
@@ -158,7 +197,7 @@ struct RuleTests {
         #expect(lines(Rules.fatalErrors(file)) == [2])
     }
 
-    @Test("a catch that does nothing is found, also with a comment in it")
+    @Test("an empty catch block is found, also with a comment in it")
     func silentCatch() {
         let file = source(
             """
@@ -171,19 +210,19 @@ struct RuleTests {
         #expect(lines(Rules.silentCatch(file)) == [1, 2])
     }
 
-    @Test("a default case is found, and a default argument or property is not")
+    @Test("a default case is found, but not other uses of the word")
     func defaults() {
         let file = source("case .a: 1\ndefault: 2\nlet default = 3\nf(\"default:\")\n")
         #expect(lines(Rules.defaults(file)) == [2])
     }
 
-    @Test("a note to oneself is found, also in a comment")
+    @Test("notes of open work are found, also in comments")
     func notesToSelf() {
         let note = "TO" + "DO"
         #expect(lines(Rules.notesToSelf(source("let a = 1\n// \(note): b\nlet \(note)S = 2\n"))) == [2])
     }
 
-    @Test("clocks, chance and threads are found in a pure room; chance that was given is not")
+    @Test("clocks, randomness and threads are found, but not random numbers from a given source")
     func impurities() {
         let file = source(
             """
@@ -199,7 +238,7 @@ struct RuleTests {
     // MARK: Order
 
     @Test(
-        "a walk over a hash table is found",
+        "an iteration over a hash table is found",
         arguments: [
             "for a in seen {}", "for (a, b) in self.seen where a > 1 {}", "seen.forEach { use($0) }",
             "return seen.keys.sorted()", "seen?.values", "let a = Array(seen)", "peers.seen.map { $0 }",
@@ -220,7 +259,7 @@ struct RuleTests {
     }
 
     @Test(
-        "looking something up is no walk",
+        "a lookup in a hash table is not reported",
         arguments: [
             "seen[a] = b", "if seen.contains(a) {}", "seen.count", "for a in seen[b] {}", "seen.insert(a)",
             "list.map { a in seen[a] }", "seen = [:]", "a(in: seen)",
@@ -229,12 +268,61 @@ struct RuleTests {
         #expect(Rules.hashOrder([source("var seen: [Int: Int]\n\(use)\n")]) == [])
     }
 
-    @Test("a stored table is known in the other files of its room, a local one is not")
+    @Test("stored hash tables are known in all files of their module, and local ones in one file")
     func scope() {
-        let use = SourceFile(path: "Sources/Room/Use.swift", text: "for a in seen {}\n")
+        let use = SourceFile(path: "Sources/Module/Use.swift", text: "for a in seen {}\n")
         let stored = source("struct S {\n    var seen: [Int: Int]\n}\n")
         let local = source("struct S {\n    func f() {\n        var seen: [Int: Int]\n    }\n}\n")
         #expect(Rules.hashOrder([stored, use]).map(\.path) == [use.path])
         #expect(Rules.hashOrder([local, use]) == [])
+    }
+
+    // MARK: Wording
+
+    @Test("type names that two modules declare are found")
+    func duplicateTypeNames() {
+        let files = [
+            source("struct Entry { enum Kind {} }\nstruct Block {}", in: "Wire"),
+            source("class Entry { class func a() {} }", in: "Journal"),
+            source("extension Block { enum Kind {} }\n// struct Block", in: "Wire"),
+        ]
+        #expect(Rules.duplicateTypeNames(files).map(\.problem) == ["Entry is declared in Journal, Wire"])
+    }
+
+    @Test("comments and pages are split into sentences, without code")
+    func sentences() {
+        let file = source(
+            "// One. Two\n// goes on.\n\n/// Three `a. B`\nlet b = 2\nlet a = 1  // Four\n// - Five")
+        let found = Sentence.all(in: file.comments)
+        #expect(found.map(\.text) == ["One.", "Two goes on.", "Three", "Four", "Five"])
+        #expect(found.map(\.line) == [1, 1, 4, 6, 7])
+        let table = page("| a | What counts. |\n| --- | --- |\n```\n# c\n```\n# Title\nText")
+        #expect(Sentence.all(in: table.textLines).map(\.text) == ["a", "What counts.", "Title", "Text"])
+    }
+
+    @Test("sentences with unclear subjects are found, but not questions")
+    func unclearSubjects() {
+        let text = [
+            "What is synced stays.", "So many are kept.", "Nobody waits.", "What is rast?", "So it is.",
+            "Somebody waits for what comes.",
+        ]
+        let sentences = text.enumerated().map { Sentence(line: $0.offset + 1, text: $0.element) }
+        #expect(lines(Rules.unclearSubjects(sentences, in: "a.md")) == [1, 2, 3])
+    }
+
+    @Test("home-made terms are found, but not parts of words")
+    func uncommonTerms() {
+        let text = ["It is let in.", "The mushroom is aggregated.", "A piece of the log is damaged."]
+        let sentences = text.enumerated().map { Sentence(line: $0.offset + 1, text: $0.element) }
+        #expect(lines(Rules.uncommonTerms(sentences, in: "a.md")) == [1, 3, 3])
+    }
+
+    @Test("an allowance must be the exact number of findings")
+    func allowance() {
+        let finding = Finding(path: "a", line: 1, problem: "b")
+        let allowance = Allowance(name: "a", count: 1)
+        #expect(allowance.problem(with: [finding]) == nil)
+        #expect(allowance.problem(with: [])?.hasSuffix("set Allowance.a to 0") == true)
+        #expect(allowance.problem(with: [finding, finding])?.hasPrefix("2 findings") == true)
     }
 }

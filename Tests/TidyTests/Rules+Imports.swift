@@ -1,4 +1,4 @@
-// Which room imports what: the arrows of the house, in the manifest and in the sources.
+// Rules for dependencies: sources, manifests and documentation agree.
 
 enum Rules {}
 
@@ -15,34 +15,38 @@ extension Rules {
         }
     }
 
-    /// A room imports only the rooms below it, and a pure one nothing of the system.
-    static func arrows(_ file: SourceFile, in room: Room) -> [Finding] {
-        imports(in: file).filter { module, _ in
-            !room.standsOn.contains(module) && !room.systemModules.contains(module)
-        }.map { module, line in file.finding(line, "\(room.name) must not import \(module)") }
+    /// Finds imports that the module table does not permit.
+    static func imports(_ file: SourceFile, of module: Module) -> [Finding] {
+        imports(in: file).filter { imported, _ in
+            !module.dependencies.contains(imported) && !module.systemModules.contains(imported)
+        }.map { imported, line in file.finding(line, "\(module.name) must not import \(imported)") }
     }
 
-    /// The manifest draws no arrow that the house does not have.
-    static func manifestArrows(_ declared: [String: Set<String>], house: [Room]) -> [Finding] {
-        house.flatMap { room in
-            (declared[room.name] ?? []).subtracting(room.standsOn).sorted().map { other in
-                manifest("\(room.name) must not depend on \(other)")
+    /// Finds differences between the manifest and the module table.
+    static func dependencies(_ declared: [String: Set<String>], of modules: [Module]) -> [Finding] {
+        modules.flatMap { module in
+            let named = declared[module.name] ?? []
+            return named.subtracting(module.dependencies).sorted().map { other in
+                manifest("\(module.name) must not depend on \(other): the module table does not list it")
             }
+                + module.dependencies.subtracting(named).sorted().map { other in
+                    manifest("\(module.name) does not depend on \(other), which the module table lists")
+                }
         }
     }
 
-    /// What a room imports, the manifest names; what the manifest names, some file of the room imports.
+    /// Finds differences between the manifest and the imports of a module.
     static func agreement(
-        _ room: Room, declared: [String: Set<String>], files: [SourceFile]
+        _ module: Module, declared: [String: Set<String>], files: [SourceFile]
     ) -> [Finding] {
         guard !files.isEmpty else { return [] }
-        guard let declared = declared[room.name] else { return [manifest("no target \(room.name)")] }
-        let imported = Set(files.flatMap { imports(in: $0).map(\.module) }).subtracting(room.systemModules)
+        guard let declared = declared[module.name] else { return [manifest("no target \(module.name)")] }
+        let imported = Set(files.flatMap { imports(in: $0).map(\.module) }).subtracting(module.systemModules)
         return imported.subtracting(declared).sorted().map {
-            manifest("\(room.name) imports \($0) and does not name it")
+            manifest("\(module.name) imports \($0) and does not declare it")
         }
             + declared.subtracting(imported).sorted().map {
-                manifest("\(room.name) names \($0) and does not import it")
+                manifest("\(module.name) declares \($0) and does not import it")
             }
     }
 

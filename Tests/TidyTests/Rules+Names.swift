@@ -1,4 +1,4 @@
-// Names that say nothing of what a thing is.
+// Rules for names of folders and types.
 
 extension Rules {
     private static let emptyFolders: Set = [
@@ -6,13 +6,13 @@ extension Rules {
     ]
     private static let emptySuffixes = ["Manager", "Helper", "Handler", "Impl", "Base", "Data"]
 
-    /// A folder is named for a thing, not for "the rest".
+    /// Finds folders with names such as "Utils".
     static func folderNames(_ paths: [String]) -> [Finding] {
         paths.filter { path in path.split(separator: "/").contains { emptyFolders.contains(String($0)) } }
-            .map { Finding(path: $0, line: 1, problem: "a folder whose name says nothing") }
+            .map { Finding(path: $0, line: 1, problem: "a folder with a meaningless name") }
     }
 
-    /// A type is a noun of the paper or the RFC.
+    /// Finds types with meaningless suffixes such as "Manager".
     static func typeNames(_ file: SourceFile) -> [Finding] {
         let declaring: Set = ["struct", "class", "enum", "actor", "protocol", "typealias"]
         return file.tokens.indices.dropLast().compactMap { index in
@@ -21,7 +21,7 @@ extension Rules {
             }
             let name = file.tokens[index + 1]
             guard emptySuffixes.contains(where: name.text.hasSuffix) else { return nil }
-            return file.finding(name.line, "a type name that says nothing: \(name.text)")
+            return file.finding(name.line, "a type with a meaningless name: \(name.text)")
         }
     }
 }

@@ -1,7 +1,8 @@
-// No order of a hash table reaches an output: Swift seeds hashing anew in each process, so nothing walks one.
+// Rule for hash tables: deterministic modules must not iterate over them, because their order differs between
+// processes.
 
 extension Rules {
-    /// Members that walk the table, in whatever order it has today.
+    /// Members that iterate over the table.
     private static let walking: Set = [
         "keys", "values", "map", "flatMap", "compactMap", "mapValues", "compactMapValues", "forEach",
         "reduce",
@@ -9,10 +10,10 @@ extension Rules {
         "joined", "lazy", "prefix", "suffix", "dropFirst", "description",
     ]
 
-    /// The walks over dictionaries and sets in a room.
+    /// Finds iterations over dictionaries and sets in a module.
     ///
-    /// A heuristic by name: a stored property counts in all files of the room, since extensions see it; a
-    /// local or a parameter in its own file.
+    /// The search uses names. A stored property is known in all files of the module, because extensions may
+    /// use it. Locals and parameters are known in their own file.
     static func hashOrder(_ files: [SourceFile]) -> [Finding] {
         let declared = files.map { hashTables(declaredIn: $0.tokens) }
         let stored = declared.reduce(into: Set<String>()) { $0.formUnion($1.stored) }
@@ -32,11 +33,12 @@ extension Rules {
             let isWalkedByMember = after == "." && walking.contains(member)
             let isWalkedWhole = !["[", ".", "(", ":", "="].contains(after) && isWhole(index, in: tokens)
             guard isWalkedByMember || isWalkedWhole else { return nil }
-            return file.finding(tokens[index].line, "walks over the hash table \(tokens[index].text)")
+            return file.finding(tokens[index].line, "iterates over the hash table \(tokens[index].text)")
         }
     }
 
-    /// Whether the path that ends at `index` is what a `for` loop runs over, or what an array is made of.
+    /// Whether the expression that ends at `index` is the sequence of a `for` loop or the argument of an
+    /// array.
     private static func isWhole(_ index: Int, in tokens: [Token]) -> Bool {
         var start = index
         while start >= 2, tokens[start - 1].text == ".", tokens[start - 2].kind == .word { start -= 2 }
@@ -45,7 +47,7 @@ extension Rules {
             return ["Array", "ContiguousArray"].contains(tokens[start - 2].text)
         }
         guard tokens[start - 1].text == "in", tokens[start - 1].kind == .word else { return false }
-        // The `in` of a closure has its brace between it and any `for` before.
+        // Between the `in` of a closure and an earlier `for` stands the closure's brace.
         for token in tokens[..<(start - 1)].reversed() where token.line >= tokens[start - 1].line - 2 {
             if token.kind == .word, token.text == "for" { return true }
             if token.text == "{" { return false }
@@ -53,7 +55,7 @@ extension Rules {
         return false
     }
 
-    /// The names declared as dictionaries or sets: by their written type, or by what they begin as.
+    /// The names that are declared as dictionaries or sets, by their type or initial value.
     private static func hashTables(declaredIn tokens: [Token]) -> (stored: Set<String>, local: Set<String>) {
         var stored: Set<String> = []
         var local: Set<String> = []
@@ -82,7 +84,7 @@ extension Rules {
         return (stored, local)
     }
 
-    /// Whether `[K: V]`, `Dictionary`, `Set` or a literal of a dictionary stands here.
+    /// Whether `[K: V]`, `Dictionary`, `Set` or a dictionary literal begins at `index`.
     private static func isHashTable(at index: Int, in tokens: [Token]) -> Bool {
         let modifiers: Set = ["inout", "borrowing", "consuming", "sending"]
         var start = index

@@ -1,16 +1,23 @@
-// How large a line, a function and a file may be, and how each file begins.
+// Rules for the size of lines, functions and files, and for first lines.
 
 extension Rules {
     static let lineColumnsMax = 110
     static let functionLinesMax = 60
     static let fileLinesMax = 400
 
-    /// The first line says the file's job.
+    /// Finds files whose first line is not a meaningful comment.
     static func firstLine(_ file: SourceFile) -> [Finding] {
         let line = file.lines.first ?? ""
         let words = line.dropFirst(3).split(separator: " ")
         let isJob = line.hasPrefix("// ") && words.count >= 3 && !line.hasSuffix(".swift")
-        return isJob ? [] : [file.finding(1, "the first line is not a comment that says the file's job")]
+        return isJob
+            ? []
+            : [
+                file.finding(
+                    1,
+                    "the first line is not a comment that states the file's "
+                        + "responsibility")
+            ]
     }
 
     static func lineWidth(_ file: SourceFile) -> [Finding] {
@@ -24,8 +31,8 @@ extension Rules {
         return [file.finding(fileLinesMax + 1, "\(file.lines.count) lines, more than \(fileLinesMax)")]
     }
 
-    /// Functions, initializers, subscripts and computed properties, counted from the word that declares
-    /// them to their closing brace.
+    /// Finds functions, initializers, subscripts and computed properties over the limit, from the declaring
+    /// word to the closing brace.
     static func functionLength(_ file: SourceFile) -> [Finding] {
         file.tokens.indices.compactMap { index in
             guard let open = body(declaredAt: index, in: file.tokens) else { return nil }
@@ -36,7 +43,7 @@ extension Rules {
         }
     }
 
-    /// Where the body begins of what the word at `index` declares, if it declares something with a body.
+    /// The index of the body's opening brace if the word at `index` declares something with a body.
     private static func body(declaredAt index: Int, in tokens: [Token]) -> Int? {
         let word = tokens[index]
         let declaring: Set = ["func", "init", "deinit", "subscript", "var"]
@@ -46,7 +53,7 @@ extension Rules {
         var next = index + 1
         while next < tokens.count {
             let token = tokens[next]
-            // Without a body, as in a protocol or a stored property, the next declaration or statement comes.
+            // Declarations without a body, such as stored properties, end here.
             if token.kind == .word, ending.contains(token.text) { return nil }
             if word.text == "var", token.line != tokens[next - 1].line { return nil }
             if token.kind == .symbol {

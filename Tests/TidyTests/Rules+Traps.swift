@@ -1,7 +1,7 @@
-// Constructs that stop the process, swallow an error, or let in what a pure room must not know.
+// Rules against traps, swallowed errors, open work, and hidden inputs of deterministic modules.
 
 extension Rules {
-    /// `try!` and `as!`.
+    /// Finds `try!` and `as!`.
     static func forced(_ file: SourceFile) -> [Finding] {
         zip(file.tokens, file.tokens.dropFirst()).compactMap { word, mark in
             guard ["try", "as"].contains(word.text), word.kind == .word, mark.text == "!", mark.isAdjacent
@@ -16,10 +16,10 @@ extension Rules {
 
     static func testable(_ file: SourceFile) -> [Finding] {
         zip(file.tokens, file.tokens.dropFirst()).filter { $0.text == "@" && $1.text == "testable" }
-            .map { file.finding($1.line, "@testable: tests use what is public") }
+            .map { file.finding($1.line, "@testable: tests must use the public interface") }
     }
 
-    /// A `catch` that does nothing: an error is handled, mapped or said.
+    /// Finds empty `catch` blocks: each error must be handled, mapped or reported.
     static func silentCatch(_ file: SourceFile) -> [Finding] {
         let tokens = file.tokens
         return tokens.indices.compactMap { index in
@@ -27,27 +27,27 @@ extension Rules {
                 let open = tokens[index...].firstIndex(where: { $0.kind == .symbol && $0.text == "{" }),
                 open + 1 < tokens.count, tokens[open + 1].kind == .symbol, tokens[open + 1].text == "}"
             else { return nil }
-            return file.finding(tokens[index].line, "a catch that does nothing")
+            return file.finding(tokens[index].line, "an empty catch block")
         }
     }
 
-    /// A `default:`, which would let a new case of a state machine pass unseen.
+    /// Finds `default:`, which would hide a missing case of a state machine.
     static func defaults(_ file: SourceFile) -> [Finding] {
         zip(file.tokens, file.tokens.dropFirst())
             .filter { $0.kind == .word && $0.text == "default" && $1.text == ":" }
             .map { word, _ in file.finding(word.line, "default: in a state machine") }
     }
 
-    /// Notes of what is still to be done: they belong to the issues.
+    /// Finds notes of open work, which belong to the issues.
     static func notesToSelf(_ file: SourceFile) -> [Finding] {
         file.lines.enumerated().filter { _, line in
             line.split(whereSeparator: { !$0.isLetter }).contains {
                 ["TODO", "FIXME", "XXX", "HACK"].contains($0)
             }
-        }.map { file.finding($0.offset + 1, "a note of what is still to be done") }
+        }.map { file.finding($0.offset + 1, "a note of open work") }
     }
 
-    /// Clocks, chance, threads and terminals in a pure room.
+    /// Finds clocks, randomness, threads and terminals in a deterministic module.
     static func impurities(_ file: SourceFile) -> [Finding] {
         let banned: Set = [
             "ContinuousClock", "SuspendingClock", "SystemRandomNumberGenerator", "randomElement", "shuffled",
@@ -63,7 +63,7 @@ extension Rules {
             }
         }.map { file.tokens[$0] }
         return (words(banned, in: file) + ungiven).map {
-            file.finding($0.line, "\($0.text) in a pure room")
+            file.finding($0.line, "\($0.text) in a deterministic module")
         }
     }
 

@@ -1,7 +1,7 @@
-// What the rules look at: the files of the package, read from disk, and what they find in them.
+// The package's files, read from disk, and findings in them.
 import Foundation
 
-/// A file that a rule is broken in, and where.
+/// A violation of a rule, with its position.
 struct Finding: Equatable, CustomStringConvertible {
     let path: String
     let line: Int
@@ -15,16 +15,17 @@ struct SourceFile {
     let path: String
     let lines: [Substring]
     let tokens: [Token]
+    let comments: [TextLine]
 
     init(path: String, text: String) {
         self.path = path
         // A final newline ends the last line, and does not begin another.
         lines = (text.hasSuffix("\n") ? text.dropLast() : text[...])
             .split(separator: "\n", omittingEmptySubsequences: false)
-        tokens = TidyTests.tokens(of: text)
+        (tokens, comments) = scan(text)
     }
 
-    /// The room of a file in `Sources`, the test target of one in `Tests`.
+    /// The module of a file in `Sources`, the test target of one in `Tests`.
     var target: String { path.split(separator: "/").dropFirst().first.map(String.init) ?? "" }
 
     func finding(_ line: Int, _ problem: String) -> Finding {
@@ -32,9 +33,9 @@ struct SourceFile {
     }
 }
 
-/// The checkout that these tests were built from.
+/// The checkout of these tests.
 enum Checkout {
-    /// Links are followed, so that a package that borrows these sources is judged by their own manifest.
+    /// Symbolic links are resolved, so that another package can link to these sources.
     static let root = URL(filePath: #filePath).resolvingSymlinksInPath()
         .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
 

@@ -1,21 +1,24 @@
-// A scanner that is good enough for the rules: Swift source as words, symbols and strings, without comments.
+// A simple scanner for Swift sources: words, symbols and strings, without comments.
 
-/// One piece of a Swift source.
+/// A token of a Swift source.
 struct Token: Equatable {
     enum Kind: Equatable { case word, symbol, string }
     let kind: Kind
-    /// A word or symbol as it stands, a string without its quotes.
+    /// The text of the token. Strings have no quotes.
     let text: String
     /// Counted from 1.
     let line: Int
-    /// Whether nothing stands between this token and the one before.
+    /// Whether the token directly follows the previous one.
     let isAdjacent: Bool
 }
 
-/// The tokens of a Swift source. What is interpolated into a string stays part of the string.
-func tokens(of source: String) -> [Token] {
+/// The tokens of a Swift source. Interpolations stay part of their string.
+func tokens(of source: String) -> [Token] { scan(source).tokens }
+
+/// The tokens of a Swift source, and the text of its line comments without the slashes.
+func scan(_ source: String) -> (tokens: [Token], comments: [TextLine]) {
     var scanner = TokenScanner(bytes: Array(source.utf8))
-    return scanner.all()
+    return (scanner.all(), scanner.comments)
 }
 
 private struct TokenScanner {
@@ -23,6 +26,7 @@ private struct TokenScanner {
     var position = 0
     var line = 1
     var found: [Token] = []
+    var comments: [TextLine] = []
     var lastEnd = -1
 
     init(bytes: [UInt8]) { self.bytes = bytes }
@@ -76,7 +80,10 @@ private struct TokenScanner {
         if byte(position) <= UInt8(ascii: " ") {
             advance()
         } else if stands("//", at: position) {
+            while byte(position) == UInt8(ascii: "/") { position += 1 }
+            let start = position
             while position < bytes.count, byte(position) != UInt8(ascii: "\n") { position += 1 }
+            comments.append(TextLine(number: line, text: text(start..<position)))
         } else if stands("/*", at: position) {
             var depth = 0
             repeat {
@@ -96,7 +103,7 @@ private struct TokenScanner {
         return true
     }
 
-    /// The string literal that begins here, if one does: with hashes, of many lines, with interpolations.
+    /// The string literal at this position, if there is one, with hashes, several lines or interpolations.
     private mutating func string() -> String? {
         var hashes = 0
         while byte(position + hashes) == UInt8(ascii: "#") { hashes += 1 }

@@ -1,4 +1,4 @@
-# Machines may be emptied one node of rast at a time: two of three are the majority.
+# Allows Kubernetes to evict one node at a time, because two of three are the majority.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

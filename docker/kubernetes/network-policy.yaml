@@ -1,5 +1,5 @@
-# Who reaches port 8001 may read and write everything, and may pretend to be a node. So only the nodes themselves do, and
-# pods of this namespace that are labelled as clients. It holds only where the cluster's network enforces policies.
+# Anyone who reaches port 8001 can read and write everything, and can impersonate a node. So this policy admits only the
+# nodes, and pods of this namespace with the label rast-client. It needs a cluster network that enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# What clients call: any node that is ready.
+# The service for clients: any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,7 +13,7 @@ spec:
       port: 8001
       targetPort: http
 ---
-# A name for each node, by which the others find it.
+# DNS names of the nodes for each other.
 apiVersion: v1
 kind: Service
 metadata:

@@ -6,15 +6,15 @@ metadata:
   labels:
     app.kubernetes.io/name: rast
 spec:
-  # The nodes named in --peers are the cluster: their number cannot be changed by `kubectl scale`.
+  # --peers defines the cluster, so `kubectl scale` cannot change its size.
   replicas: 3
   serviceName: rast-peers
-  # All at once: none is ready before a majority runs.
+  # Start all nodes at once, because none is ready before a majority runs.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
   minReadySeconds: 10
-  # A lost volume is made good only while a majority has its own: they stay, whatever happens to the set.
+  # Always keep the volumes: a lost one can be restored only while a majority has its data.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: Retain
@@ -28,12 +28,12 @@ spec:
     spec:
       # rast never calls Kubernetes.
       automountServiceAccountToken: false
-      # Otherwise the service named rast puts RAST_PORT and others into the environment, where rast's own options are.
+      # Otherwise Kubernetes sets variables such as RAST_PORT for the service, which conflict with rast's options.
       enableServiceLinks: false
-      # SIGTERM hands leadership over and finishes what is under way: 5 s at most.
+      # On SIGTERM, a node serves requests for --drain-time, then finishes the last ones for at most 5 s.
       terminationGracePeriodSeconds: 30
       affinity:
-        # Two nodes on one machine are lost together, and with them the majority.
+        # If a machine with two nodes fails, the majority is lost.
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
@@ -57,21 +57,24 @@ spec:
           type: RuntimeDefault
       containers:
         - name: rast
-          # Your registry's name and a version, not `latest`.
+          # Use the name in your registry with a version, not `latest`.
           image: rast:0.1.0
           imagePullPolicy: IfNotPresent
           args:
             - serve
             - --id=hostname
-            - --listen=0.0.0.0:8001
+            # All IPv4 and IPv6 addresses of the pod.
+            - --listen=*:8001
             - --data=/data
-            # Names that end in `svc` are known in all namespaces, whatever the cluster's domain is.
+            # Names that end in `svc` resolve in all namespaces, with any cluster domain.
             - >-
               --peers=1=http://rast-0.rast-peers.$(NAMESPACE).svc:8001,2=http://rast-1.rast-peers.$(NAMESPACE).svc:8001,3=http://rast-2.rast-peers.$(NAMESPACE).svc:8001
-            # Peers cannot prove who they are yet: network-policy.yaml keeps others away.
+            # Peers are not authenticated yet, so network-policy.yaml excludes others.
             - --insecure-peers
-            # Clients outside, by way of `kubectl port-forward`, do not know the leader by its name here.
+            # Clients outside, for example with `kubectl port-forward`, cannot resolve the leader's name.
             - --redirect=no
+            # A pod gets new connections for a moment after SIGTERM, until the service no longer names it.
+            - --drain-time=5s
           env:
             - name: NAMESPACE
               valueFrom:
@@ -80,7 +83,7 @@ spec:
           ports:
             - name: http
               containerPort: 8001
-          # The port is not served while the log is read at the start: this allows it ten minutes.
+          # A node responds while it loads its data. The other probes start after the first success, within ten minutes.
           startupProbe:
             httpGet:
               path: /livez
@@ -88,7 +91,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
-          # Alive does not depend on quorum, peers or disk.
+          # Liveness does not depend on quorum, peers or disk.
           livenessProbe:
             httpGet:
               path: /livez
@@ -96,7 +99,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Ready: a leader is known, and nearly all is applied.
+          # Ready means that the node knows a leader and has applied nearly all entries.
           readinessProbe:
             httpGet:
               path: /readyz
@@ -105,7 +108,7 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
           resources:
-            # All keys and values are in memory: its size is the data's bound.
+            # All keys and values are in memory, so its size limits the data.
             requests:
               cpu: 250m
               memory: 1Gi
@@ -123,7 +126,7 @@ spec:
     - metadata:
         name: data
       spec:
-        # A disk that is fast to sync: every write waits for it on a majority.
+        # Use a disk with fast syncs, because every write waits for them on a majority.
         accessModes: [ReadWriteOnce]
         resources:
           requests:

@@ -1,12 +1,12 @@
-// Requests to callgrind, in whose hands a program may be: what is counted, and under which name.
+// Controls callgrind: starts and stops counting, and writes the results.
 #ifndef CCALLGRIND_H
 #define CCALLGRIND_H
 
-/// Whether this program runs under valgrind, and was built where its headers are.
+/// Whether the program runs under valgrind, and was built with its headers.
 int callgrind_is_counting(void);
-/// Begins to count instructions and allocations, or ends it.
+/// Starts or stops counting instructions and allocations.
 void callgrind_toggle(void);
-/// Writes what was counted since the last time, under a name, to which the number of allocations is added.
+/// Writes the counts since the last call, with this name.
 void callgrind_write(const char *name);
 
 #endif

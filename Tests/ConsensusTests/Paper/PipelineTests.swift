@@ -1,4 +1,4 @@
-// The thesis's §10.2, sentence by sentence: the leader's disk in parallel, batches, pipelines.
+// The thesis's §10.2, sentence by sentence: parallel disk writes, batches and pipelines.
 import Consensus
 import Testing
 
@@ -6,71 +6,79 @@ import Testing
 struct PipelineTests {
     @Test("§10.2.1 The leader writes to its disk in parallel with replicating")
     func parallel() throws {
-        var play = try Play("nodes 3", "leader 1")
-        let said = try play("propose 1 \"x\"")
-        #expect(said.says("persist 1/2") && said.says("send→2"))
+        var cluster = try ScenarioCluster("nodes 3", "leader 1")
+        let output = try cluster("propose 1 \"x\"")
+        #expect(output.mentions("persist 1/2") && output.mentions("send→2"))
     }
 
-    @Test("§10.2.1 Its own match index is what is durable there; a majority of match indexes commits")
+    @Test("§10.2.1 Its own match index is its durable index, and a majority of match indexes commits")
     func ownMatch() throws {
-        var play = try Play("nodes 5", "leader 1", "propose 1 \"x\"")
-        try play("deliver 1→2", "persisted 2", "deliver 2→1", "deliver 1→3", "persisted 3", "drop 1→4")
-        #expect(try play("deliver 3→1") == [], "two of five, and not its own")
-        #expect(try play("persisted 1").says("commit 2"))
+        var cluster = try ScenarioCluster("nodes 5", "leader 1", "propose 1 \"x\"")
+        try cluster("deliver 1→2", "persisted 2", "deliver 2→1", "deliver 1→3", "persisted 3", "drop 1→4")
+        #expect(try cluster("deliver 3→1") == [], "two of five, without its own")
+        #expect(try cluster("persisted 1").mentions("commit 2"))
     }
 
-    @Test("§10.2.1 It may commit an entry before that is on its own disk, if a majority of others has it")
+    @Test("§10.2.1 It may commit an entry before its own disk has it, if a majority of others does")
     func withoutOwnDisk() throws {
-        var play = try Play("nodes 3", "leader 1", "propose 1 \"x\"", "deliver 1→2", "deliver 1→3")
-        try play("persisted 2", "persisted 3", "deliver 2→1")
-        #expect(try play("deliver 3→1").says("commit 2"))
-        #expect(play[1].durable == LogIndex(1) && play.problems == [])
-        // And lose it again: it is committed all the same.
-        try play("restart 1", "leader 2")
-        #expect(play[2].commit >= LogIndex(2) && play.problems == [])
+        var cluster = try ScenarioCluster(
+            "nodes 3", "leader 1", "propose 1 \"x\"", "deliver 1→2", "deliver 1→3")
+        try cluster("persisted 2", "persisted 3", "deliver 2→1")
+        #expect(try cluster("deliver 3→1").mentions("commit 2"))
+        #expect(cluster[1].durable == LogIndex(1) && cluster.problems == [])
+        // The entry stays committed even if the leader loses it.
+        try cluster("restart 1", "leader 2")
+        #expect(cluster[2].commit >= LogIndex(2) && cluster.problems == [])
     }
 
-    @Test("§10.2.2 Batching: an append brings as many consecutive entries as there are, up to a limit")
+    @Test("§10.2.2 Batching: an append contains all available consecutive entries, up to a limit")
     func batching() throws {
-        var play = try Play("nodes 3", "leader 1", "propose 1 \"a\"", "propose 1 \"b\"", "propose 1 \"c\"")
-        #expect(try play("persisted 1").says("append after 1.2 [1.3–1.4]"), "what came meanwhile")
-        var limited = try Play("nodes 3", "leader 1", "limit 2")
-        #expect(try limited("propose 1 \"a\" \"b\" \"c\"").says("append after 1.1 [1.2–1.3]"))
+        var cluster = try ScenarioCluster(
+            "nodes 3", "leader 1", "propose 1 \"a\"", "propose 1 \"b\"", "propose 1 \"c\"")
+        #expect(
+            try cluster("persisted 1").mentions("append after 1.2 [1.3–1.4]"),
+            "entries that arrived meanwhile")
+        var limited = try ScenarioCluster("nodes 3", "leader 1", "limit 2")
+        #expect(try limited("propose 1 \"a\" \"b\" \"c\"").mentions("append after 1.1 [1.2–1.3]"))
     }
 
     @Test("§10.2.2 A follower writes all the entries of an append at once")
     func oneWrite() throws {
-        var play = try Play("nodes 3", "leader 1", "propose 1 \"a\" \"b\" \"c\"")
-        let said = try play("deliver 1→2")
-        #expect(said.filter { $0.contains("persist") } == ["2  persist 1/2 through 1.4"])
+        var cluster = try ScenarioCluster("nodes 3", "leader 1", "propose 1 \"a\" \"b\" \"c\"")
+        let output = try cluster("deliver 1→2")
+        #expect(output.filter { $0.contains("persist") } == ["2  persist 1/2 through 1.4"])
     }
 
     @Test("§10.2.2 Pipelining: the next index moves on as soon as entries are sent")
     func optimistic() throws {
-        var play = try Play("nodes 3", "leader 1", "limit 1")
-        let said = try play("propose 1 \"a\" \"b\" \"c\"")
-        #expect(said.count { $0.contains("send→2") } == 3, "none waits for the one before")
+        var cluster = try ScenarioCluster("nodes 3", "leader 1", "limit 1")
+        let output = try cluster("propose 1 \"a\" \"b\" \"c\"")
+        #expect(output.count { $0.contains("send→2") } == 3, "no append waits for the previous one")
     }
 
-    @Test("§10.2.2 The check makes it safe in any order")
+    @Test("§10.2.2 The consistency check makes any order safe")
     func anyOrder() throws {
-        var play = try Play("nodes 3", "leader 1", "limit 1", "propose 1 \"a\" \"b\" \"c\"", "drop 1→3")
-        #expect(try play("deliver 1→2 last") == ["2  answer→1 term 1: rejected 3 hint 1.1"])
-        try play("settle")
-        for _ in 0..<9 { try play("tick 1 100ms", "settle") }
-        #expect(play.logs[1] == play.logs[0] && play.logs[2] == play.logs[0] && play.problems == [])
+        var cluster = try ScenarioCluster(
+            "nodes 3", "leader 1", "limit 1", "propose 1 \"a\" \"b\" \"c\"", "drop 1→3")
+        #expect(try cluster("deliver 1→2 last") == ["2  answer→1 term 1: rejected 3 hint 1.1"])
+        try cluster("settle")
+        for _ in 0..<9 { try cluster("tick 1 100ms", "settle") }
+        #expect(
+            cluster.logs[1] == cluster.logs[0] && cluster.logs[2] == cluster.logs[0] && cluster.problems == []
+        )
     }
 
-    @Test("§10.2.2 If a request times out, the next index goes back to where it was")
+    @Test("§10.2.2 If a request times out, the next index returns to its previous value")
     func goesBack() throws {
-        var play = try Play("nodes 3", "leader 1", "propose 1 \"a\"", "drop 1→3", "settle", "lost 1→3")
-        #expect(try play("tick 1 100ms").says("send→3 term 1: append after 1.1 []"))
+        var cluster = try ScenarioCluster(
+            "nodes 3", "leader 1", "propose 1 \"a\"", "drop 1→3", "settle", "lost 1→3")
+        #expect(try cluster("tick 1 100ms").mentions("send→3 term 1: append after 1.1 []"))
     }
 
-    @Test("§10.2.2 If the check fails, it goes back further")
+    @Test("§10.2.2 If the check fails, the next index decreases further")
     func goesBackFurther() throws {
-        var play = try Play("nodes 3", "leader 1", "limit 1", "propose 1 \"a\" \"b\"")
-        try play("drop 1→3 append", "deliver 1→3 append")
-        #expect(try play("deliver 3→1").says("send→3 term 1: append after 1.1 []"))
+        var cluster = try ScenarioCluster("nodes 3", "leader 1", "limit 1", "propose 1 \"a\" \"b\"")
+        try cluster("drop 1→3 append", "deliver 1→3 append")
+        #expect(try cluster("deliver 3→1").mentions("send→3 term 1: append after 1.1 []"))
     }
 }

@@ -1,0 +1,181 @@
+// Saves and deletes keys, and resolves conflicts with changes of others.
+const transactionBytesMax = 2 << 20;
+
+/** The bytes to store; null if the base64 is invalid. */
+function edited() {
+  const value = $('value').value;
+  if (!open.isBase64) return toBytes(open.isCRLF ? value.replaceAll('\n', '\r\n') : value);
+  try { return fromBase64(value.trim()); } catch { return null; }
+}
+/** The lifetime of an entry, for a write that keeps it. */
+function lifeOf(entry) {
+  if (entry.lease !== undefined) return { lease: entry.lease };
+  return entry.ttl === undefined ? {} : { ttl: `${Math.max(1, secondsLeft(entry))}s` };
+}
+/** Stores a value if the key is still at this revision. Returns the response, and the new or the present entry. */
+async function store(key, bytes, contentType, life, revision) {
+  if (bytes.length > transactionBytesMax) return storeLarge(key, bytes, contentType, life, revision);
+  const put = { key, base64: toBase64(bytes), contentType, ...life };
+  const answer = await transact({ if: [{ key, revision }], then: [{ put }], else: [{ get: { key } }] });
+  if (answer.status !== 200) return { answer };
+  const { succeeded, results, revision: seen } = answer.body;
+  return succeeded ? { answer, stored: { ...results[0].put, seen } } : { answer, present: presentEntry(key, answer) };
+}
+/** The key's entry that a refused transaction returns. */
+function presentEntry(key, { body }) {
+  return { ...(body.results[0].get || { key, revision: 0 }), seen: body.revision, readAt: Date.now() };
+}
+/** A transaction has a limit for its size, and a plain write has that of values only. */
+async function storeLarge(key, bytes, contentType, life, revision) {
+  const condition = revision ? { 'If-Match': `"${revision}"` } : { 'If-None-Match': '*' };
+  const query = new URLSearchParams({ redirect: 'no', ...life });
+  const answer = await request(`kv/${encodeURIComponent(key)}?${query}`, {
+    method: 'PUT', body: bytes, headers: { 'Content-Type': contentType, ...condition }, patience: 60000,
+  });
+  if (answer.status === 412) { const now = await readKey(key); return { answer: now, present: now.entry }; }
+  if (answer.status !== 200 && answer.status !== 201) return { answer };
+  leastRevision = Math.max(leastRevision, answer.body.revision);
+  return { answer, stored: { ...answer.body, seen: answer.body.revision } };
+}
+
+/** Saves the typed value over a revision: the one that the user has seen, or a newer one by choice. */
+async function save(revision) {
+  const entry = open, isNew = entry.key === null, key = isNew ? $('name').value : entry.key;
+  const bytes = edited(), contentType = $('type').value.trim() || 'application/octet-stream';
+  if (!bytes) { notify('bad', 'This is not valid base64.'); return; }
+  const { answer, stored, present } = await store(key, bytes, contentType, lifeOf(entry), revision);
+  if (open !== entry) return;
+  if (present) { showConflict(present); return; }
+  if (!stored) { showError(answer); return; }
+  Object.assign(entry, stored, { key, bytes, contentType, shown: $('value').value, contact: null });
+  $('type').value = contentType;
+  drafts.delete(isNew ? '' : key);
+  if (isNew) showCreated(key);
+  showView(!$('json').hidden);
+  showAbout();
+  notify('good', `Saved at revision ${number(stored.revision)}.`);
+  follow();
+  if (!listed.search) list(true);
+}
+/** Gives the page the address of a key that was created. */
+function showCreated(key) {
+  history.replaceState(null, '', addressOf(key));
+  route = routeOf(location.hash);
+  setText($('title'), key);
+  $('name-line').hidden = $('name').disabled = true;
+}
+
+/** Takes a newer state of the open key: shows it, unless the user has changed the value, too. */
+function update(entry) {
+  if (!open || entry.key !== open.key || entry.seen <= open.seen) return;
+  // The response to a write that is under way comes first.
+  if (isBusy) { waiting = entry; return; }
+  if (entry.revision === open.revision) { open.seen = entry.seen; return; }
+  if (!entry.revision) { showDeleted(entry); return; }
+  if (entry.contentType === open.contentType && areEqual(bytesOf(entry), open.bytes)) {
+    const { revision, version, createdRevision, lease, ttl, seen, readAt } = entry;
+    Object.assign(open, { revision, version, createdRevision, lease, ttl, seen, readAt });
+    showAbout();
+  } else if (isDirty()) { showConflict(entry); } else { showUpdate(entry); }
+}
+/** Keeps the last value, for a new key with the same name. */
+function showDeleted({ seen }) {
+  Object.assign(open, { seen, revision: 0, lease: undefined, ttl: undefined });
+  showAbout();
+  showLive(isLive);
+  notify('bad', make('strong', null, 'This key was deleted.'), ' “Create” stores the value below its name again.');
+}
+const areEqual = (one, other) => one.length === other.length && one.every((byte, place) => byte === other[place]);
+function showUpdate(entry) {
+  const box = $('value'), { selectionStart, selectionEnd, scrollTop } = box;
+  const isText = $('json').hidden && !$('views').hidden;
+  edit(entry);
+  if (isText) showView(false);
+  box.setSelectionRange(selectionStart, selectionEnd);
+  box.scrollTop = scrollTop;
+  notify('', `Updated to revision ${number(entry.revision)} at ${new Date().toLocaleTimeString()}.`);
+}
+/** Shows the present value beside the user's. Nothing is overwritten until the user decides. */
+function showConflict(entry) {
+  if (!entry.revision) { showDeleted(entry); return; }
+  open.seen = entry.seen;
+  const { isBase64, shown } = shape(bytesOf(entry)), isNew = !open.revision;
+  const head = isNew ? 'This key exists already' : 'This key has changed';
+  const seen = isNew ? '' : `, and you started from ${number(open.revision)}`;
+  const text = `: it is at revision ${number(entry.revision)}${seen}. Nothing was overwritten.`;
+  const value = (isBase64 ? dump(bytesOf(entry)) : shown.slice(0, 20000)) || '(empty)';
+  const take = () => {
+    drafts.delete(open.key ?? '');
+    if (open.key === null) { open = null; go(addressOf(entry.key)); } else { edit(entry); follow(); }
+  };
+  notify('bad', make('strong', null, head), text,
+    make('pre', { tabindex: '0', 'aria-label': 'The present value' }, value),
+    make('div', { class: 'row' }, button('Take the present value', '', take),
+      button('Overwrite it with mine', 'danger', () => busy(() => save(entry.revision)))));
+}
+
+let isBusy = false, waiting = null;
+async function busy(act) {
+  if (isBusy) return;
+  setBusy(true);
+  try { await act(); } finally { setBusy(false); }
+  $('outcome').scrollIntoView({ block: 'nearest' });
+  const entry = waiting;
+  waiting = null;
+  if (entry) update(entry);
+}
+function setBusy(isOn) {
+  isBusy = isOn;
+  for (const id of ['save', 'delete', 'discard']) $(id).disabled = isOn;
+  $('value').readOnly = $('type').readOnly = isOn;
+}
+
+async function deleteKey() {
+  const entry = open, { key, revision, contentType } = entry;
+  if (!await confirmed(`Delete the key “${key}”?`, 'Delete', true) || open !== entry) return;
+  await busy(async () => {
+    const change = { if: [{ key, revision }], then: [{ delete: { key } }], else: [{ get: { key } }] };
+    const answer = await transact(change);
+    if (open !== entry) return;
+    if (answer.status !== 200) { showError(answer); return; }
+    if (!answer.body.succeeded) { showConflict(presentEntry(key, answer)); return; }
+    drafts.delete(key);
+    closeEditor();
+    history.replaceState(null, '', folderAddress(listed.folder, listed.search));
+    arrive();
+    const undo = button('Restore it', 'small', async () => {
+      const { answer, stored } = await store(key, entry.bytes, contentType, lifeOf(entry), 0);
+      if (stored) go(addressOf(key)); else announce('bad', explain(answer));
+    });
+    announce('good', `Deleted “${key}”. `, undo);
+  });
+}
+$('editor').addEventListener('submit', event => { event.preventDefault(); busy(() => save(open.revision)); });
+$('delete').addEventListener('click', deleteKey);
+$('discard').addEventListener('click', () => {
+  drafts.delete(open.key ?? '');
+  if (open.key === null) { open = null; go(folderAddress(listed.folder)); } else { edit(open); recheck(); }
+});
+$('value').addEventListener('keydown', event => {
+  if (event.key === 's' && (event.ctrlKey || event.metaKey)) { event.preventDefault(); $('editor').requestSubmit(); }
+});
+$('download').addEventListener('click', () => {
+  const url = URL.createObjectURL(new Blob([open.bytes], { type: 'application/octet-stream' }));
+  make('a', { href: url, download: open.key.split('/').pop() || 'value' }).click();
+  setTimeout(() => URL.revokeObjectURL(url), 60000);
+});
+$('upload').addEventListener('click', () => $('file').click());
+$('file').addEventListener('change', async () => {
+  const [file] = $('file').files, entry = open;
+  if (!file) return;
+  const bytes = new Uint8Array(await file.arrayBuffer()), shown = entry.shown;
+  $('file').value = '';
+  if (open !== entry || isBusy) return;
+  showValue(shape(bytes));
+  // The stored value stays the one to compare with.
+  open.shown = shown;
+  if (file.type) $('type').value = file.type;
+  showView(false);
+  showDirty();
+  notify('', `${size(bytes.length)} of “${file.name}”, not saved yet.`);
+});

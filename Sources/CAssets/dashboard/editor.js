@@ -1,0 +1,169 @@
+// Shows and edits the open key. A change applies only to the revision that the user has seen.
+/** The open key's entry, with the value as shown, and `seen`: the store's revision of which its state is known. */
+let open = null;
+/** Typed text that is not saved, by key; '' for a new key. It survives a look at other keys. */
+const drafts = new Map();
+let reading = 0;
+
+/** Reads a key. The entry of an absent key has revision 0. */
+async function readKey(key) {
+  // A list finds every key, and a path does not: see `transact`.
+  const answer = await readKeys({ prefix: key, limit: 1 });
+  if (answer.status !== 200) return answer;
+  const found = answer.body.entries.find(entry => entry.key === key) || { key, revision: 0 };
+  const contact = answer.headers.get('Rast-Leader-Contact');
+  return { ...answer, entry: { ...found, contact, seen: answer.body.revision, readAt: Date.now() } };
+}
+async function openKey(key) {
+  if (open?.key !== key) closeEditor();
+  const id = ++reading;
+  const answer = await readKey(key);
+  if (id !== reading) return;
+  if (answer.status !== 200) { announce('bad', explain(answer)); return; }
+  const draft = drafts.get(key);
+  edit(draft ? draft.entry : answer.entry);
+  if (draft) restore(draft, answer.entry);
+  else if (!answer.entry.revision) notify('', 'No key has this name. Save a value to create it.');
+  follow();
+}
+function createKey() {
+  closeEditor();
+  edit({ key: null, revision: 0, seen: 0 });
+  $('name').value = listed.folder || '';
+  if (drafts.has('')) restore(drafts.get(''));
+  $('name').focus();
+}
+/** Reads the open key again: after a lost connection, or if its watch has missed events. */
+async function recheck() {
+  const entry = open;
+  if (!entry || entry.key === null) return;
+  const answer = await readKey(entry.key);
+  if (open === entry && answer.status === 200) update(answer.entry);
+}
+
+// ---- Unsaved changes ----
+const isDirty = () => !!open && ($('value').value !== open.shown || $('type').value !== typeOf(open));
+const typeOf = entry => entry.contentType ?? 'text/plain; charset=utf-8';
+function keepDraft() {
+  if (!open) return;
+  const fields = { name: $('name').value, value: $('value').value, type: $('type').value };
+  if (isDirty()) drafts.set(open.key ?? '', { entry: open, ...fields }); else drafts.delete(open.key ?? '');
+}
+function restore(draft, current) {
+  $('name').value = draft.name;
+  $('value').value = draft.value;
+  $('type').value = draft.type;
+  showView(false);
+  showDirty();
+  notify('', 'Your changes are not saved yet.');
+  if (current) update(current);
+}
+addEventListener('beforeunload', event => { if (isDirty() || drafts.size) event.preventDefault(); });
+
+// ---- Display ----
+/** Shows an entry, and forgets typed text. */
+function edit(entry) {
+  const isNew = entry.key === null;
+  open = entry;
+  open.bytes = bytesOf(entry);
+  $('hint').hidden = true;
+  $('outcome').replaceChildren();
+  $('editor').hidden = false;
+  $('title').textContent = isNew ? 'New key' : entry.key;
+  $('back').href = folderAddress(listed.folder, listed.search);
+  $('name-line').hidden = !isNew;
+  $('name').disabled = !isNew;
+  showValue(shape(open.bytes));
+  $('type').value = typeOf(entry);
+  showView(true);
+  showAbout();
+  markItems();
+}
+function closeEditor() {
+  unfollow();
+  reading++;
+  open = null;
+  $('editor').hidden = true;
+  $('title').textContent = '';
+  $('outcome').replaceChildren();
+  $('hint').hidden = false;
+}
+/** Shows the entry's revision, size and lifetime, and the buttons that fit. */
+function showAbout() {
+  const { key, revision, version, createdRevision, lease, contact } = open, exists = revision > 0;
+  for (const id of ['delete', 'download']) $(id).hidden = !exists;
+  // Browsers remove these path segments.
+  $('raw').hidden = !exists || ['.', '..'].includes(key);
+  setText($('save'), exists ? 'Save' : 'Create');
+  showDirty();
+  if (exists) $('raw').href = `kv/${encodeURIComponent(key)}?consistency=local`;
+  const facts = [];
+  if (exists) {
+    facts.push(['revision', number(revision)], ['version', number(version)], ['created at', number(createdRevision)]);
+    facts.push(['size', size(open.bytes.length)]);
+  }
+  const left = secondsLeft(open);
+  if (left !== null) facts.push(['expires in', duration(left)]);
+  if (lease !== undefined) facts.push(['lease', make('a', { href: '#/leases' }, lease)]);
+  if (contact > 1000) facts.push(['leader last heard', `${duration(contact / 1000)} before`]);
+  const rows = facts.map(([name, value]) => make('div', null, make('dt', null, name), make('dd', null, value)));
+  $('about').replaceChildren(...rows);
+}
+/** There is something to discard only after a change, and for a new key. */
+function showDirty() { $('discard').hidden = !isDirty() && open.key !== null; }
+const secondsLeft = ({ ttl, readAt }) =>
+  ttl === undefined ? null : Math.max(0, Math.round(ttl - (Date.now() - readAt) / 1000));
+setInterval(() => { if (open?.ttl !== undefined) showAbout(); }, 1000);
+
+/** Shows a value in the text box. */
+function showValue({ isBase64, isCRLF, shown }) {
+  Object.assign(open, { isBase64, isCRLF, shown });
+  $('value').value = shown;
+  $('value').classList.toggle('is-base64', isBase64);
+  const hint = isBase64 ? ' (binary, as base64)' : isCRLF ? ' (keeps its CR LF line ends)' : '';
+  setText($('value-label'), `Value${hint}`);
+  showBytes();
+}
+function showBytes() {
+  const bytes = open.isBase64 ? edited() : null;
+  $('bytes').hidden = !bytes?.length;
+  setText($('bytes'), bytes ? dump(bytes) : '');
+}
+/** Shows JSON indented to read, or the exact text to edit. Other values have only their text. */
+function showView(isToRead) {
+  const text = $('value').value, tokens = open.isBase64 ? null : indented(text);
+  const isFormatted = !!tokens && joined(tokens) !== text.trim();
+  const isRead = isToRead && isFormatted;
+  $('views').hidden = !isFormatted;
+  $('to-read').setAttribute('aria-pressed', String(isRead));
+  $('to-edit').setAttribute('aria-pressed', String(!isRead));
+  $('json').hidden = !isRead;
+  $('json').replaceChildren(...(isRead ? colored(tokens) : []));
+  $('value').hidden = isRead;
+  $('indent').hidden = isRead || !isFormatted;
+}
+$('to-read').addEventListener('click', () => showView(true));
+$('to-edit').addEventListener('click', () => { showView(false); $('value').focus(); });
+$('indent').addEventListener('click', () => {
+  $('value').value = joined(indented($('value').value));
+  showView(false);
+  showDirty();
+  notify('', 'The text is indented now, and not saved yet.');
+});
+$('editor').addEventListener('input', () => {
+  showDirty();
+  if (open.isBase64) showBytes();
+});
+$('value').addEventListener('change', () => open && showView(false));
+
+function notify(kind, ...content) {
+  $('outcome').replaceChildren(make('div', { class: `notice ${kind}` }, ...content));
+}
+/** Shows an error, and a link to the leader if that helps. */
+function showError(answer) {
+  if (answer.status === 401) requestToken();
+  const leader = status?.cluster.leader;
+  const isElsewhere = answer.status === 0 || answer.status === 307 || answer.body?.reason === 'not_leading';
+  const hint = isElsewhere && leader && leader.id !== status.node.id ? [' Do it on ', pageOf(leader), '.'] : [];
+  notify('bad', explain(answer), ...hint);
+}

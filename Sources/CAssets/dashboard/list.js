@@ -1,0 +1,168 @@
+// Lists a folder of keys, and deletes it.
+const pageSize = 200, listMax = 10000;
+/** The folder on display, and the text to search in it. */
+let listed = { folder: null, search: '', limit: pageSize, at: 0, revision: -1 };
+/** Number of the latest request for a list, so that late responses to earlier ones are ignored. */
+let listing = 0;
+/** The rows on display, by key. */
+let items = new Map();
+
+function openFolder(folder, search = '') {
+  listed = { folder, search, limit: pageSize, at: 0, revision: -1 };
+  items = new Map();
+  clearTimeout(typing);
+  if ($('search').value !== search) $('search').value = search;
+  $('search').placeholder = folder ? `Search in ${folder}` : 'Search all keys';
+  showPath(folder);
+  if (search) find(); else list();
+}
+/** Links to the folder and to the folders around it. */
+function showPath(folder) {
+  const ends = [...folder.matchAll(/\//g)].map(found => found.index + 1);
+  if (folder && ends.at(-1) !== folder.length) ends.push(folder.length);
+  const links = [make('a', { href: folderAddress('') }, 'All keys')];
+  ends.forEach((end, place) => {
+    links.push(make('a', { href: folderAddress(folder.slice(0, end)) }, folder.slice(ends[place - 1] || 0, end)));
+  });
+  links.at(-1).setAttribute('aria-current', 'location');
+  $('path').replaceChildren(...links);
+  $('delete-folder').hidden = !folder || !!listed.search;
+  $('fold').parentElement.hidden = !!listed.search;
+}
+
+async function list(isQuiet) {
+  const id = ++listing, { folder, limit } = listed, folded = $('fold').checked ? { delimiter: '/' } : {};
+  const answer = await readKeys({ prefix: folder, limit, keys: true, ...folded });
+  if (id !== listing || (isQuiet && answer.status !== 200)) return;
+  if (answer.status !== 200) { showListError(answer); return; }
+  const { entries, prefixes, next, revision } = answer.body;
+  const found = [...entries, ...prefixes.map(key => ({ key, isFolder: true }))];
+  Object.assign(listed, { at: Date.now(), revision });
+  showItems(found.sort((a, b) => a.key < b.key ? -1 : 1));
+  const parts = [];
+  if (entries.length) parts.push(count(entries.length, 'key'));
+  if (prefixes.length) parts.push(count(prefixes.length, 'folder'));
+  const text = parts.join(' and ') || (folder ? 'No key begins with this.' : 'The store is empty.');
+  showNote(next ? `The first ${text}.` : text, isQuiet);
+  $('more').hidden = !next || limit >= listMax;
+  setText($('more'), 'Show more');
+}
+function showListError(answer) {
+  if (answer.status === 401) requestToken();
+  showItems([]);
+  $('more').hidden = true;
+  showNote(explain(answer));
+}
+/** Shows a text below the search. Screen readers skip automatic updates. */
+function showNote(text, isQuiet) {
+  $('list-note').setAttribute('aria-live', isQuiet ? 'off' : 'polite');
+  setText($('list-note'), text);
+}
+
+function showItems(found) {
+  const kept = new Map();
+  for (const entry of found) {
+    const id = `${entry.isFolder ? 'folder' : 'key'} ${entry.key}`, item = items.get(id) || newItem(entry);
+    setText(item.querySelector('.life'), entry.lease ? 'lease' : entry.ttl !== undefined ? 'expires' : '');
+    kept.set(id, item);
+  }
+  items = kept;
+  setChildren($('list'), [...kept.values()]);
+  markItems();
+}
+function newItem({ key, isFolder }) {
+  const text = (key.slice(listed.folder.length) || key).replace(/[\0-\x1f]/g, visible);
+  const name = make('span', { class: 'name' }, ...markedName(text, listed.search));
+  const address = isFolder ? folderAddress(key) : addressOf(key);
+  const kind = isFolder ? 'folder' : 'key';
+  const link = make('a', { href: address, title: key, class: kind }, name, make('span', { class: 'life' }));
+  link.dataset.key = key;
+  return make('li', null, link);
+}
+/** The picture of a control character, such as ␊. */
+const visible = control => String.fromCodePoint(0x2400 + control.charCodeAt(0));
+/** Marks the open key, and keys with unsaved changes. */
+function markItems() {
+  for (const link of $('list').querySelectorAll('a.key')) {
+    link.setAttribute('aria-current', String(route.key === link.dataset.key));
+    link.classList.toggle('has-draft', drafts.has(link.dataset.key));
+  }
+}
+/** Refreshes the list after changes. Long lists are refreshed less often. */
+function keepListed(now) {
+  if (lostAt !== null || document.hidden || route.view !== 'keys' || listed.search || listed.folder === null) return;
+  if (status.store.revision === listed.revision || now - listed.at < Math.max(2000, listed.limit * 5)) return;
+  listed.at = now;
+  list(true);
+}
+
+$('list').addEventListener('keydown', event => {
+  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+  if (!step && event.key !== 'Home' && event.key !== 'End') return;
+  const links = [...$('list').querySelectorAll('a')], now = links.indexOf(document.activeElement);
+  links[event.key === 'Home' ? 0 : event.key === 'End' ? links.length - 1 : now + step]?.focus();
+  event.preventDefault();
+});
+$('fold').addEventListener('change', () => list());
+$('more').addEventListener('click', () => {
+  if (listed.search) { find(true); return; }
+  listed.limit = Math.min(listMax, listed.limit * 5);
+  list();
+});
+
+/** Counts the keys with a prefix, up to ten pages. Returns null after an error. */
+async function countKeys(prefix) {
+  let keys = 0, cursor = null;
+  for (let page = 0; page < 10; page++) {
+    const query = new URLSearchParams({ prefix, limit: listMax, keys: true, redirect: 'no' });
+    if (cursor) query.set('cursor', cursor);
+    const answer = await request(`kv?${query}`);
+    if (answer.status !== 200) { announce('bad', explain(answer)); return null; }
+    keys += answer.body.count;
+    cursor = answer.body.next;
+    if (!cursor) return { keys, isAll: true };
+  }
+  return { keys, isAll: false };
+}
+async function deleteFolder() {
+  const prefix = listed.folder, total = await countKeys(prefix);
+  if (!total) return;
+  if (!total.keys) { announce('', `No key begins with “${prefix}”.`); return; }
+  const amount = `${total.isAll ? '' : 'more than '}${count(total.keys, 'key')}`;
+  const steps = total.keys > listMax ? ` They are deleted in steps of ${number(listMax)}.` : '';
+  const begins = total.keys === 1 ? 'begins' : 'begin';
+  const text = `Delete ${amount} that ${begins} with “${prefix}”?${steps} This cannot be undone.`;
+  if (!await confirmed(text, `Delete ${amount}`, true)) return;
+  $('delete-folder').disabled = true;
+  await deletePrefix(prefix);
+  $('delete-folder').disabled = false;
+}
+/** Deletes all keys with a prefix. The API deletes at most 10,000 at once, so more are deleted in steps. */
+async function deletePrefix(prefix) {
+  let deleted = 0, end = {};
+  for (;;) {
+    const query = new URLSearchParams({ prefix, redirect: 'no', ...end });
+    const answer = await request(`kv?${query}`, { method: 'DELETE' });
+    noteChange(answer);
+    if (answer.status === 200) {
+      deleted += answer.body.deleted;
+      if (!end.end) break;
+      end = {};
+      announce('', `Deleted ${count(deleted, 'key')} so far.`);
+    } else if (answer.body?.code === 'too_many_keys' && !end.end) {
+      const first = new URLSearchParams({ prefix, limit: listMax, keys: true, redirect: 'no' });
+      const page = await request(`kv?${first}`);
+      if (page.status !== 200) { announce('bad', explain(page)); return; }
+      end = page.body.next ? { end: page.body.entries.at(-1).key } : {};
+    } else {
+      announce('bad', deleted ? `Deleted ${count(deleted, 'key')}, and then: ` : '', explain(answer));
+      return;
+    }
+  }
+  // The new address clears earlier results.
+  const isInside = route.folder === prefix || route.key?.startsWith(prefix);
+  if (isInside) history.replaceState(null, '', folderAddress(folderOf(prefix)));
+  arrive();
+  announce('good', `Deleted ${count(deleted, 'key')} that began with “${prefix}”.`);
+}
+$('delete-folder').addEventListener('click', deleteFolder);

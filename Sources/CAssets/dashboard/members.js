@@ -1,0 +1,150 @@
+// Shows a row for each member: its role, its progress in the log, and its connection to the leader.
+const rows = new Map();
+
+function showMembers() {
+  const members = [...status.members].sort((a, b) => a.id - b.id);
+  const hub = status.cluster.leader?.id ?? status.node.id;
+  const scale = scaleOf(members);
+  for (const [id, row] of rows) {
+    if (!members.some(member => member.id === id)) { row.item.remove(); rows.delete(id); }
+  }
+  const narrow = innerWidth <= 720, middle = narrow ? 46 : 62, pitch = narrow ? 96 : 76;
+  const points = members.map((member, place) => {
+    const row = rows.get(member.id) || newRow(member.id);
+    if ($('members').children[place] !== row.item) {
+      $('members').insertBefore(row.item, $('members').children[place] || null);
+    }
+    const link = linkOf(member, hub), role = roleOf(member);
+    showRow(row, member, role, link === 'cut', scale);
+    return { y: place * pitch + 41, link, role, self: member.self, id: member.id };
+  });
+  const from = points.find(point => point.link === 'hub');
+  const isVote = !status.cluster.leader;
+  const parts = points.filter(point => from && point !== from)
+    .flatMap(point => drawArc(from, point, middle, pitch, isVote));
+  for (const point of points) parts.push(...drawNode(point, middle));
+  $('arcs').setAttribute('height', members.length * pitch);
+  $('arcs').replaceChildren(...parts);
+  setText($('scale'), `entries ${number(scale.low)} to ${number(scale.high)}`);
+}
+/** The range of entries that the tracks show. */
+function scaleOf(members) {
+  const { appliedIndex, commitIndex, lastIndex } = status.raft;
+  const ends = members.flatMap(member => member.self ? [appliedIndex, commitIndex] : progressOf(member) ?? []);
+  const high = Math.max(lastIndex, ...ends, 1);
+  let reach = 100;
+  while (high - Math.min(...ends, high) > reach * .9) reach = nice(reach * 1.5);
+  return { low: Math.max(0, high - reach), high };
+}
+/** The state of a member's connection to the hub: the leader, or this node without one. */
+function linkOf(member, hub) {
+  if (member.id === hub) return 'hub';
+  if (lostAt) return 'unknown';
+  if (member.healthy !== undefined) return member.healthy ? 'live' : 'cut';
+  if (status.cluster.leader) return member.self ? 'live' : 'unknown';
+  return absence?.missing?.includes(member.id) ? 'cut' : absence?.reachable?.includes(member.id) ? 'live' : 'unknown';
+}
+function roleOf(member) {
+  if (member.id === status.cluster.leader?.id) return 'leader';
+  if (member.self) return status.node.role;
+  if (member.role === 'learner') return 'learner';
+  return status.cluster.leader ? 'follower' : 'voter';
+}
+/** A link to the dashboard of another node, by the address that the node advertises. */
+function pageOf(node) {
+  const text = `the page of node ${node.id}`;
+  return /^https?:\/\//.test(node.url) ? make('a', { href: node.url + '/' }, text) : text;
+}
+function newRow(id) {
+  const row = {
+    name: make('strong'), role: make('span', { class: 'pill' }), trouble: make('span', { class: 'pill trouble' }),
+    here: make('span', { class: 'quiet small' }, 'this node'), link: make('a'), says: make('div'),
+    track: draw('svg', { class: 'track', role: 'img' }),
+  };
+  const who = make('div', { class: 'who' }, row.name, row.role, row.trouble, row.here, row.link);
+  row.item = make('li', null, who, row.track, row.says);
+  rows.set(id, row);
+  return row;
+}
+function showRow(row, member, role, isCut, { low, high }) {
+  const { node, raft } = status;
+  setText(row.name, `Node ${member.id}`);
+  setText(row.role, isCut ? 'no answer' : role);
+  row.role.className = `pill${isCut ? ' cut' : role === 'leader' ? ' leads' : ''}`;
+  const trouble = conditions[member.self ? node.condition : member.full ? 'disk_full' : ''];
+  row.trouble.hidden = !trouble;
+  setText(row.trouble, trouble || '');
+  row.here.hidden = !member.self;
+  row.link.hidden = member.self || !/^https?:\/\//.test(member.url);
+  if (!row.link.hidden && row.link.getAttribute('href') !== member.url) row.link.href = member.url;
+  setText(row.link, member.url.replace(/^https?:\/\//, ''));
+  const text = member.self ? ownText(raft) : memberText(member, isCut);
+  const says = member.role === 'learner' ? `${text} · no vote until it has caught up` : text;
+  setText(row.says, says);
+  row.says.className = isCut ? 'says bad' : 'says';
+  const got = member.self ? { applied: raft.appliedIndex, stored: raft.lastIndex } : { stored: progressOf(member) };
+  drawTrack(row.track, got, { low, high, isCut, label: `Node ${member.id}: ${says}` });
+}
+function ownText({ appliedIndex, commitIndex, lastIndex, lastLeaderContactMs }) {
+  const waiting = commitIndex - appliedIndex, uncommitted = lastIndex - commitIndex;
+  const parts = [`committed ${number(commitIndex)}`, waiting > 0 ? `${number(waiting)} to apply` : 'all applied'];
+  if (uncommitted > 0) parts.push(`${number(uncommitted)} not committed yet`);
+  if (status.node.role !== 'leader' && lastLeaderContactMs !== undefined) {
+    parts.push(`leader heard ${duration(lastLeaderContactMs / 1000)} ago`);
+  }
+  return parts.join(' · ');
+}
+/** Describes another member. Unknown progress is never shown as 0. */
+function memberText(member, isCut) {
+  const leader = status.cluster.leader?.id, progress = progressOf(member);
+  if (progress === undefined) {
+    if (leader === undefined) return isCut ? 'cannot be reached from here' : 'progress unknown without a leader';
+    if (isCut) return 'progress unknown: it has not answered this leader';
+    return member.matchIndex === 0 ? 'progress unknown until it answers' : 'progress known to the leader only';
+  }
+  const lag = member.lag ? `${count(member.lag, 'entry', 'entries')} behind` : 'up to date';
+  const parts = [member.id === leader ? 'leads' : isCut ? `last seen ${lag}` : lag, `has ${number(progress)}`];
+  if (member.rttMs !== undefined && !isCut) {
+    parts.push(`${duration(member.rttMs / 1000)} round trip${status.node.role === 'leader' ? '' : ' with the leader'}`);
+  }
+  return parts.join(' · ');
+}
+function drawTrack(track, got, { low, high, isCut, label }) {
+  const width = track.clientWidth || 300;
+  const x = index => Math.max(0, Math.min(1, (index - low) / (high - low || 1))) * (width - 2);
+  const bar = (index, kind) =>
+    draw('rect', { x: 0, y: 5, width: Math.max(2, x(index)), height: 10, rx: 3, class: kind });
+  const parts = [draw('rect', { x: 0, y: 5, width, height: 10, rx: 3, class: 'f-rail' })];
+  if (got.stored !== undefined) parts.push(bar(got.stored, isCut ? 'f-cut' : 'f-soft'));
+  if (got.applied !== undefined) parts.push(bar(got.applied, 'f-accent'));
+  if (got.stored !== undefined) {
+    const at = Math.max(0, x(status.raft.commitIndex) - 1);
+    parts.push(draw('rect', { x: at, y: 1, width: 2, height: 18, class: 'f-ink' }));
+  }
+  track.setAttribute('aria-label', label);
+  track.replaceChildren(...parts);
+}
+function drawArc(from, to, x, pitch, isVote) {
+  const steps = Math.abs(to.y - from.y) / pitch, bulge = Math.min(x - 12, 16 + 13 * steps) * 4 / 3;
+  const shape = `M${x} ${from.y}C${x - bulge} ${from.y} ${x - bulge} ${to.y} ${x} ${to.y}`;
+  const kind = to.link === 'cut' ? 's-bad' : to.link === 'live' ? (isVote ? 's-quiet' : 's-accent') : 's-line';
+  const dashes = to.link === 'live' ? {} : { 'stroke-dasharray': '3 5' };
+  const parts = [draw('path', { d: shape, class: `f-none ${kind}`, 'stroke-width': 2, ...dashes })];
+  if (to.link === 'cut') {
+    const cx = x - bulge * .75, cy = (from.y + to.y) / 2, cross = `M${cx - 4} ${cy - 4}l8 8m0 -8l-8 8`;
+    parts.push(draw('circle', { cx, cy, r: 8, class: 'f-card' }));
+    parts.push(draw('path', { d: cross, class: 's-bad', 'stroke-width': 2 }));
+  }
+  return parts;
+}
+function drawNode({ y, link, role, self, id }, x) {
+  const isCut = link === 'cut', leads = role === 'leader';
+  const ring = isCut ? 's-bad' : link === 'unknown' && !self ? 's-quiet' : 's-accent';
+  const dashes = isCut || role === 'learner' ? { 'stroke-dasharray': '4 3' } : {};
+  const kind = `${leads ? 'f-accent' : 'f-card'} ${ring}`;
+  const disk = { cx: x, cy: y, r: 14, class: kind, 'stroke-width': 2, ...dashes };
+  const parts = [draw('circle', { cx: x, cy: y, r: 19, class: 'f-card' }), draw('circle', disk)];
+  if (self) parts.push(draw('circle', { cx: x, cy: y, r: 18, class: `f-none ${ring}`, 'stroke-width': 1 }));
+  parts.push(draw('text', { x, y, class: `id ${leads ? 'f-on' : isCut ? 'f-bad' : 'f-ink'}` }, String(id)));
+  return parts;
+}

@@ -1,0 +1,99 @@
+// Sends requests to this node, and explains errors. Paths are relative, so that a proxy can serve the page anywhere.
+let token = null;
+const authorization = () => token ? { Authorization: `Bearer ${token}` } : {};
+
+/** Sends a request. `status` is -1 without a response, and 0 for a redirect. */
+async function request(path, { patience = 8000, headers, ...options } = {}) {
+  try {
+    const answer = await fetch(path, {
+      cache: 'no-store', redirect: 'manual', signal: AbortSignal.timeout(patience), ...options,
+      headers: { ...headers, ...authorization() },
+    });
+    const text = await answer.text();
+    const isJSON = (answer.headers.get('Content-Type') || '').includes('json');
+    return { status: answer.status, headers: answer.headers, text, body: isJSON ? JSON.parse(text) : null };
+  } catch (error) {
+    return { status: -1, headers: new Headers(), text: '', body: null, error: String(error.message || error) };
+  }
+}
+
+/** The revision of the user's last change. Older copies of the store are not shown. */
+let leastRevision = 0;
+/** Reads keys from this node's copy of the store, which works without a leader, too. */
+async function readKeys(parameters) {
+  const query = new URLSearchParams({ ...parameters, consistency: 'local', redirect: 'no' });
+  if (!leastRevision) return request(`kv?${query}`);
+  const answer = await request(`kv?${query}&min-revision=${leastRevision}&timeout=2s`);
+  if (answer.status !== 504) return answer;
+  leastRevision = 0;
+  return request(`kv?${query}`);
+}
+/** Runs a transaction. Keys are in its body, because browsers and proxies change some paths, such as `a//b`. */
+async function transact(transaction) {
+  const answer = await request('txn?redirect=no', {
+    method: 'POST', body: JSON.stringify(transaction), headers: { 'Content-Type': 'application/json' },
+  });
+  noteChange(answer);
+  return answer;
+}
+function noteChange(answer) {
+  if (answer.status === 200 && answer.body?.revision) leastRevision = Math.max(leastRevision, answer.body.revision);
+}
+
+const reasons = {
+  no_quorum: 'No majority of the members can be reached.',
+  election: 'A leader is being elected.',
+  starting: 'The cluster starts once every named member has answered.',
+  disk_full: 'This node’s disk is full: free some space. Reads continue.',
+  disk_failed: 'A write to this node’s disk has failed: restart the node.',
+  wiped: 'This node lost its data: it votes again once it has caught up.',
+  damaged: 'This node’s log is corrupted: the others are repairing it.',
+  wrong_state: 'This node’s state differs from the majority’s: it serves again once it is repaired.',
+  states_differ: 'No majority of the members has the same state: writes are refused.',
+  other_cluster: 'Its peers hold data of another cluster.',
+  leader_unreachable: 'This node cannot reach the leader.',
+  not_leading: 'This node does not lead.',
+};
+/** Explains a response without a leader. */
+function absenceText({ reason, detail, missing, reachable, lastLeader }) {
+  const parts = [reasons[reason] || detail || 'There is no leader.'];
+  if (missing?.length) {
+    const others = reachable?.length ? `, ${nodes(reachable)} can` : '';
+    parts.push(`From here ${nodes(missing)} cannot be reached${others}.`);
+  }
+  if (lastLeader) parts.push(`The last leader was node ${lastLeader}.`);
+  return parts.join(' ');
+}
+/** Explains an error response. */
+function explain(answer) {
+  const { code, reason, detail, outcome } = answer.body || {};
+  if (answer.status === -1) return `This node does not answer (${answer.error}).`;
+  if (answer.status === 0 || answer.status === 307) return 'The request was redirected, and this page does not follow.';
+  if (answer.status === 401) return 'This node requires a token.';
+  if (answer.status === 501) return `This node cannot do that: ${detail || ''}`;
+  if (!answer.body && [502, 503, 504].includes(answer.status)) {
+    return `The proxy in front of this node gets no response from it (${answer.status}).`;
+  }
+  if (code === 'no_leader') {
+    const why = reason === 'not_leading' ? 'This node did not forward the request.' : absenceText(answer.body);
+    return `${why} Nothing was changed.`;
+  }
+  if (answer.status === 504 && outcome === 'unknown') {
+    return 'The write was not confirmed in time, and may still take effect: check the value before you retry.';
+  }
+  const text = detail || answer.text.slice(0, 300) || 'No reason was given.';
+  return `${text} (${answer.status}${code ? ' ' + code : ''})`;
+}
+
+let isTokenAsked = false;
+async function requestToken() {
+  if (isTokenAsked || dialog.open) return;
+  isTokenAsked = true;
+  const text = `${token ? 'The token was refused' : 'This node requires a token'}. The page does not store it.`;
+  if (await confirmed(text, 'Use it', false, true)) {
+    token = $('token').value.trim() || null;
+    isTokenAsked = false;
+    catchUp();
+  }
+  $('token').value = '';
+}

@@ -1,0 +1,184 @@
+// Polls the node's status every second, and shows the health of the cluster in the banner.
+let status = null, absence = null, probedAt = 0, lostAt = null, lostAnswer = null, answeredAt = 0;
+/** The leader's report about the members. */
+let report = { at: 0, members: [] };
+
+async function refresh() {
+  const started = performance.now();
+  const answer = await request('status', { patience: 3000 });
+  const now = Date.now();
+  if (answer.status === 401) requestToken();
+  let sums = null;
+  if (answer.status === 200 && answer.body?.node) {
+    const isBack = lostAt !== null, cluster = status?.cluster.id;
+    status = answer.body;
+    answeredAt = now;
+    lostAt = null;
+    // Another cluster at the same address counts its revisions anew.
+    if (cluster && status.cluster.id && cluster !== status.cluster.id) forget();
+    [sums] = await Promise.all([readMetrics(), readReport(), readAbsence(now)]);
+    status.members = withReport(status, Date.now());
+    if (isBack) catchUp();
+  } else {
+    lostAt ??= now;
+    lostAnswer = answer;
+  }
+  sample(now, sums);
+  show();
+  keepListed(now);
+  keepOpen();
+  keepLeases(now);
+  setTimeout(refresh, Math.max(100, 1000 - (performance.now() - started)));
+}
+/** Forgets the state of an earlier cluster. */
+function forget() {
+  leastRevision = 0;
+  report = { at: 0, members: [] };
+  arrive();
+}
+/** Followers ask the leader for the state of all members. */
+async function readReport() {
+  if (!status.cluster.leader || status.node.role === 'leader') return;
+  const answer = await request('cluster/members?redirect=no&timeout=900ms', { patience: 2000 });
+  if (answer.status === 200 && answer.body?.members) report = { at: Date.now(), members: answer.body.members };
+}
+/** Only the response to a linearizable read explains why there is no leader. */
+async function readAbsence(now) {
+  if (status.cluster.leader) { absence = null; probedAt = 0; return; }
+  if (now < probedAt + 2500) return;
+  probedAt = now;
+  const answer = await request('kv?limit=1&keys=true&redirect=no&timeout=500ms', { patience: 2000 });
+  if (answer.body?.code === 'no_leader') absence = answer.body;
+}
+/** Adds the leader's recent report to the members. */
+function withReport({ node, cluster, members }, now) {
+  if (node.role === 'leader' || !cluster.leader || now - report.at > 4000) return members;
+  return members.map(member => {
+    const theirs = report.members.find(other => other.id === member.id);
+    if (!theirs) return member;
+    const { role, healthy, full, matchIndex, lag, rttMs } = theirs;
+    return { ...member, role, healthy, full: member.full ?? full, matchIndex, lag, rttMs };
+  });
+}
+/** The last entry of a member. A new leader does not know it before the member's first response, and may say 0. */
+const progressOf = member => member.matchIndex > 0 ? member.matchIndex : undefined;
+
+const conditions = {
+  disk_full: 'disk full', disk_failed: 'disk failed', wiped: 'lost disk', damaged: 'corrupted log',
+  wrong_state: 'wrong state', other_cluster: 'other cluster',
+};
+/** The health of the cluster: its kind selects the colour and the sign. */
+function health() {
+  if (!status && lostAt === null) return { kind: 'wait', head: 'Connecting', text: '' };
+  if (lostAt !== null) return lostHealth(lostAnswer);
+  const { node, cluster, store, members } = status;
+  if (!cluster.leader) {
+    const isShort = !absence || ['election', 'starting'].includes(absence.reason);
+    const text = absence ? absenceText(absence) : 'A leader is being elected.';
+    const kind = isShort ? 'warn' : 'bad';
+    return { kind, head: 'No leader', text: `Writes are refused, and reads here still work. ${text}` };
+  }
+  const idsOf = holds => members.filter(holds).map(member => member.id);
+  const missing = idsOf(member => member.healthy === false);
+  const full = idsOf(member => member.full && !(member.self && node.condition === 'disk_full'));
+  const learning = idsOf(member => member.role === 'learner' && !(member.self && node.condition === 'wiped'));
+  const texts = [];
+  if (conditions[node.condition]) texts.push(reasons[node.condition]);
+  if (store.full) texts.push('The store is full: delete keys.');
+  const say = (ids, one, many, text) => {
+    if (ids.length) texts.push(`${capitalized(nodes(ids))} ${ids.length === 1 ? one : many} ${text}.`);
+  };
+  say(missing, 'does', 'do', 'not answer');
+  say(full, 'is', 'are', 'out of disk space');
+  say(learning, 'has', 'have', 'no vote until it has caught up');
+  if (texts.length) {
+    const isBad = store.full || ['disk_failed', 'damaged', 'wrong_state', 'other_cluster'].includes(node.condition);
+    return { kind: isBad ? 'bad' : 'warn', head: 'Degraded', text: [...texts, reserveText(members)].join(' ') };
+  }
+  if (members.some(member => !member.self && member.healthy === undefined)) {
+    return { kind: 'wait', head: 'Has a leader', text: 'The leader’s view of the other members is missing.' };
+  }
+  const text = members.length === 1 ? 'A single node, without replicas.' : `All ${members.length} members answer.`;
+  return { kind: 'good', head: 'Healthy', text };
+}
+/** Says whether another failure would stop writes. */
+function reserveText(members) {
+  const voters = members.filter(member => member.role !== 'learner');
+  const spare = voters.filter(member => member.healthy !== false).length - (Math.floor(voters.length / 2) + 1);
+  return spare > 0 ? 'Writes continue.' : 'Writes continue, but one more failure stops them.';
+}
+function lostHealth(answer) {
+  const { code, detail } = answer.body || {};
+  if (answer.status === 401) {
+    return { kind: 'bad', head: 'No access', text: 'This node requires a token.', wantsToken: true };
+  }
+  if (code === 'not_ready') return { kind: 'wait', head: 'Starting', text: detail || 'This node is starting.' };
+  if (code === 'shutting_down') return { kind: 'wait', head: 'Stopping', text: 'This node is shutting down.' };
+  const why = answer.status === -1 ? 'This node does not answer.' : explain(answer);
+  const next = status ? ' The page shows the last state, and keeps trying.' : ' The page keeps trying.';
+  return { kind: 'bad', head: 'Unreachable', text: why + next, isLost: true };
+}
+
+let shownHealth = { kind: '', head: '', text: '' }, healthSince = 0;
+function showBanner() {
+  const now = health();
+  // The age of the first state is unknown.
+  if (now.head !== shownHealth.head) healthSince = ['', 'Connecting'].includes(shownHealth.head) ? 0 : Date.now();
+  const isChanged = now.head !== shownHealth.head || now.text !== shownHealth.text;
+  shownHealth = now;
+  if (!isChanged) return;
+  $('banner').className = `is-${now.kind}`;
+  setText($('health'), now.head);
+  const others = now.isLost ? (status?.members || []).filter(isAlternative) : [];
+  $('health-text').replaceChildren(now.text, ...(others.length ? [' Continue at '] : []),
+    ...others.flatMap((member, place) => [place ? ' or ' : '', pageOf(member)]),
+    ...(now.wantsToken ? [' ', button('Give a token', 'small', askAgain)] : []));
+}
+/** Whether the user can go on at this member's page. */
+const isAlternative = ({ self, healthy, url }) => !self && healthy !== false && /^https?:/.test(url);
+function askAgain() {
+  isTokenAsked = false;
+  requestToken();
+}
+/** Shows how long the cluster has this health, and how old the last response is. */
+function showAge() {
+  const now = Date.now(), parts = [];
+  if (shownHealth.kind !== 'good' && healthSince) parts.push(`for ${elapsed(healthSince, now)}`);
+  const isFresh = now - answeredAt < 3500;
+  if (answeredAt) parts.push(isFresh ? 'updated just now' : `updated ${elapsed(answeredAt, now)} ago`);
+  setText($('age'), parts.join(' · '));
+}
+setInterval(showAge, 1000);
+
+function show() {
+  showBanner();
+  showAge();
+  if (!status) return;
+  const { node } = status;
+  document.title = `${lostAt ? '✕ ' : ''}${route.key ?? `node ${node.id} · ${node.role}`} · rast`;
+  setText($('node'), `node ${node.id}`);
+  $('role').hidden = false;
+  setText($('role'), lostAt ? 'no answer' : node.role);
+  $('role').className = `pill${lostAt ? ' cut' : node.role === 'leader' ? ' leads' : ''}`;
+  setText($('version'), `rast ${node.version}`);
+  setText($('lease-count'), status.store.leases ? number(status.store.leases) : '');
+  if (route.view !== 'cluster') return;
+  showFacts();
+  showMembers();
+  showPlots();
+}
+function showFacts() {
+  const { node, cluster, store, disk } = status;
+  setText($('address'), `${node.url}${cluster.id ? ' · cluster ' + cluster.id : ''}`);
+  const facts = [
+    ['Term', number(cluster.term)], ['Revision', number(store.revision)], ['Keys', number(store.keys)],
+    ['Store', size(store.bytes)], ['Memory', `${size(store.memoryBytes)} of ${size(store.maxBytes)}`],
+    ['Leases', number(store.leases)], ['Watchers', number(store.watchers)], ['Log', size(disk.logBytes)],
+    ['Snapshot', size(disk.snapshotBytes)], ['Disk free', size(disk.freeBytes)], ['Up', duration(node.uptimeSeconds)],
+  ];
+  const box = $('facts');
+  facts.forEach(([name, value], place) => {
+    if (!box.children[place]) box.append(make('div', null, make('dt', null, name), make('dd')));
+    setText(box.children[place].lastChild, value);
+  });
+}

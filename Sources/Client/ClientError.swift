@@ -1,0 +1,111 @@
+// Errors of requests to the cluster, with advice for the user and the exit status of the command (Interface
+// §12).
+
+/// Why one endpoint gave no usable response.
+public struct NodeFailure: Error, Sendable {
+    public enum Cause: Int, Sendable {
+        // In ascending order of how much they tell the user.
+        case unreachable, lost, malformed, timedOut, failed, overloaded, noLeader
+    }
+    public let endpoint: Endpoint
+    public let cause: Cause
+    /// Part of a sentence, or the detail of the node's response.
+    public let reason: String
+    /// The members that the node cannot reach.
+    public let missing: [UInt64]
+
+    init(_ endpoint: Endpoint, _ cause: Cause, _ reason: String, missing: [UInt64] = []) {
+        self.endpoint = endpoint
+        self.cause = cause
+        self.reason = reason
+        self.missing = missing
+    }
+
+    init(_ endpoint: Endpoint, _ cause: Cause, _ response: ClientResponse) {
+        self.init(endpoint, cause, response.errorText, missing: response.problem?.missing ?? [])
+    }
+
+    init(_ endpoint: Endpoint, _ failure: ExchangeFailure) {
+        self.init(endpoint, failure.cause, failure.reason)
+    }
+
+    /// For a cluster without a leader: the node's reason, and advice without its full stop.
+    public var statement: String {
+        let missing = missing.map(String.init).joined(separator: ", ")
+        let advice = missing.isEmpty ? "Try again" : "Start the missing members (\(missing))"
+        return "\(endpoint) says: \(sentence(reason)) \(advice)"
+    }
+}
+
+/// Why a request failed, after all retries that are safe.
+public enum ClientError: Error, Sendable, CustomStringConvertible {
+    /// No endpoint could be reached.
+    case unreachable([NodeFailure])
+    /// A node was reached, but did not respond in time.
+    case timedOut(NodeFailure, isWrite: Bool, timeoutNanoseconds: UInt64)
+    /// A node was reached, but the cluster has no leader.
+    case noLeader(NodeFailure, isWrite: Bool, timeoutNanoseconds: UInt64)
+    /// A node was reached, but refused the request for now.
+    case refused(NodeFailure, isWrite: Bool)
+    /// The write was sent, and may or may not take effect.
+    case outcomeUnknown(NodeFailure)
+    /// The response ended before its body was complete.
+    case interrupted(NodeFailure)
+
+    init(_ failures: [NodeFailure], isWrite: Bool, timeoutNanoseconds: UInt64) {
+        guard let mostInformative = failures.max(by: { $0.cause.rawValue < $1.cause.rawValue }) else {
+            self = .unreachable([])
+            return
+        }
+        switch mostInformative.cause {
+        case .unreachable, .lost, .malformed: self = .unreachable(failures)
+        case .timedOut:
+            self = .timedOut(mostInformative, isWrite: isWrite, timeoutNanoseconds: timeoutNanoseconds)
+        case .noLeader:
+            self = .noLeader(mostInformative, isWrite: isWrite, timeoutNanoseconds: timeoutNanoseconds)
+        case .failed, .overloaded: self = .refused(mostInformative, isWrite: isWrite)
+        }
+    }
+
+    /// 1 if a node refused the request, 3 if no leader could decide on it.
+    public var exitStatus: Int32 {
+        switch self {
+        case .unreachable, .timedOut, .noLeader, .outcomeUnknown, .interrupted: 3
+        case .refused(let failure, _): failure.cause == .overloaded ? 1 : 3
+        }
+    }
+
+    public var description: String {
+        switch self {
+        case .unreachable(let failures):
+            let reasons = failures.map { "\($0.endpoint): \($0.reason)" }.joined(separator: "; ")
+            return "no node answers (\(reasons.isEmpty ? "no endpoint is given" : reasons)): start one, or "
+                + "name others with --endpoints or RAST_ENDPOINTS."
+        case .timedOut(let failure, let isWrite, let timeout):
+            let advice = "ry again, or wait longer with --timeout."
+            return "no answer within \(seconds(timeout)): \(failure.endpoint): \(sentence(failure.reason)) "
+                + (isWrite ? "Nothing was changed: t\(advice)" : "T\(advice)")
+        case .noLeader(let failure, let isWrite, let timeout):
+            return "no leader within \(seconds(timeout))\(isWrite ? ", so nothing was changed" : ""): "
+                + "\(failure.statement), or wait longer with --timeout."
+        case .refused(let failure, let isWrite):
+            let end = isWrite ? "Nothing was changed: try again later." : "Try again later."
+            return "\(failure.endpoint) refuses for now: \(sentence(failure.reason)) \(end)"
+        case .outcomeUnknown(let failure):
+            return "outcome unknown: \(failure.endpoint): \(sentence(failure.reason)) "
+                + "The change may have been made, or may yet be: check before you try again."
+        case .interrupted(let failure):
+            return "cut short: \(failure.endpoint): \(sentence(failure.reason)) Try again."
+        }
+    }
+}
+
+/// A duration for people: `5 s` or `1500 ms`.
+private func seconds(_ nanoseconds: UInt64) -> String {
+    let milliseconds = nanoseconds / 1_000_000
+    return milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000) s" : "\(milliseconds) ms"
+}
+
+private func sentence(_ text: String) -> String {
+    text.hasSuffix(".") ? text : text + "."
+}

@@ -1,0 +1,82 @@
+// A complete response: status, header fields, body and problem details (RFC 9110 §15, RFC 9457).
+
+/// The response to a ``ClientRequest``.
+public struct ClientResponse: Sendable {
+    public let status: Int
+    /// The body, without transfer coding.
+    public let body: [UInt8]
+    /// The endpoint that responded, after redirects.
+    public let endpoint: Endpoint
+    /// The status line and header fields, as received.
+    private let head: [UInt8]
+
+    init(status: Int, head: [UInt8], body: [UInt8], from endpoint: Endpoint) {
+        self.status = status
+        self.head = head
+        self.body = body
+        self.endpoint = endpoint
+    }
+
+    public var isSuccess: Bool { (200..<300).contains(status) }
+
+    /// The value of the first header field with this name (case-insensitive), without surrounding whitespace.
+    public func field(_ name: String) -> [UInt8]? {
+        let wanted = Array(name.lowercased().utf8)
+        for line in head.split(separator: 0x0A).dropFirst() {
+            guard let colon = line.firstIndex(of: UInt8(ascii: ":")), colon - line.startIndex == wanted.count,
+                zip(line, wanted).allSatisfy({ ($0 &- 0x41 < 26 ? $0 | 0x20 : $0) == $1 })
+            else { continue }
+            let value = line[(colon + 1)...].drop { $0 == 0x20 || $0 == 0x09 }
+            let end = value.lastIndex { $0 > 0x20 }
+            return end.map { Array(value[...$0]) } ?? []
+        }
+        return nil
+    }
+
+    /// A header field as a number, such as `Rast-Revision`.
+    public func number(_ name: String) -> UInt64? {
+        field(name).flatMap { UInt64(String(decoding: $0, as: UTF8.self)) }
+    }
+
+    /// The key's revision, from an `ETag` of the form `"7"` or `W/"7"`.
+    public var keyRevision: UInt64? {
+        guard let tag = field("ETag") else { return nil }
+        var digits = tag[...]
+        if digits.starts(with: "W/".utf8) { digits = digits.dropFirst(2) }
+        guard digits.count > 2, digits.first == UInt8(ascii: "\""), digits.last == UInt8(ascii: "\"") else {
+            return nil
+        }
+        return UInt64(String(decoding: digits.dropFirst().dropLast(), as: UTF8.self))
+    }
+
+    /// The problem details, if this is an error response of rast.
+    public var problem: ProblemDetails? {
+        guard !isSuccess, let document = JSONValue(body), let code = document["code"]?.string else {
+            return nil
+        }
+        return ProblemDetails(
+            code: code, detail: document["detail"]?.string ?? document["title"]?.string ?? code,
+            outcome: document["outcome"]?.string, reason: document["reason"]?.string,
+            missing: (document["missing"]?.elements ?? []).compactMap(\.number))
+    }
+
+    /// The error as a sentence: the node's detail, or else the status.
+    public var errorText: String {
+        if let problem { return printable(Array(problem.detail.utf8)) }
+        return "HTTP status \(status), without details"
+    }
+}
+
+/// The body of an error response (Interface §5).
+public struct ProblemDetails: Sendable {
+    /// Identifies the error for programs.
+    public let code: String
+    /// Explains the error to people.
+    public let detail: String
+    /// For a write that timed out: `unknown` or `not_applied`.
+    public let outcome: String?
+    /// Why there is no leader.
+    public let reason: String?
+    /// The members that the node cannot reach.
+    public let missing: [UInt64]
+}

@@ -1,0 +1,250 @@
+// Sends requests to a cluster: finds the leader, follows redirects, and retries where that is safe.
+internal import Glibc
+
+/// A client of one cluster, which retries until a timeout.
+///
+/// Reads and writes with an idempotency key are always retried. Any other write is retried only if no node
+/// received it, or if a node guarantees that it was not applied.
+public struct ClusterClient {
+    public let endpoints: [Endpoint]
+    /// The time budget of a request, with all its retries.
+    public var timeoutNanoseconds: UInt64
+    /// The longest pause in a streamed body. Nil means ``timeoutNanoseconds``.
+    public var idleTimeoutNanoseconds: UInt64?
+    /// The endpoint that responded last. It is tried first.
+    private var preferred: Endpoint?
+    /// Targets of redirects to which no connection was possible: the nodes' names may be unknown here, or
+    /// their addresses belong to another network. The node that redirects there forwards the request instead.
+    private var unreachableTargets: Set<Endpoint> = []
+
+    /// Redirects per attempt. During an election, nodes may redirect to each other.
+    static let redirectsMax = 4
+    private static let backoffMin: UInt64 = 50_000_000
+    private static let backoffMax: UInt64 = 500_000_000
+    /// No attempt starts in the last tenth of the timeout, or in its last 500 ms if that is less.
+    private static let marginMax: UInt64 = 500_000_000
+    /// Limit for one node, if there are others: to accept a connection, and to respond to a repeatable
+    /// request. It doubles with each round over all nodes.
+    private static let attemptTimeoutMin: UInt64 = 1_000_000_000
+    private static let attemptTimeoutMax: UInt64 = 60_000_000_000
+    /// The largest part of an attempt's time that a connection to the target of a redirect may take.
+    private static let redirectTimeDivisor: UInt64 = 3
+    /// Retries of a write stop after 9 minutes, because nodes forget idempotency keys after 10 minutes.
+    private static let idempotentRetryMax: UInt64 = 540_000_000_000
+
+    /// - Parameters:
+    ///   - endpoints: the nodes to try. Without any, every request fails.
+    ///   - timeoutNanoseconds: the time budget of each request.
+    public init(_ endpoints: [Endpoint], timeoutNanoseconds: UInt64) {
+        self.endpoints = endpoints
+        self.timeoutNanoseconds = timeoutNanoseconds
+    }
+
+    /// Sends a request until a node gives a final response: success, or an error that a retry would not
+    /// change.
+    ///
+    /// - Parameters:
+    ///   - request: the request.
+    ///   - sink: receives the body of a successful response as it arrives. It receives at most one body. Each
+    ///     chunk restarts the idle timeout.
+    /// - Returns: the response. With a sink, the body of a success is empty here.
+    /// - Throws: `ClientError` if no node gave a final response in time.
+    public mutating func send(
+        _ request: ClientRequest, to sink: (any BodySink)? = nil
+    ) throws(ClientError) -> ClientResponse {
+        let start = MonotonicTime.now
+        let waitUntil = start.advanced(by: request.waitNanoseconds)
+        let deadline = waitUntil.advanced(by: timeoutNanoseconds)
+        // A write that starts too late for its response would end as "outcome unknown" without need.
+        let margin = min(timeoutNanoseconds / 10, Self.marginMax)
+        let lastStart = waitUntil.advanced(by: timeoutNanoseconds - margin)
+        var backoff = Self.backoffMin
+        var attemptTimeout = Self.attemptTimeoutMin
+        var uncertain: NodeFailure?
+        // The last failure of each endpoint. The deadline can cut the last round short, so earlier rounds
+        // count too.
+        var failures: [Endpoint: NodeFailure] = [:]
+        let tried = candidates
+        while true {
+            var waitNanoseconds: UInt64 = 0
+            for endpoint in candidates {
+                if let uncertain, request.isWrite, MonotonicTime.now.since(start) >= Self.idempotentRetryMax {
+                    throw .outcomeUnknown(uncertain)
+                }
+                let remainingWait = waitUntil.since(.now)
+                switch attempt(
+                    request, remainingWait: remainingWait, to: sink, at: endpoint,
+                    attemptTimeout: attemptTimeout,
+                    until: deadline)
+                {
+                case .answered(let response):
+                    preferred = response.endpoint
+                    if let uncertain, Self.concernsLastAttempt(response) { throw .outcomeUnknown(uncertain) }
+                    return response
+                case .failed(let failure, let seconds):
+                    failures[endpoint] = failure
+                    waitNanoseconds = max(waitNanoseconds, seconds * 1_000_000_000)
+                case .outcomeUnknown(let failure):
+                    guard request.isRepeatable else { throw .outcomeUnknown(failure) }
+                    uncertain = failure
+                case .interrupted(let failure): throw .interrupted(failure)
+                }
+                if MonotonicTime.now >= lastStart { break }
+            }
+            preferred = nil
+            // Half of the backoff is random, so that many clients do not retry at the same moment.
+            let wait = max(waitNanoseconds, backoff / 2 + UInt64.random(in: 0...backoff / 2))
+            let next = MonotonicTime.now.advanced(by: wait)
+            if next < lastStart { sleep(until: next) }
+            // The sleep may have ended late.
+            guard max(next, MonotonicTime.now) < lastStart else {
+                if let uncertain { throw .outcomeUnknown(uncertain) }
+                throw ClientError(
+                    tried.compactMap { failures[$0] }, isWrite: request.isWrite,
+                    timeoutNanoseconds: timeoutNanoseconds)
+            }
+            failures = failures.filter { endpoints.contains($0.key) }
+            backoff = min(backoff * 2, Self.backoffMax)
+            attemptTimeout = min(attemptTimeout * 2, Self.attemptTimeoutMax)
+        }
+    }
+
+    /// Whether a refusal says nothing about earlier attempts without a response, which may have been applied.
+    private static func concernsLastAttempt(_ refusal: ClientResponse) -> Bool {
+        ["disk_full", "store_full", "answer_too_large"].contains(refusal.problem?.code)
+    }
+
+    /// Sends a request to all endpoints at once, without redirects and retries.
+    public static func send(
+        _ request: ClientRequest, toEach endpoints: [Endpoint], timeoutNanoseconds: UInt64
+    ) -> [Result<ClientResponse, NodeFailure>] {
+        let deadline = MonotonicTime.now.advanced(by: timeoutNanoseconds)
+        let target = request.target(timeout: timeoutNanoseconds)
+        let exchanges = endpoints.map {
+            HTTPExchange(request, target: target, at: $0, connectBy: deadline, deadline: deadline)
+        }
+        HTTPExchange.run(exchanges)
+        return exchanges.map { exchange in
+            switch exchange.result {
+            case .success(let response): return .success(response)
+            case .failure(let failure): return .failure(NodeFailure(exchange.endpoint, failure))
+            case nil: return .failure(NodeFailure(exchange.endpoint, .timedOut, "it did not answer in time"))
+            }
+        }
+    }
+
+    private var candidates: [Endpoint] {
+        guard let preferred else { return endpoints }
+        return [preferred] + endpoints.filter { $0 != preferred }
+    }
+
+    private enum AttemptResult {
+        case answered(ClientResponse)
+        /// A read, or a write that was certainly not applied. A retry is safe after this delay.
+        case failed(NodeFailure, afterSeconds: UInt64)
+        case outcomeUnknown(NodeFailure)
+        /// The sink has already received a part of the body.
+        case interrupted(NodeFailure)
+    }
+
+    /// Sends the request to one endpoint, and follows its redirects.
+    ///
+    /// If no connection to the target of a redirect is possible, the node that redirected forwards the
+    /// request (`redirect=no`).
+    private mutating func attempt(
+        _ request: ClientRequest, remainingWait wait: UInt64, to sink: (any BodySink)?, at first: Endpoint,
+        attemptTimeout: UInt64, until deadline: MonotonicTime
+    ) -> AttemptResult {
+        let start = MonotonicTime.now
+        var until = deadline
+        var connectBy = deadline
+        if candidates.count > 1 {
+            connectBy = start.advanced(by: min(deadline.since(start) / 2, attemptTimeout))
+            // A repeatable request does not wait for a node that hangs.
+            if request.isRepeatable { until = connectBy.advanced(by: wait) }
+        }
+        let waitUntil = start.advanced(by: wait)
+        func target(isForwarded: Bool) -> [UInt8] {
+            // A node counts `timeout` from the end of `wait`.
+            let now = MonotonicTime.now
+            let (time, wait) = (until.since(now), waitUntil.since(now))
+            return request.target(timeout: time - min(wait, time), wait: wait, isForwarded: isForwarded)
+        }
+        var hop = RequestHop(endpoint: first, target: target(isForwarded: false), connectBy: connectBy)
+        for _ in 0...Self.redirectsMax {
+            let exchange = HTTPExchange(
+                request, target: hop.target, at: hop.endpoint, connectBy: hop.connectBy, deadline: until,
+                to: sink, idleTimeout: idleTimeoutNanoseconds ?? timeoutNanoseconds)
+            HTTPExchange.run([exchange])
+            if case .failure(let failure) = exchange.result, failure.cause == .unreachable,
+                let redirector = hop.redirector
+            {
+                unreachableTargets.insert(hop.endpoint)
+                hop = RequestHop(
+                    endpoint: redirector, target: target(isForwarded: true), connectBy: until,
+                    isForwarded: true)
+                continue
+            }
+            let (next, nextTarget): (Endpoint, [UInt8])
+            switch outcome(of: exchange, for: request) {
+            case .ended(let result): return result
+            case .redirected(let endpoint, let target): (next, nextTarget) = (endpoint, target)
+            }
+            // A node that is asked to forward does not redirect, unless a proxy drops the parameter.
+            if hop.isForwarded { break }
+            if unreachableTargets.contains(next) {
+                hop = RequestHop(
+                    endpoint: hop.endpoint, target: target(isForwarded: true), connectBy: until,
+                    isForwarded: true)
+                continue
+            }
+            let now = MonotonicTime.now
+            let time = min(until.since(now) / Self.redirectTimeDivisor, attemptTimeout)
+            hop = RequestHop(
+                endpoint: next, target: nextTarget, connectBy: now.advanced(by: time),
+                redirector: hop.endpoint)
+        }
+        let reason = "the nodes redirect to each other: a leader is being elected"
+        return .failed(NodeFailure(hop.endpoint, .noLeader, reason), afterSeconds: 0)
+    }
+
+    private enum HopOutcome {
+        case ended(AttemptResult)
+        case redirected(Endpoint, target: [UInt8])
+    }
+
+    /// Interprets the result of an exchange.
+    private func outcome(of exchange: HTTPExchange, for request: ClientRequest) -> HopOutcome {
+        let endpoint = exchange.endpoint
+        switch exchange.result {
+        case .success(let response):
+            switch RetryDecision(response, isWrite: request.isWrite) {
+            case .final: return .ended(.answered(response))
+            case .redirect(let next, let target): return .redirected(next, target: target)
+            case .retry(let cause, let seconds):
+                return .ended(.failed(NodeFailure(endpoint, cause, response), afterSeconds: seconds))
+            case .outcomeUnknown(let cause):
+                return .ended(.outcomeUnknown(NodeFailure(endpoint, cause, response)))
+            }
+        case .failure(let failure):
+            let nodeFailure = NodeFailure(endpoint, failure)
+            if exchange.isStreaming { return .ended(.interrupted(nodeFailure)) }
+            if request.isWrite && failure.wasSent { return .ended(.outcomeUnknown(nodeFailure)) }
+            return .ended(.failed(nodeFailure, afterSeconds: 0))
+        case nil:
+            let failure = NodeFailure(endpoint, .timedOut, "it did not answer in time")
+            return .ended(request.isWrite ? .outcomeUnknown(failure) : .failed(failure, afterSeconds: 0))
+        }
+    }
+}
+
+/// One exchange of an attempt: with an endpoint of the client, or with the target of a redirect.
+private struct RequestHop {
+    let endpoint: Endpoint
+    let target: [UInt8]
+    let connectBy: MonotonicTime
+    /// The node that redirected here.
+    var redirector: Endpoint?
+    /// Whether the request has `redirect=no`.
+    var isForwarded = false
+}

@@ -1,0 +1,279 @@
+// A watch that reconnects: it resumes after the last event, at any node (Interface §3).
+
+/// A change of a key, or a current key.
+public struct WatchEvent: Sendable {
+    /// The JSON object as received, without the newline.
+    public let text: [UInt8]
+    public let document: JSONValue
+
+    /// `put`, `delete`, `expire`, `progress` or `lagging`.
+    public var kind: String { document["event"]?.string ?? "" }
+    public var key: [UInt8] { document["key"]?.bytes ?? [] }
+}
+
+/// Why a watch cannot resume after its last event, and starts again.
+public enum WatchRestart: Sendable, Equatable {
+    /// The nodes belong to another cluster than before, or to a restored one. Its events have nothing to do
+    /// with the last id.
+    case otherCluster
+    /// The nodes no longer have the events after the last one.
+    case eventsGone
+}
+
+/// Watches keys across lost connections. No event is lost or repeated.
+///
+/// If the nodes turn out to be another cluster, the watch reports that, and starts again: with the current
+/// keys if it is asked for them, or else with the first event that the cluster still has.
+public struct ReconnectingWatch {
+    private let endpoints: [Endpoint]
+    private let timeoutNanoseconds: UInt64
+    private let query: [UInt8]
+    /// The event or revision to start after, as the user gave it. It may lie in the future.
+    private var start: [UInt8]?
+    /// The id of the last event or progress notification. The watch resumes after it.
+    public private(set) var id: [UInt8]?
+    /// The index of the endpoint to try first.
+    private var first = 0
+
+    /// Whether the current keys are sent first.
+    public var sendsCurrentKeys = false
+    /// Whether to compare the cluster's id before each connection. Without it, only a cluster whose revision
+    /// is lower than the last event's is recognised as another one.
+    public var comparesClusters = false
+    /// Is called before the watch starts again.
+    public var onRestart: (WatchRestart) -> Void = { _ in }
+    private var clusterID: String?
+    /// How often in a row the clusters could not be compared.
+    private var undecidedComparisons = 0
+    /// The keys that were reported and exist, if the current keys are sent first.
+    private var keys = ReportedKeys()
+
+    /// Nodes send progress every 15 s. A connection that is silent for 40 s is closed.
+    private static let idleTimeoutNanoseconds: UInt64 = 40_000_000_000
+    private static let reconnectDelayNanoseconds: UInt64 = 100_000_000
+
+    /// - Parameters:
+    ///   - endpoints: nodes of the cluster. Any of them can serve a watch.
+    ///   - query: the keys to watch, percent-encoded: `prefix=…` or `key=…`.
+    ///   - start: start after this revision or event; nil starts with new events.
+    ///   - timeoutNanoseconds: the time budget to find a node, for each connection.
+    public init(_ endpoints: [Endpoint], query: [UInt8], after start: [UInt8]?, timeoutNanoseconds: UInt64) {
+        self.endpoints = endpoints
+        self.query = query
+        self.start = start
+        self.timeoutNanoseconds = timeoutNanoseconds
+    }
+
+    /// Passes events to `body` until it returns false.
+    ///
+    /// - Parameter body: receives each event. Returns false to end the watch.
+    /// - Returns: nil if `body` ended the watch, or else the final error response of a node.
+    /// - Throws: `ClientError` if no node can be reached.
+    public mutating func run(_ body: @escaping (WatchEvent) -> Bool) throws(ClientError) -> ClientResponse? {
+        while true {
+            var client = ClusterClient(
+                Array(endpoints[first...] + endpoints[..<first]), timeoutNanoseconds: timeoutNanoseconds)
+            client.idleTimeoutNanoseconds = Self.idleTimeoutNanoseconds
+            if comparesClusters, try !compareCluster(&client), undecidedComparisons < 50 {
+                undecidedComparisons += 1
+                first = (first + 1) % max(1, endpoints.count)
+                sleep(until: MonotonicTime.now.advanced(by: Self.reconnectDelayNanoseconds))
+                continue
+            }
+            undecidedComparisons = 0
+            if sendsCurrentKeys && id == nil { keys.beginCurrentKeys() }
+            let sink = WatchSink(after: id, start: start, keys, body)
+            do throws(ClientError) {
+                let response = try client.send(request, to: sink)
+                if !response.isSuccess {
+                    guard restart(after: response) else { return response }
+                    continue
+                }
+            } catch {
+                if case .interrupted = error {} else if !sink.isCancelled { throw error }
+            }
+            if sink.isCancelled { return nil }
+            (id, keys) = (sink.id, sink.keys)
+            first = (first + 1) % max(1, endpoints.count)
+            if !sink.hasEvents {
+                sleep(until: MonotonicTime.now.advanced(by: Self.reconnectDelayNanoseconds))
+            }
+        }
+    }
+
+    private var request: ClientRequest {
+        var request = ClientRequest(.get, path: "/watch")
+        request.query = query
+        request.headers = [ClientRequest.Header("Accept", Array("application/x-ndjson".utf8))]
+        if sendsCurrentKeys { appendParameter("initial", to: &request.query) }
+        if let id {
+            request.headers.append(ClientRequest.Header("Last-Event-ID", id))
+        } else if let start {
+            appendParameter("since", start, to: &request.query)
+        }
+        return request
+    }
+
+    // Other clusters --------------------------------------------------------------------------------------
+
+    /// Starts again if the node that responds first belongs to another cluster than the last event. The
+    /// client then sends the watch to the same node.
+    ///
+    /// - Returns: false if that node is starting, or belongs to no cluster yet. If the watch waited for it,
+    ///   the new cluster could pass the last event's revision meanwhile.
+    private mutating func compareCluster(_ client: inout ClusterClient) throws(ClientError) -> Bool {
+        let response = try client.send(ClientRequest(.get, path: "/status"))
+        guard response.isSuccess, let document = JSONValue(response.body),
+            let found = NodeStatus(document)?.clusterID
+        else { return clusterID == nil }
+        if let clusterID, clusterID != found, id != nil {
+            onRestart(.otherCluster)
+            // Before any event. If that is too old, the response names the first possible revision.
+            restart(since: 0)
+        }
+        clusterID = found
+        return true
+    }
+
+    /// Starts again if the response says that the watch cannot resume. Returns false for any other error.
+    private mutating func restart(after response: ClientResponse) -> Bool {
+        guard response.status == 410 else { return false }
+        let oldest = JSONValue(response.body)?["oldest"]?.number
+        guard let id else {
+            // The user's `--since` is too old, unless the watch has started again before the first event.
+            guard isRestarted, !sendsCurrentKeys, let oldest, start != Array("\(oldest)".utf8) else {
+                return false
+            }
+            restart(since: oldest)
+            return true
+        }
+        let isFuture = revision(of: id).map { $0 > response.number("Rast-Revision") ?? .max } ?? false
+        // Without the current keys, the lost events cannot be made up for.
+        guard isFuture || sendsCurrentKeys else { return false }
+        onRestart(isFuture ? .otherCluster : .eventsGone)
+        restart(since: oldest ?? 0)
+        return true
+    }
+
+    private var isRestarted = false
+
+    private mutating func restart(since revision: UInt64) {
+        id = nil
+        start = sendsCurrentKeys ? nil : Array("\(revision)".utf8)
+        isRestarted = true
+    }
+}
+
+/// The revision in an event's id, as 11 in `11.0`.
+private func revision(of id: [UInt8]) -> UInt64? {
+    UInt64(String(decoding: id.prefix { $0 != UInt8(ascii: ".") }, as: UTF8.self))
+}
+
+/// The keys that exist according to the events so far.
+///
+/// When the current keys are sent again, the keys that have disappeared meanwhile are those that are missing.
+private struct ReportedKeys {
+    private var keys: Set<[UInt8]> = []
+    private var missing: Set<[UInt8]> = []
+    /// Whether the current keys are being received.
+    private(set) var isReceivingCurrentKeys = false
+    /// Whether the keys are recorded. Without the current keys there is no use for them.
+    private var isRecording = false
+
+    mutating func beginCurrentKeys() {
+        isRecording = true
+        isReceivingCurrentKeys = true
+        missing = keys
+    }
+
+    mutating func take(_ event: WatchEvent) {
+        guard isRecording else { return }
+        if event.kind == "put" {
+            keys.insert(event.key)
+            missing.remove(event.key)
+        } else {
+            keys.remove(event.key)
+        }
+    }
+
+    /// Returns the keys that have disappeared, in their order.
+    mutating func endCurrentKeys() -> [[UInt8]] {
+        isReceivingCurrentKeys = false
+        keys.subtract(missing)
+        defer { missing = [] }
+        return missing.sorted { $0.lexicographicallyPrecedes($1) }
+    }
+}
+
+/// Splits the stream into lines, parses the events, and keeps the last id.
+private final class WatchSink: BodySink {
+    private var partialLine: [UInt8] = []
+    private let start: [UInt8]?
+    private let body: (WatchEvent) -> Bool
+    private(set) var id: [UInt8]?
+    private(set) var keys: ReportedKeys
+    private(set) var hasEvents = false
+    private(set) var isCancelled = false
+
+    init(
+        after id: [UInt8]?, start: [UInt8]?, _ keys: ReportedKeys, _ body: @escaping (WatchEvent) -> Bool
+    ) {
+        self.id = id
+        self.start = start
+        self.keys = keys
+        self.body = body
+    }
+
+    func take(_ bytes: ArraySlice<UInt8>) -> Bool {
+        var bytes = bytes
+        while let end = bytes.firstIndex(of: 0x0A) {
+            let line = partialLine + bytes[..<end]
+            partialLine = []
+            bytes = bytes[(end + 1)...]
+            // Reconnect after a line that cannot be parsed.
+            guard let document = JSONValue(line) else { return false }
+            let event = WatchEvent(text: line, document: document)
+            if event.kind == "lagging" { return false }
+            adoptID(of: event)
+            if event.kind == "progress" {
+                if keys.isReceivingCurrentKeys, !reportDisappeared(at: event) { return false }
+            } else if !pass(event) {
+                return false
+            }
+        }
+        partialLine += bytes
+        return true
+    }
+
+    private func pass(_ event: WatchEvent) -> Bool {
+        hasEvents = true
+        keys.take(event)
+        if !body(event) { isCancelled = true }
+        return !isCancelled
+    }
+
+    private func adoptID(of event: WatchEvent) {
+        // Current keys have the id 0. If their transfer is interrupted, it starts again.
+        guard let id = event.document["id"]?.bytes, id != [UInt8(ascii: "0")] else { return }
+        // A watch that waits for a future revision has no event to resume after.
+        if event.kind == "progress", self.id == nil, let start, let wanted = revision(of: start),
+            revision(of: id) ?? 0 <= wanted
+        {
+            return
+        }
+        self.id = id
+    }
+
+    /// Passes a `delete` event for each key that has disappeared since the current keys were last sent.
+    private func reportDisappeared(at progress: WatchEvent) -> Bool {
+        for key in keys.endCurrentKeys() {
+            let id = jsonString(progress.document["id"]?.string ?? "")
+            var text = Array("{\"event\":\"delete\",\"id\":".utf8) + id
+            text += Array(",\"revision\":\(progress.document["revision"]?.digits ?? "0"),\"key\":".utf8)
+            text += jsonString(String(decoding: key, as: UTF8.self)) + [UInt8(ascii: "}")]
+            guard let document = JSONValue(text) else { continue }
+            if !pass(WatchEvent(text: text, document: document)) { return false }
+        }
+        return true
+    }
+}

@@ -1,0 +1,176 @@
+// Writes the heads of requests and responses, chunks and dates (RFC 9112 §3, §4, §7.1; RFC 9110 §5.6.7).
+
+/// Writes messages to a buffer. Field values must not have control characters.
+public enum MessageWriter {
+    /// Appends the status line.
+    public static func appendStatusLine(_ status: Int, to out: inout [UInt8]) {
+        out.add("HTTP/1.1 ")
+        out.add(decimal: status)
+        out.append(0x20)
+        out.add(title(of: status))
+        out.add("\r\n")
+    }
+
+    /// Appends a request line with a Host field. The target must be visible ASCII.
+    public static func appendRequestLine(
+        _ method: StaticString, target: Span<UInt8>, host: Span<UInt8>, to out: inout [UInt8]
+    ) {
+        out.add(method)
+        out.append(0x20)
+        out.add(bytes: target)
+        out.add(" HTTP/1.1\r\nHost: ")
+        out.add(bytes: host)
+        out.add("\r\n")
+    }
+
+    /// Appends a field whose value is a literal.
+    @inlinable public static func appendField(
+        _ name: StaticString, _ value: StaticString, to out: inout [UInt8]
+    ) {
+        out.add(name)
+        out.add(": ")
+        out.add(value)
+        out.add("\r\n")
+    }
+
+    /// Appends a field.
+    @inlinable public static func appendField(
+        _ name: StaticString, _ value: Span<UInt8>, to out: inout [UInt8]
+    ) {
+        out.add(name)
+        out.add(": ")
+        out.add(bytes: value)
+        out.add("\r\n")
+    }
+
+    /// Appends a field whose value is a number.
+    @inlinable public static func appendField(_ name: StaticString, _ value: Int, to out: inout [UInt8]) {
+        out.add(name)
+        out.add(": ")
+        out.add(decimal: value)
+        out.add("\r\n")
+    }
+
+    /// Appends the empty line that ends a head.
+    @inlinable public static func appendEnd(to out: inout [UInt8]) { out.add("\r\n") }
+
+    /// Appends a chunk. An empty one is omitted, because it would end the body.
+    public static func appendChunk(_ body: Span<UInt8>, to out: inout [UInt8]) {
+        guard body.count > 0 else { return }
+        var shift = (63 - body.count.leadingZeroBitCount) & ~3
+        while shift >= 0 {
+            let digit = UInt8(truncatingIfNeeded: body.count >> shift) & 0xF
+            out.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
+            shift -= 4
+        }
+        out.add("\r\n")
+        out.add(bytes: body)
+        out.add("\r\n")
+    }
+
+    /// The content of a chunk that ``appendChunk(_:to:)`` has written.
+    public static func content(ofChunk chunk: [UInt8]) -> Range<Int> {
+        guard let end = chunk.firstIndex(of: 0x0A), end + 1 <= chunk.count - 2 else { return 0..<0 }
+        return end + 1..<chunk.count - 2
+    }
+
+    /// Appends the last chunk. It must not be sent after a stream has failed.
+    public static func appendLastChunk(to out: inout [UInt8]) { out.add("0\r\n\r\n") }
+
+    /// Appends `HTTP/1.1 100 Continue`, which asks the client for the content.
+    public static func appendContinue(to out: inout [UInt8]) { out.add("HTTP/1.1 100 Continue\r\n\r\n") }
+
+    /// Appends the line `Date: Sun, 06 Nov 1994 08:49:37 GMT` with its end, for a time since 1970.
+    public static func appendDate(secondsSince1970 seconds: Int, to out: inout [UInt8]) {
+        // Treat a clock before 1970 as 1970.
+        let days = max(seconds, 0) / 86_400
+        let time = max(seconds, 0) % 86_400
+        // Count days from 1 March 0000, in eras of 400 years, so that the leap day is the last day of a year.
+        let shifted = days + 719_468
+        let era = shifted / 146_097
+        let dayOfEra = shifted % 146_097
+        let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
+        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
+        let monthFromMarch = (5 * dayOfYear + 2) / 153
+        let day = dayOfYear - (153 * monthFromMarch + 2) / 5 + 1
+        let month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
+        let year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
+        out.add("Date: ")
+        out.add("ThuFriSatSunMonTueWed", days % 7 * 3, 3)
+        out.add(", ")
+        out.add(twoDigits: day)
+        out.append(0x20)
+        out.add("JanFebMarAprMayJunJulAugSepOctNovDec", (month - 1) * 3, 3)
+        out.append(0x20)
+        out.add(twoDigits: year / 100)
+        out.add(twoDigits: year % 100)
+        out.append(0x20)
+        out.add(twoDigits: time / 3_600)
+        out.append(UInt8(ascii: ":"))
+        out.add(twoDigits: time / 60 % 60)
+        out.append(UInt8(ascii: ":"))
+        out.add(twoDigits: time % 60)
+        out.add(" GMT\r\n")
+    }
+
+    /// The reason phrase of a status (RFC 9110 §15), for status lines and the titles of problem objects.
+    public static func title(of status: Int) -> StaticString {
+        switch status {
+        case 100: "Continue"
+        case 200: "OK"
+        case 201: "Created"
+        case 204: "No Content"
+        case 304: "Not Modified"
+        case 307: "Temporary Redirect"
+        case 400: "Bad Request"
+        case 401: "Unauthorized"
+        case 403: "Forbidden"
+        case 404: "Not Found"
+        case 405: "Method Not Allowed"
+        case 408: "Request Timeout"
+        case 409: "Conflict"
+        case 410: "Gone"
+        case 411: "Length Required"
+        case 412: "Precondition Failed"
+        case 413: "Content Too Large"
+        case 414: "URI Too Long"
+        case 415: "Unsupported Media Type"
+        case 417: "Expectation Failed"
+        case 422: "Unprocessable Content"
+        case 429: "Too Many Requests"
+        case 431: "Request Header Fields Too Large"
+        case 500: "Internal Server Error"
+        case 501: "Not Implemented"
+        case 503: "Service Unavailable"
+        case 504: "Gateway Timeout"
+        case 505: "HTTP Version Not Supported"
+        case 507: "Insufficient Storage"
+        default: "Status"
+        }
+    }
+}
+
+extension [UInt8] {
+    @inlinable @inline(__always) mutating func add(_ literal: StaticString) {
+        append(capacity: literal.utf8CodeUnitCount) { $0.write(literal) }
+    }
+
+    @inlinable @inline(__always) mutating func add(bytes: Span<UInt8>) {
+        append(capacity: bytes.count) { $0.write(bytes: bytes) }
+    }
+
+    /// Adds a number that is not negative.
+    @usableFromInline mutating func add(decimal: Int) {
+        append(capacity: 20) { $0.write(decimal: UInt64(truncatingIfNeeded: decimal)) }
+    }
+
+    /// Adds `count` bytes of a literal, which must contain them.
+    mutating func add(_ literal: StaticString, _ start: Int, _ count: Int) {
+        for index in start..<start + count { append(unsafe literal.utf8Start[index]) }
+    }
+
+    mutating func add(twoDigits number: Int) {
+        append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number / 10 % 10))
+        append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number % 10))
+    }
+}

@@ -1,0 +1,169 @@
+// Writes JSON to a byte array: literals, numbers, strings, Base64 (RFC 8259, RFC 4648 §4).
+
+extension [UInt8] {
+    /// Appends the bytes unchanged.
+    @inlinable @inline(__always)
+    public mutating func append(bytes: Span<UInt8>) {
+        unsafe bytes.withUnsafeBufferPointer { source in
+            guard let start = source.baseAddress else { return }
+            unsafe append(from: start, count: source.count)
+        }
+    }
+
+    /// Appends the literal's UTF-8 unchanged. The compiler knows the length, so this takes a few machine
+    /// instructions.
+    @inlinable @inline(__always)
+    public mutating func append(literal: StaticString) {
+        unsafe append(from: literal.utf8Start, count: literal.utf8CodeUnitCount)
+    }
+
+    /// Appends `count` bytes from memory. For short parts of messages, the standard library's
+    /// `append(contentsOf:)` takes several times as many instructions.
+    @inlinable @inline(__always)
+    @unsafe mutating func append(from start: UnsafePointer<UInt8>, count: Int) {
+        append(addingCapacity: count) { out in
+            unsafe out.withUnsafeMutableBufferPointer { buffer, initialized in
+                guard let target = buffer.baseAddress else { return }
+                unsafe UnsafeMutableRawPointer(target).copyMemory(from: start, byteCount: count)
+                initialized = count
+            }
+        }
+    }
+
+    /// Appends the number in decimal digits.
+    @inlinable
+    public mutating func append(decimal: UInt64) {
+        var count = 1
+        var bound: UInt64 = 10
+        while decimal >= bound {
+            count &+= 1
+            // 10^19 is the last power of ten that fits.
+            if count == 20 { break }
+            bound &*= 10
+        }
+        append(addingCapacity: count) { out in
+            unsafe out.withUnsafeMutableBufferPointer { buffer, initialized in
+                var rest = decimal
+                var index = count
+                while index > 0 {
+                    index &-= 1
+                    let quotient = rest / 10
+                    unsafe buffer[index] = 0x30 | UInt8(truncatingIfNeeded: rest &- quotient &* 10)
+                    rest = quotient
+                }
+                initialized = count
+            }
+        }
+    }
+
+    /// Appends exactly eight lower-case hexadecimal digits.
+    @inlinable
+    public mutating func append(hexadecimal8 value: UInt32) {
+        append(addingCapacity: 8) { out in
+            var shift: UInt32 = 32
+            while shift > 0 {
+                shift &-= 4
+                out.append(hexadecimalDigit(UInt8(truncatingIfNeeded: value &>> shift) & 0xF))
+            }
+        }
+    }
+
+    /// Appends the text as a JSON string, quoted and escaped. The text must be valid UTF-8.
+    @inlinable
+    public mutating func append(jsonString text: Span<UInt8>) {
+        if unescapedEnd(text, from: 0) == text.count {
+            append(plain: text)
+        } else {
+            append(escaping: text, to: jsonStringCount(text, from: 0, atMost: .max) ?? 6 * text.count + 2)
+        }
+    }
+
+    /// Appends the text as a JSON string, if it is valid UTF-8 and the string has at most `countMax` bytes.
+    ///
+    /// - Returns: whether the string was appended.
+    public mutating func append(jsonString text: Span<UInt8>, countMax: Int) -> Bool {
+        guard let count = jsonStringCount(text, atMost: countMax) else { return false }
+        if count == text.count + 2 { append(plain: text) } else { append(escaping: text, to: count) }
+        return true
+    }
+
+    /// Appends a text that needs no escapes, in quotes.
+    @inlinable @inline(__always)
+    mutating func append(plain text: Span<UInt8>) {
+        append(addingCapacity: text.count &+ 2 &+ spareCapacity(after: text)) { out in
+            unsafe out.withUnsafeMutableBufferPointer { buffer, initialized in
+                guard let start = UnsafeMutableRawPointer(buffer.baseAddress) else { return }
+                let end = unsafe start + text.count + 1
+                unsafe start.storeBytes(of: UInt8(ascii: "\""), as: UInt8.self)
+                unsafe text.withUnsafeBytes { text in
+                    guard let source = text.baseAddress else { return }
+                    unsafe (start + 1).copyMemory(from: source, byteCount: text.count)
+                }
+                unsafe end.storeBytes(of: UInt8(ascii: "\""), as: UInt8.self)
+                initialized = text.count &+ 2
+            }
+        }
+    }
+
+    /// Appends the text as a JSON string of at most `count` bytes. Copies plain text sixteen bytes at a time,
+    /// and looks other bytes up in a table.
+    @usableFromInline
+    mutating func append(escaping text: Span<UInt8>, to count: Int) {
+        append(addingCapacity: count + 8 + spareCapacity(after: text)) { out in
+            unsafe out.withUnsafeMutableBufferPointer { buffer, initialized in
+                guard let start = UnsafeMutableRawPointer(buffer.baseAddress) else { return }
+                unsafe start.storeBytes(of: UInt8(ascii: "\""), as: UInt8.self)
+                let end = unsafe write(escaping: text, at: start + 1)
+                unsafe end.storeBytes(of: UInt8(ascii: "\""), as: UInt8.self)
+                initialized = unsafe end + 1 - start
+            }
+        }
+    }
+
+    /// Appends the bytes in Base64 with padding, without quotes.
+    public mutating func append(base64 bytes: Span<UInt8>) {
+        let groups = bytes.count / 3
+        append(addingCapacity: 4 * groups) { out in
+            unsafe out.withUnsafeMutableBufferPointer { target, initialized in
+                unsafe bytes.withUnsafeBufferPointer { bytes in
+                    for group in 0..<groups {
+                        let a = unsafe UInt32(bytes[3 &* group])
+                        let b = unsafe UInt32(bytes[3 &* group &+ 1])
+                        let c = unsafe UInt32(bytes[3 &* group &+ 2])
+                        let bits = a &<< 16 | b &<< 8 | c
+                        unsafe target[4 &* group] = base64Digit(bits &>> 18)
+                        unsafe target[4 &* group &+ 1] = base64Digit(bits &>> 12)
+                        unsafe target[4 &* group &+ 2] = base64Digit(bits &>> 6)
+                        unsafe target[4 &* group &+ 3] = base64Digit(bits)
+                    }
+                }
+                initialized = 4 * groups
+            }
+        }
+        let rest = bytes.extracting((3 * groups)..<bytes.count)
+        if rest.isEmpty { return }
+        let bits = UInt32(rest[0]) << 16 | (rest.count == 2 ? UInt32(rest[1]) << 8 : 0)
+        append(base64Digit(bits >> 18))
+        append(base64Digit(bits >> 12))
+        append(rest.count == 2 ? base64Digit(bits >> 6) : UInt8(ascii: "="))
+        append(UInt8(ascii: "="))
+    }
+}
+
+/// The capacity to reserve after a string. More members usually follow, and growing the array for them would
+/// copy a long string again.
+@inlinable @inline(__always)
+func spareCapacity(after text: Span<UInt8>) -> Int { text.count < 65_536 ? 0 : 1_024 }
+
+/// The lower-case digit for a number below 16.
+@inlinable @inline(__always)
+func hexadecimalDigit(_ value: UInt8) -> UInt8 {
+    value < 10 ? UInt8(ascii: "0") &+ value : UInt8(ascii: "a") &+ value &- 10
+}
+
+let base64Alphabet: StaticString = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+
+@inline(__always)
+private func base64Digit(_ bits: UInt32) -> UInt8 {
+    unsafe base64Alphabet.utf8Start[Int(bits & 0x3F)]
+}

@@ -1,0 +1,160 @@
+// The history of events, a part of the replicated state (rule 24).
+
+/// The latest events in order, from the revision after ``floor`` to the last.
+///
+/// Copies share memory. Events are in chunks that never change once they are full, so a write after a copy
+/// duplicates at most the open chunk. Trimming moves an offset. A chunk is released when all its events are
+/// trimmed; it is small, so little memory is held beyond the limits.
+public struct EventHistory: Sendable {
+    /// The limits. The last revision is kept even if it exceeds them.
+    var limits: Store.Settings
+    /// The history has all events after this revision, and no others.
+    public private(set) var floor: Revision
+    /// The revision of the last event, or ``floor`` if there is none. Revisions have no gaps.
+    public private(set) var last: Revision
+    /// The number of events.
+    public private(set) var count = 0
+    /// The bytes of their keys, content types and values.
+    public private(set) var bytes = 0
+
+    private var fullChunks: [[Event]] = []
+    private var openChunk: [Event] = []
+    private var openChunkBytes = 0
+    /// The number of trimmed events at the start of the oldest chunk.
+    private var trimmedCount = 0
+    /// The number of events in the last revision.
+    private var countInLast: UInt32 = 0
+
+    /// A chunk is full at either of these limits.
+    static let chunkEvents = 256
+    static let chunkBytes = 256 << 10
+
+    /// An empty history that begins after `floor`.
+    init(after floor: Revision, limits: Store.Settings = .standard) {
+        self.floor = floor
+        self.limits = limits
+        last = floor
+    }
+
+    /// Whether the history has all events after this position.
+    public func holds(after id: EventID) -> Bool { id >= EventID.end(of: floor) }
+
+    private var oldestChunk: [Event] { fullChunks.first ?? openChunk }
+}
+
+// MARK: - Writing
+
+extension EventHistory {
+    /// Adds the put of a record, at the record's revision.
+    @inline(__always)
+    mutating func append(_ record: Record) { append(.put, record, at: record.revision) }
+
+    /// Adds the deletion or the expiry of a key.
+    mutating func append(_ kind: Event.Kind, key: Span<UInt8>, at revision: Revision) {
+        let name = Record(
+            key: key, value: Span(), contentType: Span(), revision: revision, createdRevision: revision,
+            version: 0)
+        append(kind, name, at: revision)
+    }
+
+    mutating func append(_ kind: Event.Kind, _ record: Record, at revision: Revision) {
+        if revision != last {
+            last = revision
+            countInLast = 0
+        }
+        let event = Event(kind, record, at: revision, place: countInLast)
+        countInLast &+= 1
+        if openChunk.isEmpty { openChunk.reserveCapacity(Self.chunkEvents) }
+        openChunk.append(event)
+        count &+= 1
+        bytes &+= Int(event.bytes)
+        openChunkBytes &+= Int(event.bytes)
+        if openChunk.count >= Self.chunkEvents || openChunkBytes >= Self.chunkBytes { closeChunk() }
+        if count > limits.historyEvents || bytes > limits.historyBytes { trim() }
+    }
+
+    private mutating func closeChunk() {
+        fullChunks.append(openChunk)
+        openChunk = []
+        openChunkBytes = 0
+    }
+
+    /// Drops the oldest revisions, each as a whole, until the limits hold or one revision is left.
+    ///
+    /// The result does not depend on whether this runs after each event of a revision or once after the last.
+    mutating func trim() {
+        while count > limits.historyEvents || bytes > limits.historyBytes {
+            let revision = oldestChunk[trimmedCount].revision
+            guard revision < last else { return }
+            while count > 0, oldestChunk[trimmedCount].revision == revision { dropFirst() }
+            floor = revision
+        }
+    }
+
+    private mutating func dropFirst() {
+        count &-= 1
+        bytes &-= Int(oldestChunk[trimmedCount].bytes)
+        trimmedCount += 1
+        guard trimmedCount == oldestChunk.count else { return }
+        trimmedCount = 0
+        if fullChunks.isEmpty {
+            openChunk = []
+            openChunkBytes = 0
+        } else {
+            fullChunks.removeFirst()
+        }
+    }
+}
+
+// MARK: - Reading
+
+extension EventHistory {
+    /// Calls `body` with the events after a position, in order, until it returns false. O(log n), plus the
+    /// events delivered. If ``holds(after:)`` is false, it begins with the oldest event.
+    public func forEach<E: Error>(after id: EventID, _ body: (Event) throws(E) -> Bool) throws(E) {
+        // Find the first chunk whose last event is after the position.
+        var (low, high) = (0, fullChunks.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if let end = fullChunks[middle].last, end.id > id { high = middle } else { low = middle + 1 }
+        }
+        for at in low...fullChunks.count {
+            let chunk = at < fullChunks.count ? fullChunks[at] : openChunk
+            var place = at == 0 ? trimmedCount : 0
+            if at == low { place = max(place, Self.place(after: id, in: chunk)) }
+            while place < chunk.count {
+                guard try body(chunk[place]) else { return }
+                place += 1
+            }
+        }
+    }
+
+    private static func place(after id: EventID, in chunk: [Event]) -> Int {
+        var (low, high) = (0, chunk.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if chunk[middle].id > id { high = middle } else { low = middle + 1 }
+        }
+        return low
+    }
+
+    /// Stops the process if an invariant is broken. O(n).
+    public func checkInvariants() {
+        var expected = EventID(floor.next, place: 0)
+        var (count, bytes) = (0, 0)
+        forEach(after: .end(of: Revision(0))) { event in
+            let isNext = event.id == expected || event.id == EventID(expected.revision.next, place: 0)
+            precondition(isNext, "revisions and positions have no gaps")
+            precondition(count == 0 ? event.id == expected : true, "the first event follows the floor")
+            precondition(event.kind != .put || event.record.revision == event.revision)
+            expected = EventID(event.revision, place: event.place + 1)
+            count += 1
+            bytes += Int(event.bytes)
+            return true
+        }
+        precondition(count == self.count && bytes == self.bytes, "count and bytes match the events")
+        precondition(count > 0 ? expected.revision == last : last == floor, "last is the last revision")
+        let isOne = last.rawValue == floor.rawValue + 1
+        precondition(isOne || count <= limits.historyEvents && bytes <= limits.historyBytes)
+    }
+}

@@ -1,0 +1,137 @@
+// Estimates the store's memory from lengths alone, so that equal stores have equal sizes.
+
+/// Estimates in bytes, measured with glibc's allocator on 64-bit Linux.
+enum MemoryUse {
+    /// A record with this many bytes of key, content type and value. It is one allocation.
+    ///
+    /// The allocator adds 8 bytes, and rounds up to a multiple of 16.
+    @inline(__always)
+    static func record(_ byteCount: Int) -> Int { (recordHeadBytes + byteCount + 8 + 15) & ~15 }
+
+    /// The offset of a record's bytes, after the object's header (16 bytes) and ``RecordHeader``.
+    private static let recordHeadBytes = 55
+
+    /// A record's share of its tree node. A node has 1,088 bytes, and 31 to 63 records.
+    static let nodeBytesPerRecord = 32
+
+    /// A lease's deadline, which the leader keeps outside the store.
+    static let leaseDeadlineBytes = 112
+
+    /// An event without its key, content type and value: the record's header, and the entry in the history.
+    static let eventBytes = 104
+}
+
+extension Record {
+    /// Its memory in bytes.
+    @inline(__always)
+    var memoryBytes: Int { MemoryUse.record(keyCount + contentTypeCount + valueCount) }
+}
+
+extension Store {
+    /// The memory of keys, leases and stored replies, in bytes. O(1).
+    ///
+    /// The history is not included: see ``EventHistory/memoryBytes``. So a delete lowers this number at once,
+    /// although an event may still hold the old value.
+    public var memoryBytes: Int { tree.memoryBytes + leases.memoryBytes + storedReplies.memoryBytes }
+
+    /// The part of ``memoryBytes`` that belongs to a key; 0 if it is absent. O(log n).
+    public func memoryBytes(ofKey key: Span<UInt8>) -> Int {
+        guard let record = record(key) else { return 0 }
+        let expiry = record.expiry == .none ? 0 : StoreGrowth.expiryBytes(keyCount: record.keyCount)
+        return record.memoryBytes + MemoryUse.nodeBytesPerRecord + expiry
+    }
+
+    /// The part of ``memoryBytes`` that belongs to replies stored under idempotency keys.
+    public var storedReplyMemoryBytes: Int { storedReplies.memoryBytes }
+
+    /// Whether a reply is stored under this idempotency key. O(log n).
+    public func hasStoredReply(_ idempotencyKey: [UInt8]) -> Bool {
+        storedReplies.reply(for: idempotencyKey) != nil
+    }
+}
+
+extension EventHistory {
+    /// The maximum memory of the events in bytes. It includes values that are still current.
+    public var memoryBytes: Int { Store.Settings(historyEvents: count, historyBytes: bytes).memoryBytes }
+}
+
+extension Store.Settings {
+    /// The maximum memory of a history within these limits, in bytes.
+    public var memoryBytes: Int { historyBytes + historyEvents * MemoryUse.eventBytes }
+}
+
+/// The maximum by which a write increases ``Store/memoryBytes``, known before it is proposed.
+public struct StoreGrowth: Hashable, Sendable {
+    /// The increase from its keys and leases.
+    public private(set) var bytes = 0
+    /// The increase from its stored reply, if it has an idempotency key.
+    public private(set) var answerBytes = 0
+
+    /// A write that only reads and deletes.
+    public init(idempotencyKey: IdempotencyKey?) {
+        answerBytes = Self.answerBytes(idempotencyKey, replyBytes: Self.replyBytes)
+    }
+
+    /// A put of one key, whether it exists or not.
+    public init(
+        keyCount: Int, contentTypeCount: Int, valueCount: Int, lifetime: Lifetime = .unbounded,
+        idempotencyKey: IdempotencyKey?
+    ) {
+        self.init(idempotencyKey: idempotencyKey)
+        addPut(keyCount: keyCount, byteCount: contentTypeCount + valueCount, lifetime)
+    }
+
+    /// A transaction, by its larger branch.
+    public init(_ transaction: Transaction, idempotencyKey: IdempotencyKey?) {
+        let isIdempotent = idempotencyKey != nil
+        let then = Self(transaction.then, isIdempotent: isIdempotent)
+        let otherwise = Self(transaction.otherwise, isIdempotent: isIdempotent)
+        bytes = max(then.bytes, otherwise.bytes)
+        if isIdempotent {
+            let replyBytes = Self.replyBytes + max(then.answerBytes, otherwise.answerBytes)
+            answerBytes = Self.answerBytes(
+                idempotencyKey, replyBytes: min(replyBytes, IdempotencyKey.answerBytesMax))
+        }
+    }
+
+    /// A new lease.
+    public static func lease(idempotencyKey: IdempotencyKey?) -> StoreGrowth {
+        var growth = StoreGrowth(idempotencyKey: idempotencyKey)
+        growth.bytes = MemoryUse.record(24) + MemoryUse.nodeBytesPerRecord + MemoryUse.leaseDeadlineBytes
+        return growth
+    }
+
+    /// The operations of one branch. `answerBytes` is the size of their results as JSON.
+    private init(_ steps: [Transaction.Step], isIdempotent: Bool) {
+        for step in steps {
+            switch step {
+            case .put(let key, let value, let contentType, let lifetime):
+                addPut(keyCount: key.count, byteCount: contentType.count + value.count, lifetime)
+                if isIdempotent { answerBytes += Self.replyBytes + Command.jsonCount(key.span) }
+            case .delete, .deleteAll: answerBytes += Self.replyBytes
+            // The size of the values is unknown before they are read.
+            case .get, .list: answerBytes += IdempotencyKey.answerBytesMax
+            }
+        }
+    }
+
+    private mutating func addPut(keyCount: Int, byteCount: Int, _ lifetime: Lifetime) {
+        bytes += MemoryUse.record(keyCount + byteCount) + MemoryUse.nodeBytesPerRecord
+        if lifetime != .unbounded { bytes += Self.expiryBytes(keyCount: keyCount) }
+    }
+
+    /// The index entry of a key that expires.
+    fileprivate static func expiryBytes(keyCount: Int) -> Int {
+        MemoryUse.record(8 + keyCount) + MemoryUse.nodeBytesPerRecord
+    }
+
+    private static func answerBytes(_ idempotencyKey: IdempotencyKey?, replyBytes: Int) -> Int {
+        guard let idempotencyKey else { return 0 }
+        return MemoryUse.record(IdempotencyTable.headBytes + idempotencyKey.key.count + replyBytes)
+            + MemoryUse.nodeBytesPerRecord
+            + MemoryLayout<Record>.stride
+    }
+
+    /// The maximum size of a reply as JSON, or of one result of a transaction. A key is counted separately.
+    private static let replyBytes = 128
+}

@@ -1,0 +1,86 @@
+// A first-in, first-out queue of records, whose copies share memory.
+
+/// A queue of records with value semantics.
+///
+/// Records are in chunks that never change once they are full, so a write after a copy duplicates at most the
+/// open chunk. A chunk is released when all its records are removed. It is small, so little memory is held
+/// longer.
+struct RecordQueue: Sendable {
+    private var fullChunks: [[Record]] = []
+    private var openChunk: [Record] = []
+    private var openChunkBytes = 0
+    /// The number of removed records at the start of the oldest chunk.
+    private var removedCount = 0
+    private(set) var count = 0
+
+    /// A chunk is full at either of these limits. The second one counts the bytes of values.
+    private static let chunkRecords = 256
+    private static let chunkBytes = 256 << 10
+
+    /// The oldest record.
+    var first: Record? {
+        guard count > 0 else { return nil }
+        return fullChunks.isEmpty ? openChunk[removedCount] : fullChunks[0][removedCount]
+    }
+
+    /// Adds a record after all others. O(1).
+    mutating func append(_ record: Record) {
+        openChunk.append(record)
+        openChunkBytes += record.valueCount
+        count += 1
+        guard openChunk.count == Self.chunkRecords || openChunkBytes >= Self.chunkBytes else { return }
+        fullChunks.append(openChunk)
+        openChunk = []
+        openChunkBytes = 0
+    }
+
+    /// Removes the oldest record, if there is one. O(1), on average.
+    mutating func removeFirst() {
+        guard count > 0 else { return }
+        count -= 1
+        removedCount += 1
+        guard removedCount == (fullChunks.first ?? openChunk).count else { return }
+        removedCount = 0
+        if fullChunks.isEmpty {
+            openChunk = []
+            openChunkBytes = 0
+        } else {
+            fullChunks.removeFirst()
+        }
+    }
+}
+
+extension RecordQueue: Sequence {
+    struct Iterator: IteratorProtocol, Sequence {
+        fileprivate var chunk: ArraySlice<Record>
+        fileprivate var others: ArraySlice<[Record]>
+
+        mutating func next() -> Record? {
+            while chunk.isEmpty {
+                guard let other = others.popFirst() else { return nil }
+                chunk = other[...]
+            }
+            return chunk.popFirst()
+        }
+    }
+
+    func makeIterator() -> Iterator { records(from: 0) }
+
+    /// The records after the `skipped` ones, which must come before all others. O(log n).
+    func records(skipping skipped: (Record) -> Bool) -> Iterator {
+        // Find the first chunk whose last record is not skipped.
+        var (low, high) = (0, fullChunks.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if let last = fullChunks[middle].last, skipped(last) { low = middle + 1 } else { high = middle }
+        }
+        var records = records(from: low)
+        while let first = records.chunk.first, skipped(first) { records.chunk.removeFirst() }
+        return records
+    }
+
+    private func records(from chunk: Int) -> Iterator {
+        let chunks = (fullChunks + [openChunk])[chunk...]
+        return Iterator(chunk: chunks[chunk][(chunk == 0 ? removedCount : 0)...], others: chunks.dropFirst())
+    }
+}

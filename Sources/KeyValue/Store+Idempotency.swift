@@ -1,0 +1,53 @@
+// Applies writes with an idempotency key. Repeated ones get the stored reply (Interface §6).
+
+extension Store {
+    /// How many expired replies are removed for each new one. It is more than one, so that the table shrinks.
+    private static let removalsMax = 4
+
+    /// If the idempotency key is new, applies the write and stores its reply. Otherwise, returns the stored
+    /// reply.
+    mutating func apply(
+        _ idempotencyKey: IdempotencyKey, _ at: ClusterTime, _ write: (inout Store) -> Reply
+    ) -> Reply {
+        let now = max(clusterTime, at)
+        storedReplies.removeExpired(by: now, limit: Store.removalsMax)
+        if let stored = storedReplies.reply(for: idempotencyKey.key) {
+            advance(to: at)
+            guard stored.request == idempotencyKey.request, let reply = Reply(stored) else {
+                return finish(.refused, .keyReused)
+            }
+            return finish(.replayed, .replayed(reply, revision: stored.revision))
+        }
+        let replyBytesMax = IdempotencyKey.answerBytesMax + TransactionReply.storedBytesMore
+        guard
+            storedReplies.hasCapacity(
+                for: IdempotencyTable.bytes(key: idempotencyKey.key.count, reply: replyBytesMax))
+        else {
+            advance(to: at)
+            return finish(.refused, .keysFull)
+        }
+        let reply = write(&self)
+        guard reply.isStored else { return reply }
+        var json: [UInt8] = []
+        reply.append(to: &json)
+        storedReplies.insert(
+            idempotencyKey.key,
+            StoredReply(
+                index: appliedIndex, at: clusterTime, request: idempotencyKey.request, revision: revision,
+                reply: json))
+        return reply
+    }
+}
+
+extension Reply {
+    /// Whether the store's content decided the reply. A repeated write must then get the same one.
+    fileprivate var isStored: Bool {
+        switch self {
+        case .written, .deleted, .conditionFailed, .transacted, .granted, .leaseExists, .leaseNotFound,
+            .revoked:
+            true
+        case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .none, .malformed:
+            false
+        }
+    }
+}

@@ -1,0 +1,350 @@
+// One connection to one peer (rule 16): requests are pipelined, and answered in order.
+internal import API
+internal import Consensus
+internal import DequeModule
+internal import HTTP
+internal import JSON
+internal import KeyValue
+internal import Network
+internal import Replica
+internal import Wire
+
+/// A connection to a peer while there is one, the requests that wait for it, and those in flight.
+struct PeerLink: ~Copyable {
+    /// The kinds of requests that have a connection of their own, so that none waits behind another kind.
+    enum Purpose: Hashable {
+        /// Requests of the replica.
+        case replica(PeerChannel)
+        /// Requests of clients that the leader is to execute: they wait for disks and quorums.
+        case forwarding
+
+        /// In the order of ``number``.
+        static let all = PeerChannel.allCases.map { Purpose.replica($0) } + [.forwarding]
+
+        var number: Int {
+            switch self {
+            case .replica(let channel): Int(channel.rawValue)
+            case .forwarding: PeerChannel.allCases.count
+            }
+        }
+    }
+
+    enum LinkState {
+        /// There is no connection. The next request makes one, but not before this moment (back-off).
+        case disconnected(until: UInt64)
+        /// The peer's host name is being looked up.
+        case resolving
+        case dialing(since: UInt64)
+        case open
+    }
+
+    struct Flight {
+        enum FlightOwner {
+            case replica(PeerRoute)
+            /// The frontend's ticket of a forwarded request.
+            case client(Network.SlotToken)
+            /// A client that waits no more. The response still comes in its turn, and is discarded.
+            case none
+        }
+        var owner: FlightOwner
+        let sentAt: UInt64
+        /// When the response is due: at once, or when the client's time is over.
+        let dueAt: UInt64
+        /// A forwarded request until it is written: the line that names its sender, and the request as HTTP.
+        var header: [UInt8] = []
+        var request: [UInt8] = []
+        /// The number of bytes that were queued on the connection before it. `.max` until it is written.
+        var start = Int.max
+
+        var unwrittenBytes: Int { header.count + request.count }
+    }
+
+    let peer: NodeID
+    let purpose: Purpose
+    let place: HostPort
+    private(set) var state = LinkState.disconnected(until: 0)
+    private(set) var socket = Descriptor.none
+    /// The address of this connection, and those to be tried next if it cannot be made.
+    private(set) var address: SocketAddress?
+    private var untried: [SocketAddress] = []
+    /// Whether a response has shown which node is there.
+    var isIdentified = false
+    /// Rises with each connection: events of earlier ones are ignored.
+    private(set) var attempt: UInt32 = 0
+    /// Whether the poller reports events of this connection.
+    var isPolled = false
+    private(set) var inbound = ReceiveBuffer()
+    private var outbound = SendBuffer()
+    /// All bytes that were queued on this connection, sent or not.
+    private var queued = 0
+    private var responses = PeerResponseReader()
+    /// Requests without a response, oldest first. The first `written` of them are in `outbound` or sent.
+    private var flights: Deque<Flight> = []
+    private var written = 0
+    private var unwrittenBytes = 0
+    var mayRead = false
+    var isEnding = false
+    /// Whether there may be something to send at the end of the iteration.
+    var isTouched = false
+    /// When the replica is told that requests were lost. Without this pause, a peer that refuses everything
+    /// would be asked as fast as the machine can.
+    var lossDueAt: UInt64?
+    /// When a timer checks whether the peer is silent.
+    var silenceTimerAt: UInt64?
+    private var timing = Timing()
+
+    /// Back-off and round trips, in nanoseconds.
+    private struct Timing {
+        var backOff = PeerLink.backOffMin
+        var roundTrip: UInt64?
+        var lastResponseAt: UInt64?
+        /// When the last bytes came, of whatever response.
+        var lastBytesAt: UInt64 = 0
+    }
+
+    private static let backOffMin: UInt64 = 50_000_000
+    private static let backOffMax: UInt64 = 1_000_000_000
+    /// The most bytes that may wait for a connection or a slow peer. Beyond it the replica's requests are
+    /// lost, and clients get an error.
+    private static let unsentBytesMax = 8 << 20
+    private static let flightsMax = 256
+    /// Forwarded requests are written until so many bytes are ready to be sent together.
+    private static let togetherBytesMax = 64 << 10
+
+    init(peer: NodeID, purpose: Purpose, place: HostPort) {
+        self.peer = peer
+        self.purpose = purpose
+        self.place = place
+    }
+
+    /// Whether one more request may be queued.
+    var hasCapacity: Bool {
+        switch state {
+        // A vote request that is a moment late still counts; a heartbeat does not.
+        case .disconnected: purpose == .replica(.votes) && flights.count < 4
+        case .resolving, .dialing, .open:
+            outbound.count + unwrittenBytes < Self.unsentBytesMax && flights.count < Self.flightsMax
+        }
+    }
+
+    var isOpen: Bool { if case .open = state { true } else { false } }
+    var isIdle: Bool { flights.isEmpty }
+    /// The latest round trip in nanoseconds.
+    var roundTrip: UInt64? { timing.roundTrip }
+    var lastResponseAt: UInt64? { timing.lastResponseAt }
+
+    // Requests --------------------------------------------------------------------------------------------
+
+    mutating func enqueue(_ request: PeerRequest, at now: UInt64) {
+        let before = outbound.count
+        flights.append(Flight(owner: .replica(request.route), sentAt: now, dueAt: now, start: queued))
+        written += 1
+        appendHead(request.route.path, request.route.contentType, bodyBytes: request.count)
+        outbound.bytes.append(contentsOf: request.head)
+        for slice in request.body { outbound.append(slice.bytes, slice.range) }
+        queued += outbound.count - before
+    }
+
+    /// Queues a client's request. The response is for `client`, and due at `dueAt`.
+    mutating func enqueue(
+        _ header: [UInt8], _ request: [UInt8], for client: Network.SlotToken, dueAt: UInt64, at now: UInt64
+    ) {
+        flights.append(
+            Flight(owner: .client(client), sentAt: now, dueAt: dueAt, header: header, request: request))
+        unwrittenBytes += header.count + request.count
+    }
+
+    /// Writes forwarded requests, as many as are sent together: one that is not written can be withdrawn.
+    private mutating func writeForwarded() {
+        while written < flights.count, outbound.count < Self.togetherBytesMax {
+            let (header, request) = (flights[written].header, flights[written].request)
+            flights[written].header = []
+            flights[written].request = []
+            flights[written].start = queued
+            written += 1
+            unwrittenBytes -= header.count + request.count
+            let before = outbound.count
+            appendHead("/raft/propose", "application/x-ndjson", bodyBytes: header.count + request.count)
+            outbound.append(header, 0..<header.count)
+            outbound.append(request, 0..<request.count)
+            queued += outbound.count - before
+        }
+    }
+
+    /// The client waits no more. Answers whether the request may have left this node; nil if it is not in
+    /// flight.
+    ///
+    /// A request that is written goes out completely, or the peer would not understand the next one. Its
+    /// response is discarded: the connection's next request has the same ticket.
+    mutating func forget(_ client: Network.SlotToken) -> Bool? {
+        let place = flights.firstIndex {
+            if case .client(let token) = $0.owner { token == client } else { false }
+        }
+        guard let place else { return nil }
+        if place < written {
+            flights[place].owner = .none
+            return true
+        }
+        unwrittenBytes -= flights[place].unwrittenBytes
+        flights.remove(at: place)
+        return false
+    }
+
+    private mutating func appendHead(
+        _ path: StaticString, _ contentType: StaticString, bodyBytes count: Int
+    ) {
+        outbound.bytes.append(literal: "POST ")
+        outbound.bytes.append(literal: path)
+        outbound.bytes.append(literal: " HTTP/1.1\r\nHost: ")
+        outbound.bytes.append(contentsOf: place.description.utf8)
+        outbound.bytes.append(literal: "\r\nContent-Type: ")
+        outbound.bytes.append(literal: contentType)
+        outbound.bytes.append(literal: "\r\nContent-Length: ")
+        outbound.bytes.append(decimal: UInt64(count))
+        outbound.bytes.append(literal: "\r\n\r\n")
+    }
+
+    /// The clients whose requests are in flight, and whether a byte of each was sent.
+    var clientsInFlight: [(ticket: Network.SlotToken, wasSent: Bool)] {
+        let sent = queued - outbound.count
+        return flights.compactMap { flight in
+            guard case .client(let ticket) = flight.owner else { return nil }
+            return (ticket, flight.start < sent)
+        }
+    }
+
+    // Connecting ------------------------------------------------------------------------------------------
+
+    mutating func beginResolving() { state = .resolving }
+
+    /// The connection is to be made to one of these addresses.
+    mutating func setAddresses(_ addresses: [SocketAddress]) { untried = addresses }
+
+    /// The address to be tried next; nil: all were tried.
+    mutating func takeAddress() -> SocketAddress? {
+        address = untried.isEmpty ? nil : untried.removeFirst()
+        return address
+    }
+
+    mutating func beginDialing(_ socket: consuming Descriptor, at now: UInt64) {
+        attempt &+= 1
+        self.socket = consume socket
+        isPolled = false
+        isIdentified = false
+        state = .dialing(since: now)
+    }
+
+    mutating func opened() {
+        state = .open
+        timing.backOff = Self.backOffMin
+        mayRead = true
+        isEnding = false
+    }
+
+    /// The connection is lost, or could not be made. Answers whether requests were in flight or waiting.
+    mutating func disconnect(at now: UInt64, jitter: UInt64) -> Bool {
+        let hadRequests = !flights.isEmpty
+        socket = .none
+        isPolled = false
+        outbound = SendBuffer()
+        queued = 0
+        inbound = ReceiveBuffer()
+        responses = PeerResponseReader()
+        flights.removeAll()
+        written = 0
+        unwrittenBytes = 0
+        mayRead = false
+        // One half is fixed and one random, so that nodes that lost each other do not retry in step.
+        state = .disconnected(until: now + timing.backOff / 2 + jitter % (timing.backOff / 2))
+        timing.backOff = min(timing.backOff * 2, Self.backOffMax)
+        return hadRequests
+    }
+
+    func connectFailure() -> SystemError? { socket.connectFailure() }
+
+    // Responses -------------------------------------------------------------------------------------------
+
+    /// When the oldest request without a response was sent, or the connection begun.
+    var waitsSince: UInt64? {
+        switch state {
+        case .disconnected, .resolving: nil
+        case .dialing(let since): since
+        case .open: flights.first?.sentAt
+        }
+    }
+
+    /// Whether nothing has come for so long, though the oldest response was due.
+    func isSilent(for patience: UInt64, at now: UInt64) -> Bool {
+        guard let oldest = flights.first else { return false }
+        return max(oldest.dueAt, timing.lastBytesAt) + patience <= now
+    }
+
+    mutating func flush() -> FlushResult {
+        while true {
+            writeForwarded()
+            let flush = outbound.flush(to: socket)
+            if flush != .sent || written == flights.count { return flush }
+        }
+    }
+
+    mutating func receive(_ pool: inout BufferPool, at now: UInt64) -> ReceiveResult {
+        var receipt = inbound.receive(from: socket, pool: &pool)
+        let bytesMax = purpose == .forwarding ? Self.forwardedBytesMax : Self.responseBytesMax
+        if receipt == .full, inbound.count < bytesMax {
+            inbound.reserve(min(max(2 * inbound.count, Self.responseBytesMax), bytesMax), pool: &pool)
+            receipt = inbound.receive(from: socket, pool: &pool)
+        }
+        if case .received = receipt { timing.lastBytesAt = now }
+        return receipt
+    }
+    private static let responseBytesMax = 64 << 10
+    /// The response to a forwarded request may be a transaction's, or a lease with all its keys, and further
+    /// ones follow it. The buffer is that large only while such a response arrives.
+    private static let forwardedBytesMax =
+        max(Transaction.answerBytesMax, ResponseWriter.leaseBytesMax) + responseBytesMax
+
+    /// The next complete response: its head, and the range of its body from the first unread byte on. Nil: it
+    /// is not complete.
+    mutating func nextResponse(
+        _ limits: borrowing HeadLimits
+    ) throws(MessageError) -> (head: ResponseHead, body: Range<Int>)? {
+        // A reference of its own, since the link changes while the parser reads.
+        let bytes = inbound.bytes
+        return try responses.next(in: bytes.span.extracting(inbound.unread), limits)
+    }
+
+    /// Takes the request that the next response belongs to; nil: there is none.
+    mutating func takeFlight(at now: UInt64) -> Flight? {
+        timing.lastResponseAt = now
+        guard written > 0, let flight = flights.popFirst() else { return nil }
+        written -= 1
+        timing.roundTrip = now - flight.sentAt
+        return flight
+    }
+
+    /// The first `count` unread bytes were a response.
+    mutating func consume(_ count: Int) { inbound.consume(count) }
+
+    mutating func releaseBuffer(to pool: inout BufferPool) { inbound.release(to: &pool) }
+}
+
+/// Reads responses with a length from a connection's bytes.
+private struct PeerResponseReader {
+    private var parser = ResponseParser()
+    /// The head of a response whose body is not complete.
+    private var head: ResponseHead?
+
+    mutating func next(
+        in bytes: Span<UInt8>, _ limits: borrowing HeadLimits
+    ) throws(MessageError) -> (head: ResponseHead, body: Range<Int>)? {
+        if head == nil {
+            guard case .head(let complete) = try parser.parse(bytes, limits: limits) else { return nil }
+            head = complete
+        }
+        guard let head else { return nil }
+        if head.framing == .chunked { throw MessageError(.unknownLength, at: head.count) }
+        guard let body = head.completeBody(in: bytes) else { return nil }
+        self.head = nil
+        return (head, body)
+    }
+}

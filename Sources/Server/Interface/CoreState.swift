@@ -1,0 +1,24 @@
+// The state that the core publishes to frontends in each iteration.
+internal import API
+internal import Consensus
+internal import KeyValue
+
+/// The state of the core as frontends know it: a copy, at most one iteration old.
+///
+/// It decides how a request is handled, never whether it may be executed: the core checks that itself.
+struct CoreState: Sendable {
+    var isLeader = false
+    /// The leader, if it is another node and was heard within the election timeout.
+    var otherLeader: NodeID?
+    /// Writes are refused for lack of disk space, here or on a majority of the members.
+    var lacksDiskSpace = false
+    var revision = Revision.empty
+    /// The history has the events after this revision.
+    var historyFloor = Revision.empty
+    /// For the remaining lives of keys.
+    var clusterTime = ClusterTime.zero
+    /// This node's state differs from the majority's, so no watch and no long poll goes on; nil: it does not.
+    var divergence: NoLeader?
+    /// The number of log batches that this node has synced. Lists are throttled while it rises.
+    var logBatches: UInt64 = 0
+}

@@ -1,0 +1,85 @@
+// Limits repeated log messages: the first at once, then one a minute with the number of those left out.
+internal import Logging
+
+/// Similar messages that are limited together though their texts differ.
+package struct LimitedMessages: Hashable, Sendable, CustomStringConvertible {
+    package let description: String
+    /// How many of them the log has in a minute before it leaves further ones out.
+    package let countMax: Int
+
+    package init(_ description: String, countMax: Int = 1) {
+        self.description = description
+        self.countMax = countMax
+    }
+
+    /// For messages about a change, each of which must be logged.
+    package static let unlimited = LimitedMessages("", countMax: .max)
+    static let longIterations = LimitedMessages("long iterations")
+    static let slowRequests = LimitedMessages("slow requests", countMax: 100)
+}
+
+/// Decides which messages are written. Only warnings and errors repeat often, so others are not limited
+/// unless they name a kind.
+///
+/// A message is written at once if the log had none of its kind in the last minute. Further ones are counted.
+/// At the end of the minute, the last of them is written with their number. So the log always ends with the
+/// present state.
+package struct RepeatedMessages {
+    private struct Minute {
+        var end: UInt64
+        var writtenCount = 1
+        var omittedCount = 0
+        /// The last message that was not written.
+        var last: LogLine?
+    }
+    private var minutes: [String: Minute] = [:]
+
+    /// In nanoseconds of the monotonic clock.
+    package static let interval: UInt64 = 60_000_000_000
+    /// Messages that contain foreign data can have any number of texts. Beyond this number of kinds, the
+    /// others are one kind.
+    private static let kindsMax = 256
+
+    package init() {}
+
+    /// When ``due(at:)`` is to be called; nil: nothing is counted.
+    package var nextDue: UInt64? { minutes.values.map(\.end).min() }
+
+    /// Whether a message is written now. Otherwise it is counted.
+    package mutating func admits(_ line: LogLine, at now: UInt64) -> Bool {
+        let countMax = line.kind?.countMax ?? 1
+        if countMax == .max || line.kind == nil && line.level < .warning { return true }
+        var key = line.kind?.description ?? line.message
+        if minutes[key] == nil, minutes.count >= Self.kindsMax { key = "" }
+        guard var minute = minutes[key] else {
+            minutes[key] = Minute(end: now &+ Self.interval)
+            return true
+        }
+        let isWritten = minute.writtenCount < countMax
+        if isWritten {
+            minute.writtenCount += 1
+        } else {
+            minute.omittedCount += 1
+            minute.last = line
+        }
+        minutes[key] = minute
+        return isWritten
+    }
+
+    /// The messages to be written at the end of their minutes.
+    package mutating func due(at now: UInt64) -> [LogLine] {
+        var lines: [LogLine] = []
+        for (key, minute) in minutes where minute.end <= now {
+            guard var line = minute.last else {
+                minutes[key] = nil
+                continue
+            }
+            // (The line itself is written now.)
+            if minute.omittedCount > 1 { line.metadata["suppressed"] = "\(minute.omittedCount - 1)" }
+            lines.append(line)
+            // As long as they go on, each further minute has one.
+            minutes[key] = Minute(end: now &+ Self.interval, writtenCount: .max)
+        }
+        return lines.sorted { $0.time < $1.time }
+    }
+}

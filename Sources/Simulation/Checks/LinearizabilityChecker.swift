@@ -1,0 +1,157 @@
+// Wing and Gong's search for a linearization (1993) with Lowe's memoization (2017). It does not need
+// revisions.
+
+/// Checks the calls on one key against a register with conditions.
+///
+/// The search looks for an order that agrees with real time and explains every response. A call without a
+/// response may take effect at any time after its invocation, or never.
+public struct LinearizabilityChecker {
+    public enum SearchResult: Hashable, Sendable {
+        case linearizable, notLinearizable
+        /// The search exceeded its limit, because too many calls overlap.
+        case undecided
+    }
+
+    /// The key's value; nil while it is absent.
+    private typealias RegisterValue = UInt64?
+
+    private struct NextValue {
+        let state: RegisterValue
+    }
+
+    private struct VisitedState: Hashable {
+        let done: [UInt64]
+        let state: UInt64?
+    }
+
+    private let calls: [RecordedCall]
+    /// Invocations and returns in order of time, as a linked list. The search removes calls and restores
+    /// them.
+    private var next: [Int]
+    private var previous: [Int]
+    /// For each position in the list: its call, and whether it is the invocation.
+    private var rows: [(call: Int, isInvocation: Bool)] = []
+    private var invocation: [Int]
+    private var end: [Int]
+
+    private init(_ calls: [RecordedCall]) {
+        self.calls = calls
+        var moments: [(time: UInt64, call: Int, isInvocation: Bool)] = []
+        for (at, call) in calls.enumerated() {
+            moments.append((call.invoked, at, true))
+            if call.outcome != .unknown { moments.append((call.returned ?? .max, at, false)) }
+        }
+        moments.sort {
+            ($0.time, $0.isInvocation ? 1 : 0, $0.call) < ($1.time, $1.isInvocation ? 1 : 0, $1.call)
+        }
+        invocation = Array(repeating: 0, count: calls.count)
+        end = Array(repeating: 0, count: calls.count)
+        // Position 0 is the list's head.
+        rows = [(0, true)] + moments.map { ($0.call, $0.isInvocation) }
+        next = Array(1...rows.count)
+        previous = Array(-1..<rows.count - 1)
+        for position in 1..<max(1, rows.count) {
+            if rows[position].isInvocation {
+                invocation[rows[position].call] = position
+            } else {
+                end[rows[position].call] = position
+            }
+        }
+    }
+
+    /// - Parameters:
+    ///   - calls: the calls on one key.
+    ///   - stepsMax: the maximum number of search steps.
+    /// - Returns: whether the calls have a valid order.
+    public static func verdict(of calls: [RecordedCall], stepsMax: Int = 500_000) -> SearchResult {
+        let relevant = calls.filter { call in
+            call.outcome != .refused && !(call.outcome == .unknown && call.action == .read)
+        }
+        var search = LinearizabilityChecker(relevant)
+        return search.search(stepsMax: stepsMax)
+    }
+
+    private mutating func search(stepsMax: Int) -> SearchResult {
+        var state: RegisterValue = nil
+        var done = Array(repeating: UInt64(0), count: calls.count / 64 + 1)
+        var seen: Set<VisitedState> = []
+        var taken: [(call: Int, before: RegisterValue)] = []
+        var waiting = calls.reduce(0) { $0 + ($1.outcome == .unknown ? 0 : 1) }
+        var position = next[0]
+        var steps = 0
+        while waiting > 0 {
+            steps += 1
+            guard steps < stepsMax else { return .undecided }
+            if position < rows.count, rows[position].isInvocation {
+                let at = rows[position].call
+                if let after = Self.apply(calls[at], to: state) {
+                    done[at / 64] |= 1 << UInt64(at % 64)
+                    if seen.insert(VisitedState(done: done, state: after.state)).inserted {
+                        taken.append((at, state))
+                        state = after.state
+                        if calls[at].outcome != .unknown { waiting -= 1 }
+                        takeOut(at)
+                        position = next[0]
+                        continue
+                    }
+                    done[at / 64] &= ~(1 << UInt64(at % 64))
+                }
+                position = next[position]
+                continue
+            }
+            // This call has returned, so it should have taken effect before, or the list has ended. Undo the
+            // last choice.
+            guard let last = taken.popLast() else { return .notLinearizable }
+            state = last.before
+            done[last.call / 64] &= ~(1 << UInt64(last.call % 64))
+            if calls[last.call].outcome != .unknown { waiting += 1 }
+            putBack(last.call)
+            position = next[invocation[last.call]]
+        }
+        return .linearizable
+    }
+
+    private mutating func takeOut(_ call: Int) {
+        remove(invocation[call])
+        if end[call] > 0 { remove(end[call]) }
+    }
+
+    private mutating func putBack(_ call: Int) {
+        if end[call] > 0 { restore(end[call]) }
+        restore(invocation[call])
+    }
+
+    private mutating func remove(_ position: Int) {
+        next[previous[position]] = next[position]
+        if next[position] < rows.count { previous[next[position]] = previous[position] }
+    }
+
+    private mutating func restore(_ position: Int) {
+        next[previous[position]] = position
+        if next[position] < rows.count { previous[next[position]] = position }
+    }
+
+    /// The state after the call; nil if its response contradicts the state before.
+    private static func apply(_ call: RecordedCall, to state: RegisterValue) -> NextValue? {
+        let holds =
+            switch call.condition {
+            case .none: true
+            case .isAbsent: state == nil
+            case .isAt(_, let value): state == value
+            }
+        switch call.outcome {
+        case .refused: return nil
+        case .read(let found, _): return found?.value == state ? NextValue(state: state) : nil
+        case .conditionFailed: return holds ? nil : NextValue(state: state)
+        case .written(let created, _, _, _):
+            guard holds, created == (state == nil), case .put(let value) = call.action else { return nil }
+            return NextValue(state: value)
+        case .deleted(let count, _):
+            return holds && (count > 0) == (state != nil) ? NextValue(state: nil) : nil
+        case .unknown:
+            guard holds else { return NextValue(state: state) }
+            if case .put(let value) = call.action { return NextValue(state: value) }
+            return NextValue(state: nil)
+        }
+    }
+}

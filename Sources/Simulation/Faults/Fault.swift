@@ -1,0 +1,85 @@
+// The kinds of faults that a run can inject.
+
+/// A kind of fault that a run injects and counts.
+public enum Fault: Int, CaseIterable, Hashable, Sendable {
+    case messageDropped, messageDuplicated, messageDelayed, messageReordered, messageCorrupted
+    /// A broken connection is reported to the sender.
+    case laneLost
+    case partitioned, partitionedOneWay
+    /// The process ends. Its writes stay in the page cache.
+    case processKilled
+    /// The machine loses power. Each unsynced sector is kept, lost or torn.
+    case powerLost
+    /// A crash during a disk operation.
+    case crashedInOperation
+    case allPowerLost
+    case sectorLost, sectorTorn, nameLost
+    case syncFailed, syncSlow, diskFull
+    /// A read fails during a start. The node changes nothing, and starts again later.
+    case readFailed
+    /// The disk stalls.
+    case diskStalled
+    /// A bit of durable data changes while the node is down.
+    case bitRotted
+    /// A bit changes while the node runs, and the node reads it for a peer.
+    case bitRottedWhileRunning
+    case diskWiped
+    /// An older copy of the disk is restored, and the node does not know.
+    ///
+    /// This happens only if all others hold the lost entries and follow one leader. No protocol survives
+    /// more.
+    case diskRolledBack
+    /// The log's files are lost, and no others: for example, a missing volume.
+    case logLost
+    /// A start loads a state with a different hash.
+    ///
+    /// This happens at most once in a run, with an odd number of nodes, all others correct.
+    case stateChanged
+    case paused, clockChanged
+    case leadershipTransferred
+    /// A slow leader continues beside its successor, and reaches only a node that was readmitted without data
+    /// (``OutlivedLeader``). Needs five nodes or more.
+    case leaderOutlived
+    /// A crash while a snapshot is written or installed.
+    case crashedInSnapshot
+    case clientMessageLost
+    /// Not faults, but counted too, to show that runs contain them.
+    case snapshotTaken, snapshotInstalled
+    /// A client received the stored reply of its idempotency key.
+    case writeReplayed
+
+    /// The kinds that can be injected.
+    public static let injected = allCases.filter {
+        $0 != .snapshotTaken && $0 != .snapshotInstalled && $0 != .writeReplayed
+    }
+}
+
+/// A set of fault kinds.
+public struct FaultSet: Hashable, Sendable {
+    private var bits: UInt64
+
+    public static let none = FaultSet(bits: 0)
+    public static let all = FaultSet(bits: Fault.injected.reduce(0) { $0 | bit($1) })
+
+    public var count: Int { bits.nonzeroBitCount }
+    public func contains(_ fault: Fault) -> Bool { bits & Self.bit(fault) != 0 }
+    public mutating func insert(_ fault: Fault) { bits |= Self.bit(fault) }
+    public mutating func remove(_ fault: Fault) { bits &= ~Self.bit(fault) }
+
+    private init(bits: UInt64) { self.bits = bits }
+    private static func bit(_ fault: Fault) -> UInt64 { 1 << UInt64(fault.rawValue) }
+}
+
+extension Fault {
+    /// The fault with this name.
+    public init?(named name: String) {
+        guard let fault = Self.allCases.first(where: { "\($0)" == name }) else { return nil }
+        self = fault
+    }
+}
+
+/// The number of injections of each fault.
+struct FaultCounts {
+    private(set) var counts = Array(repeating: 0, count: Fault.allCases.count)
+    mutating func count(_ fault: Fault) { counts[fault.rawValue] += 1 }
+}

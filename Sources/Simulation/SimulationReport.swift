@@ -1,0 +1,51 @@
+// The result of a run: its figures, and the check that failed, if any.
+
+/// A failed check.
+public struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The name of the check, a colon, and the failure.
+    public let text: String
+    /// The simulated time, in nanoseconds from the beginning.
+    public internal(set) var time: UInt64 = 0
+
+    init(_ text: String) { self.text = text }
+
+    public var description: String { text }
+}
+
+/// The result of one run.
+public struct SimulationReport: Hashable, Sendable {
+    public let plan: SimulationPlan
+    /// The failed check, if any. It ended the run.
+    public let violation: Violation?
+    /// A hash of all lines of the trace. Equal plans have equal hashes, in every process. Runs without a
+    /// trace all have the same hash.
+    public let traceHash: UInt64
+    /// The number of lines in the trace.
+    public let events: Int
+    /// The last lines of the trace.
+    public let lastLines: [String]
+    /// The number of injections of each fault, in the order of ``Fault/allCases``.
+    public let faults: [Int]
+    /// Simulated time, in milliseconds.
+    public let milliseconds: UInt64
+    /// The number of committed entries.
+    public let committed: Int
+    /// The highest term.
+    public let terms: UInt64
+    /// The number of client calls, and of those with a known outcome.
+    public let calls: Int
+    public let answered: Int
+    /// The number of requests by workload clients.
+    public let workloadRequests: Int
+    /// The number of events that watchers received.
+    public let watchedEvents: Int
+    /// Whether the run had one lasting fault and no others, and whether its cluster started with one node.
+    public let isQuiet: Bool
+    public let hasGrown: Bool
+    /// The number of keys whose calls were checked without revisions, and of those where the search was given
+    /// up.
+    public let searches: Int
+    public let undecided: Int
+    /// The time from each kill of a leader to the next acknowledged write, in milliseconds.
+    public let failovers: [UInt64]
+}

@@ -1,0 +1,115 @@
+// Writes a file atomically: under a temporary name first, then sync and rename.
+internal import CLinux
+internal import Glibc
+internal import Server
+
+/// A file with a temporary name until it is complete and on disk. A process writes only one at a time.
+final class AtomicFile {
+    let path: String
+    private let temporaryPath: String
+    private let descriptor: Int32
+
+    /// - Throws: `StartFailure` if it cannot be created. An existing file stays unchanged.
+    init(_ path: String) throws(StartFailure) {
+        self.path = try Self.target(path)
+        let temporaryPath = self.path + ".part"
+        self.temporaryPath = temporaryPath
+        descriptor = try TemporaryFileCleanup.begin(temporaryPath) { () throws(StartFailure) in
+            try Self.open(temporaryPath)
+        }
+        // Report `ulimit -f` as an error, like a full disk. By default SIGXFSZ kills the process.
+        _ = signal(SIGXFSZ, SIG_IGN)
+    }
+
+    deinit { _ = close(descriptor) }
+
+    func write(_ bytes: ArraySlice<UInt8>) throws(StartFailure) {
+        var rest = bytes
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
+            if count > 0 {
+                rest = rest.dropFirst(count)
+            } else if count == 0 || errno != EINTR {
+                throw Self.failure("Cannot write \(temporaryPath)", count == 0 ? ENOSPC : errno)
+            }
+        }
+    }
+
+    /// Syncs the file, and renames it over an existing one.
+    func commit() throws(StartFailure) {
+        if fsync(descriptor) != 0 { throw Self.failure("Cannot sync \(temporaryPath)", errno) }
+        if rename(temporaryPath, path) != 0 {
+            throw Self.failure("Cannot rename \(temporaryPath) to \(path)", errno)
+        }
+        TemporaryFileCleanup.end()
+        let separator = path.lastIndex(of: "/")
+        let folder = separator.map { $0 == path.startIndex ? "/" : String(path[..<$0]) } ?? "."
+        let code = Self.sync(folder: folder)
+        // A folder can be writable but not readable, and some file systems cannot sync folders. Then sync the
+        // whole file system.
+        let isRefused = [EACCES, EPERM, EINVAL, ENOTSUP].contains(code)
+        if code != 0, !isRefused || linux_sync_file_system(descriptor) != 0 {
+            throw Self.failure("Cannot sync \(folder)", isRefused ? errno : code)
+        }
+    }
+
+    /// Syncs a folder. Returns 0 or the errno.
+    private static func sync(folder: String) -> Int32 {
+        let raw = Glibc.open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard raw >= 0 else { return errno }
+        defer { _ = close(raw) }
+        return fsync(raw) == 0 ? 0 : errno
+    }
+
+    /// Removes the temporary file.
+    func discard() {
+        _ = unlink(temporaryPath)
+        TemporaryFileCleanup.end()
+    }
+
+    /// The file to replace: the target of a symbolic link. Refuses devices, which root could replace by a
+    /// file.
+    private static func target(_ path: String) throws(StartFailure) -> String {
+        var status = stat()
+        guard stat(path, &status) == 0 else { return path }
+        guard status.st_mode & S_IFMT == S_IFREG else {
+            throw StartFailure(
+                "\(path) exists and is not a regular file: name a file, or - for standard output.")
+        }
+        guard let resolved = realpath(path, nil) else { throw failure("Cannot resolve \(path)", errno) }
+        defer { free(resolved) }
+        return String(cString: resolved)
+    }
+
+    /// Creates the temporary file, and locks it against other processes.
+    private static func open(_ temporaryPath: String) throws(StartFailure) -> Int32 {
+        while true {
+            let raw = Glibc.open(temporaryPath, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o600)
+            if raw < 0 { throw failure("Cannot write \(temporaryPath)", errno) }
+            if flock(raw, LOCK_EX | LOCK_NB) != 0 {
+                let code = errno
+                _ = close(raw)
+                if code == EWOULDBLOCK {
+                    throw StartFailure("\(temporaryPath) is being written by another process.")
+                }
+                throw failure("Cannot lock \(temporaryPath)", code)
+            }
+            // Another process may have renamed or removed it between open and lock.
+            var opened = stat()
+            var named = stat()
+            if fstat(raw, &opened) == 0, stat(temporaryPath, &named) == 0, opened.st_ino == named.st_ino,
+                opened.st_dev == named.st_dev
+            {
+                if ftruncate(raw, 0) == 0 { return raw }
+                let code = errno
+                _ = close(raw)
+                throw failure("Cannot write \(temporaryPath)", code)
+            }
+            _ = close(raw)
+        }
+    }
+
+    private static func failure(_ what: String, _ code: Int32) -> StartFailure {
+        StartFailure("\(what): \(String(cString: strerror(code))).")
+    }
+}

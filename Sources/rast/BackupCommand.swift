@@ -1,0 +1,145 @@
+// `rast backup`: downloads a snapshot of the store, and verifies it before the file gets its final name.
+internal import ArgumentParser
+internal import Client
+internal import Glibc
+internal import Server
+internal import Snapshot
+internal import Wire
+
+struct BackupCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup",
+        abstract: "Write a consistent backup of the whole store to a file.",
+        discussion: """
+            The backup is a consistent snapshot. Writes continue meanwhile. The format is gzip-compressed \
+            NDJSON: a header, a line for each key, and a last line with a checksum. The data is verified as \
+            it arrives. The file replaces an older one only when it is complete and on disk. `rast restore` \
+            creates a new cluster from it.
+
+            EXAMPLES:
+              rast backup rast-$(date +%F).ndjson.gz
+              rast backup backup.gz --endpoints http://10.0.0.1:8001,http://10.0.0.2:8001
+              rast backup backup.gz --consistency local     from any node, without a quorum; may be stale
+              rast backup - | ssh backups 'cat > rast.gz'   exits with 0 only if the backup is complete
+              zcat backup.gz | jq -r 'select(.key) | .key'
+
+            EXIT STATUS: 0 done, 1 refused or incomplete, 2 usage, 3 no leader, unreachable or interrupted.
+            """)
+
+    @Argument(
+        help: ArgumentHelp("The backup file, or - for standard output.", valueName: "file"),
+        completion: .file())
+    var file: String
+    @Option(help: "local: accept the state of any node, which may be stale.")
+    var consistency = ConsistencyOption.linearizable
+    @Option(help: "text: a summary; json: the same as an object.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        if file.isEmpty { throw UsageError("FILE expects a file name.") }
+        var client = try options.client()
+        var request = ClientRequest(.get, path: "/backup")
+        request.sendsTimeout = true
+        if consistency == .local { appendParameter("consistency", Array("local".utf8), to: &request.query) }
+        if file == "-" && isatty(1) == 1 {
+            throw UsageError(
+                "A backup is binary data: name a file, or use a pipe: rast backup - | …")
+        }
+        let writer = BackupWriter(to: file == "-" ? nil : try AtomicFile(file))
+        defer { writer.end() }
+        let response: ClientResponse
+        do throws(ClientError) {
+            response = try client.send(request, to: writer)
+        } catch {
+            writer.bar.clear()
+            if let errorText = writer.errorText { throw failed("\(file): \(errorText)") }
+            printError(error.description)
+            throw ExitCode(error.exitStatus)
+        }
+        guard response.isSuccess else { throw refused(response) }
+        let backup = try commit(writer, from: response)
+        if file == "-" { return }
+        let (revision, keys) = (backup.head.revision, backup.head.keys)
+        if output == .json {
+            try writeLine(
+                "{\"keys\":\(keys),\"revision\":\(revision),\"bytes\":\(writer.bytes),"
+                    + "\"cluster\":\"\(backup.head.cluster)\"}")
+        } else {
+            try writeLine(
+                "\(file): \(keyCount(keys)) at revision \(revision), \(readable(bytes: writer.bytes))"
+            )
+        }
+    }
+
+    private func commit(
+        _ writer: BackupWriter, from response: ClientResponse
+    ) throws -> SnapshotDecoder.Decoded {
+        let backup: SnapshotDecoder.Decoded
+        do throws(BackupError) {
+            backup = try writer.finish()
+        } catch {
+            throw failed("\(response.endpoint): what it sent is not a complete backup: it is \(error).")
+        }
+        try writer.commit()
+        return backup
+    }
+}
+
+/// Writes a backup to a file, and verifies it as it arrives.
+private final class BackupWriter: BodySink {
+    /// Nil for standard output.
+    private let file: AtomicFile?
+    private var decoder: BackupDecoder? = BackupDecoder(keepsRecords: false)
+    private var isCommitted = false
+    var bar = ProgressBar("backup")
+    private(set) var bytes: UInt64 = 0
+    /// Why the transfer was cancelled.
+    private(set) var errorText: String?
+
+    init(to file: AtomicFile?) { self.file = file }
+
+    func take(_ bytes: ArraySlice<UInt8>) -> Bool {
+        do throws(BackupError) {
+            try decoder?.feed(Array(bytes).span)
+        } catch {
+            errorText = "the received data is not a backup: it is \(error)."
+            return false
+        }
+        do {
+            try write(bytes)
+        } catch {
+            errorText = "\(error)"
+            return false
+        }
+        self.bytes += UInt64(bytes.count)
+        bar.show(share, bytes: self.bytes)
+        return true
+    }
+
+    private func write(_ bytes: ArraySlice<UInt8>) throws {
+        if let file { try file.write(bytes) } else { try writeOutput(Array(bytes)) }
+    }
+
+    /// The fraction of keys received.
+    private var share: Double? {
+        guard let keys = decoder?.head?.keys, let count = decoder?.count, keys > 0 else { return nil }
+        return Double(count) / Double(keys)
+    }
+
+    /// Verifies the end of the backup.
+    func finish() throws(BackupError) -> SnapshotDecoder.Decoded {
+        bar.clear()
+        guard let decoder = decoder.take() else { preconditionFailure("finish() must be called once") }
+        return try decoder.finish()
+    }
+
+    /// Renames the file to its final name.
+    func commit() throws(StartFailure) {
+        try file?.commit()
+        isCommitted = true
+    }
+
+    /// Removes an incomplete file.
+    func end() { if !isCommitted { file?.discard() } }
+}

@@ -1,0 +1,124 @@
+// Adapts the words of the command line for the parser: negative numbers, and names of commands.
+internal import Server
+
+/// The words of a command line, as the parser gets them.
+enum CommandLineWords {
+    /// Commands whose arguments are free text, and may be negative numbers.
+    private static let textCommands: Set = ["get", "put", "delete", "list", "watch"]
+    /// Before a word that is an argument, though it begins with a dash. No argument of a process has a NUL.
+    private static let mark: Character = "\0"
+
+    /// Prepares the words for the parser.
+    ///
+    /// - Throws: `UsageError` if the first word is no command, with the one that was probably meant.
+    static func prepared(_ words: [String], commands: [String]) throws(UsageError) -> [String] {
+        guard let command = words.first, !command.hasPrefix("-") else { return words }
+        guard commands.contains(command) || command == "help" else {
+            let wrong = "There is no command \"\(command)\""
+            guard let likely = likelyCommand(for: command, among: commands) else {
+                throw UsageError("\(wrong); see `rast --help`.")
+            }
+            throw UsageError("\(wrong): did you mean `rast \(likely)`? See `rast --help`.")
+        }
+        guard textCommands.contains(command) else { return words }
+        let end = words.firstIndex(of: "--") ?? words.endIndex
+        let marked = words[..<end].map { isNegativeNumber($0) ? "\(mark)\($0)" : $0 }
+        return marked.flatMap { command == "delete" ? splitPrefix($0) : [$0] } + words[end...]
+    }
+
+    /// An argument as the user gave it.
+    static func unmarked(_ text: String) -> String { text.first == mark ? String(text.dropFirst()) : text }
+
+    /// Completes an error of the parser: without marks, and with advice for an argument that begins with a
+    /// dash.
+    static func completed(_ error: String, _ words: [String]) -> String {
+        let error = error.filter { $0 != mark }
+        guard error.hasPrefix("Error: Unknown option '-") || error.hasPrefix("Unknown option '-"),
+            !error.contains("'--"), let command = words.first, textCommands.contains(command)
+        else { return error }
+        let text = error.hasSuffix(".") ? String(error.dropLast()) : error
+        return "\(text). Before arguments that begin with a dash, write -- as in `rast \(command) -- …`."
+    }
+
+    /// The right command line for a frequent mistake that the parser reports; nil for other errors.
+    static func correction(of error: String, _ words: [String]) -> String? {
+        func isUnknown(_ option: String) -> Bool { error.contains("Unknown option '\(option)'") }
+        switch words.first {
+        case "lock" where !words.contains("--"):
+            // Options before the command may have values, which look like the command.
+            let isPlain = words.count > 2 && !words[1].hasPrefix("-") && !words[2].hasPrefix("-")
+            guard error.contains("nexpected argument") || isPlain && error.contains("Unknown option") else {
+                return nil
+            }
+            let command = isPlain ? words[2...].map(shellWord).joined(separator: " ") : "COMMAND"
+            let name = isPlain ? shellWord(words[1]) : "NAME"
+            return "Write -- before the command: rast lock \(name) -- \(command)"
+        case let command? where ["list", "watch"].contains(command) && isUnknown("--prefix"):
+            let option = "--prefix="
+            let rest = words.filter { $0 != "--prefix" }.map {
+                shellWord($0.hasPrefix(option) ? String($0.dropFirst(option.count)) : $0)
+            }
+            return "The prefix needs no option: rast \(rest.joined(separator: " "))"
+        case "put" where isUnknown("--value"): return "The value needs no option: rast put KEY VALUE"
+        default: return nil
+        }
+    }
+
+    /// No option of `rast` begins with a digit.
+    private static func isNegativeNumber(_ word: String) -> Bool {
+        let rest = word.dropFirst().drop { $0 == "." }
+        return word.hasPrefix("-") && word.utf8.count > 1 && rest.first.map { "0"..."9" ~= $0 } == true
+    }
+
+    /// `--prefix` of `rast delete` is a flag, so that it may stand before or after the prefix.
+    private static func splitPrefix(_ word: String) -> [String] {
+        let option = "--prefix="
+        return word.hasPrefix(option) ? ["--prefix", String(word.dropFirst(option.count))] : [word]
+    }
+
+    // Mistyped commands -----------------------------------------------------------------------------------
+
+    /// Names that other programs have for the same thing.
+    private static let synonyms = [
+        "rm": "delete", "remove": "delete", "unset": "delete", "set": "put", "write": "put", "store": "put",
+        "add": "put", "read": "get", "cat": "get", "show": "get", "ls": "list", "keys": "list",
+        "scan": "list", "start": "serve", "run": "serve", "server": "serve", "members": "status",
+        "info": "status", "ping": "health", "check": "health", "transaction": "txn", "subscribe": "watch",
+        "follow": "watch", "dump": "backup", "export": "backup", "save": "backup", "import": "restore",
+        "load": "bench", "benchmark": "bench", "leader": "transfer-leader", "simulator": "simulate",
+        "version": "--version",
+    ]
+
+    /// The command that a wrong name probably means: a synonym, the only one that begins with it, or the
+    /// closest one by spelling.
+    private static func likelyCommand(for name: String, among commands: [String]) -> String? {
+        let name = name.lowercased()
+        if let command = synonyms[name] { return command }
+        let longer = commands.filter { $0.hasPrefix(name) }
+        if longer.count == 1 { return longer[0] }
+        let closest = commands.map { (command: $0, distance: distance(Array(name), Array($0))) }
+            .min { $0.distance < $1.distance }
+        // One error in three letters.
+        return closest.flatMap { $0.distance <= max(1, name.count / 3) ? $0.command : nil }
+    }
+
+    /// The number of letters to insert, delete, replace, or swap with the next one.
+    private static func distance(_ from: [Character], _ to: [Character]) -> Int {
+        var rows = [Array(0...to.count)]
+        for row in 1..<(from.count + 1) {
+            var next = [row]
+            for column in 1..<(to.count + 1) {
+                let isSame = from[row - 1] == to[column - 1]
+                var least = min(
+                    rows[row - 1][column] + 1, next[column - 1] + 1,
+                    rows[row - 1][column - 1] + (isSame ? 0 : 1))
+                if row > 1, column > 1, from[row - 1] == to[column - 2], from[row - 2] == to[column - 1] {
+                    least = min(least, rows[row - 2][column - 2] + 1)
+                }
+                next.append(least)
+            }
+            rows.append(next)
+        }
+        return rows[from.count][to.count]
+    }
+}

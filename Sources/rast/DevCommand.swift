@@ -1,0 +1,148 @@
+// `rast dev`: runs a local cluster for development, with one process for each node.
+internal import ArgumentParser
+internal import Glibc
+internal import Network
+internal import Server
+
+struct DevCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "dev",
+        abstract: "Run a cluster on this machine, for development.",
+        discussion: """
+            Starts a `rast serve` process for each node, waits until the cluster is ready, and prints \
+            commands to try. Ctrl-C stops it, and removes its data unless --data is given. If the other \
+            commands of `rast` would not find the nodes by themselves, it prints the line to paste first.
+
+            EXAMPLES:
+              rast dev
+              rast dev --nodes 5 --port 9001 --data ./data
+            """)
+
+    @Option(help: ArgumentHelp("The number of nodes, 1 to 9.", valueName: "count"))
+    var nodes = 3
+    @Option(
+        help: ArgumentHelp("The port of the first node. The others get the next ones.", valueName: "port"))
+    var port: UInt16 = 8001
+    @Option(help: ArgumentHelp("Keep the data in this directory (default: temporary).", valueName: "dir"))
+    var data: String?
+    @Option(help: ArgumentHelp("The log level of the nodes.", valueName: "level"))
+    var logLevel = "warning"
+
+    func run() throws {
+        guard (1...9).contains(nodes) else { throw UsageError("--nodes expects 1 to 9, not \(nodes).") }
+        guard port > 0 else { throw UsageError("--port expects 1 to 65535.") }
+        let signals = try SignalInbox(withHangUp: true)
+        let ports = try freePorts()
+        let folder = try TemporaryFolder(keptAt: data)
+        var cluster = LocalCluster(ports: ports, folder: folder.path, logLevel: logLevel)
+        try cluster.start()
+        let hasSucceeded = cluster.supervise(until: signals) { introduce(ports, folder) }
+        cluster.stop()
+        folder.remove()
+        if !hasSucceeded { throw ExitCode(1) }
+    }
+
+    /// A free port for each node, from `port` upward. Prints a message for each port that is in use.
+    private func freePorts() throws(UsageError) -> [UInt16] {
+        var ports: [UInt16] = []
+        var candidate = Int(port)
+        while ports.count < nodes && candidate <= 65_535 && candidate < Int(port) + 100 {
+            if isFree(UInt16(candidate)) {
+                ports.append(UInt16(candidate))
+            } else {
+                printError("port \(candidate) is in use by another program; trying the next one.")
+            }
+            candidate += 1
+        }
+        if ports.count < nodes {
+            throw UsageError("Fewer than \(nodes) ports are free from \(port) on: choose another --port.")
+        }
+        return ports
+    }
+
+    private func isFree(_ port: UInt16) -> Bool {
+        guard let address = SocketAddress(ip: "127.0.0.1", port: port) else { return false }
+        do throws(SystemError) {
+            _ = try Listener(at: address)
+            return true
+        } catch {
+            return false
+        }
+    }
+
+    private func introduce(_ ports: [UInt16], _ folder: borrowing TemporaryFolder) {
+        let urls = ports.map { "http://127.0.0.1:\($0)" }
+        let last = urls[urls.count - 1]
+        let location =
+            folder.isKept ? "Its data is in \(folder.path)" : "Its data is temporary, in \(folder.path)"
+        printLine(
+            """
+            A cluster of \(nodes) is ready: \(urls.joined(separator: "  "))
+            \(location). Ctrl-C stops it.
+            See it in a browser at \(urls[0])/ or try:
+
+              curl -L -X PUT --data-binary 'hello' \(urls[0])/kv/greeting
+              curl -L \(last)/kv/greeting
+              curl -L -X PUT --data-binary 'once' -H 'If-None-Match: *' \(urls[0])/kv/greeting
+              curl -L -X DELETE \(last)/kv/greeting
+              curl \(urls[0])/status
+
+            """)
+        if let variable = endpointsToExport(urls) {
+            printLine(
+                """
+                For `rast put` and the other commands, paste this line into their terminal:
+
+                  export RAST_ENDPOINTS=\(variable)
+
+                """)
+        }
+    }
+
+    /// The value of RAST_ENDPOINTS with which client commands find these nodes; nil if they find them anyway.
+    private func endpointsToExport(_ urls: [String]) -> String? {
+        let variable = getenv("RAST_ENDPOINTS").map { String(cString: $0) } ?? ""
+        let found = variable.isEmpty ? ClientOptions.endpointDefault : variable
+        return urls.contains(found) || found == urls.joined(separator: ",")
+            ? nil : urls.joined(separator: ",")
+    }
+}
+
+/// The parent of the nodes' data directories: temporary, or kept at a given path.
+struct TemporaryFolder {
+    let path: String
+    let isKept: Bool
+
+    init(keptAt path: String?) throws {
+        if let path {
+            self.path = path
+            isKept = true
+            return
+        }
+        let parent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
+        var template = Array("\(parent)/rast-dev-XXXXXX".utf8CString)
+        guard mkdtemp(&template) != nil else {
+            throw StartFailure("Cannot create a folder in \(parent): \(String(cString: strerror(errno))).")
+        }
+        self.path = String(decoding: template.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        isKept = false
+    }
+
+    /// Removes a temporary folder with its contents.
+    func remove() {
+        if isKept { return }
+        Self.removeAll(path)
+    }
+
+    private static func removeAll(_ path: String) {
+        let folder = Descriptor(owning: open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC))
+        // If the folder cannot be listed, rmdir fails and reports it.
+        for name in (try? folder.names()) ?? [] {
+            // unlink fails for a folder.
+            if unlink("\(path)/\(name)") != 0 { removeAll("\(path)/\(name)") }
+        }
+        if rmdir(path) != 0 && errno != ENOENT {
+            printError("\(path) could not be removed: \(String(cString: strerror(errno))).")
+        }
+    }
+}

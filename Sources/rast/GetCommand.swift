@@ -1,0 +1,82 @@
+// `rast get`: prints the value of a key.
+internal import ArgumentParser
+internal import Client
+internal import Consensus
+internal import Glibc
+internal import Server
+
+struct GetCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "get",
+        abstract: "Print the value of a key.",
+        discussion: """
+            Writes the exact bytes, and adds a newline only on a terminal. An absent key exits with 1. The \
+            error says whether other keys begin with KEY, as in a folder.
+
+            EXAMPLES:
+              rast get greeting
+              rast get config/app > app.json
+              rast get greeting --output json | jq .revision
+              rast get greeting --consistency local     from any node, without a quorum; may be stale
+              rast get greeting --wait 30s              wait for a change for up to 30 s
+
+            EXIT STATUS: 0 done, 1 the key is absent or the node refuses, 2 usage, 3 no leader or unreachable.
+            """)
+
+    @Argument(help: ArgumentHelp("The key.", valueName: "key"))
+    var name: String
+    @Option(help: "local: accept the state of any node, which may be stale.")
+    var consistency = ConsistencyOption.linearizable
+    @Option(
+        help: ArgumentHelp(
+            "Wait for the next change of the key, at most this long (up to 10m), then print the value.",
+            valueName: "time"))
+    var wait: String?
+    @Option(
+        help: ArgumentHelp(
+            "With --wait: wait for a change after this revision (default: the current one).",
+            valueName: "revision"))
+    var after: UInt64?
+    @Option(help: "text: the value; json: the value with its key, revisions and content type.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        let key = try keyBytes(name)
+        var request = ClientRequest(.get, path: keyPath(key))
+        request.sendsTimeout = true
+        if output == .json { appendParameter("format", Array("json".utf8), to: &request.query) }
+        if consistency == .local { appendParameter("consistency", Array("local".utf8), to: &request.query) }
+        var client = try options.client()
+        if let wait {
+            guard let time = interval(wait), time.nanoseconds <= Self.waitNanosecondsMax else {
+                throw UsageError("--wait expects a time up to 10m, such as 30s, not \"\(wait)\".")
+            }
+            let after = try after ?? revision(of: request, &client)
+            appendParameter("after", Array("\(after)".utf8), to: &request.query)
+            request.waitNanoseconds = max(1, time.nanoseconds)
+        } else if after != nil {
+            throw UsageError("--after goes with --wait.")
+        }
+        let response = try send(request, with: &client)
+        if response.status == 404, response.problem?.code == "key_not_found" {
+            let hint = FolderHint(at: key, options, consistency).map {
+                ", but \($0.text): rast list \($0.prefix)"
+            }
+            throw failed("there is no key \(quoted(key))\(hint ?? ".")")
+        }
+        guard response.isSuccess else { throw refused(response) }
+        try writeOutput(response.body)
+        if output == .text && isatty(1) == 1 { try writeOutput([0x0A]) }
+    }
+
+    private static let waitNanosecondsMax: UInt64 = 600_000_000_000
+
+    /// The current revision of the store. Later requests wait for a change after it, so retries at other
+    /// nodes miss none.
+    private func revision(of request: ClientRequest, _ client: inout ClusterClient) throws -> UInt64 {
+        let response = try send(request, with: &client)
+        guard response.isSuccess || response.status == 404 else { throw refused(response) }
+        return response.number("Rast-Revision") ?? 0
+    }
+}

@@ -1,0 +1,63 @@
+// `rast health`: probes one node, for container health checks.
+internal import ArgumentParser
+internal import Client
+internal import Server
+
+struct HealthCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "health",
+        abstract: "Check whether a node is running, or with --ready whether it can serve.",
+        discussion: """
+            Sends one request, without retries. Without --ready the check does not depend on a quorum, \
+            because a node must not be restarted when its cluster loses the quorum.
+
+            EXAMPLES:
+              rast health
+              rast health http://10.0.0.1:8001 --ready
+              HEALTHCHECK CMD ["rast", "health"]        in a Dockerfile
+
+            EXIT STATUS: 0 healthy, 1 unhealthy or unreachable, 2 usage.
+            """)
+
+    @Argument(
+        help: ArgumentHelp(
+            "The node (default: the first of RAST_ENDPOINTS, or else \(ClientOptions.endpointDefault)).",
+            valueName: "url"))
+    var url: String?
+    @Option(help: ArgumentHelp("As for other commands; the first URL counts.", valueName: "url,url"))
+    var endpoints: String?
+    @Flag(help: "Check that the node knows a leader and has applied nearly all entries.")
+    var ready = false
+    @Option(help: ArgumentHelp("The time limit for the response.", valueName: "time"))
+    var timeout = "2s"
+
+    func run() throws {
+        let endpoint = try chosenEndpoint()
+        let request = ClientRequest(.get, path: ready ? "/readyz" : "/livez")
+        let time = try ClientOptions.nanoseconds(timeout)
+        switch ClusterClient.send(request, toEach: [endpoint], timeoutNanoseconds: time).first {
+        case .success(let response) where response.isSuccess:
+            try writeLine("\(endpoint) \(ready ? "is ready" : "is alive")")
+        case .success(let response):
+            throw failed("\(endpoint) is not \(ready ? "ready" : "healthy"): \(response.errorText)")
+        case .failure(let failure):
+            throw failed(
+                "\(endpoint) is not reached: \(failure.reason). Start that node, or give another URL.")
+        case nil:
+            throw failed("\(endpoint) was not asked.")
+        }
+    }
+
+    private func chosenEndpoint() throws(UsageError) -> Endpoint {
+        guard let url else {
+            // Never empty: parsing rejects an empty list.
+            return try ClientOptions.parseEndpoints(endpoints)[0]
+        }
+        if endpoints != nil { throw UsageError("URL and --endpoints exclude each other.") }
+        do throws(Endpoint.InvalidURL) {
+            return try Endpoint(url)
+        } catch {
+            throw UsageError("URL expects \(error).")
+        }
+    }
+}

@@ -1,0 +1,91 @@
+// Stops a lock's command when its lease may have ended, even while the main thread waits for a node.
+internal import Glibc
+internal import Network
+internal import Synchronization
+
+/// Nanoseconds since the machine's start, with the time that it was suspended (clock_gettime(2)).
+func bootNanoseconds() -> UInt64 {
+    var time = timespec()
+    clock_gettime(CLOCK_BOOTTIME, &time)
+    return UInt64(time.tv_sec) &* 1_000_000_000 &+ UInt64(time.tv_nsec)
+}
+
+/// A thread that stops all descendants of this process (SIGSTOP) at a deadline.
+///
+/// The lease may have ended then, and another client may have the lock. If a later response shows that the
+/// lease is valid, ``extend(to:)`` lets them continue. The thread sleeps by a clock that counts suspended
+/// time. So after a suspend it acts at once, and not when the rest of a timeout has passed.
+final class LeaseWatchdog: Sendable {
+    private struct WatchState {
+        var deadline: UInt64
+        /// The processes that were stopped here. Others may have been stopped by the user.
+        var stopped: [pid_t] = []
+        var hasExpired = false
+    }
+    private let state: Mutex<WatchState>
+
+    /// The longest sleep, after which an extended or removed deadline is noticed.
+    private static let sleepMax: UInt64 = 1_000_000_000
+
+    /// - Throws: `SystemError` if no thread can be started.
+    init(until deadline: UInt64) throws(SystemError) {
+        state = Mutex(WatchState(deadline: deadline))
+        try Thread(named: "lease watchdog") { [self] in run() }.detach()
+    }
+
+    /// Whether the deadline has passed, and the processes are stopped.
+    var hasExpired: Bool { state.withLock { $0.hasExpired } }
+
+    /// Sets a new deadline. If it lies in the future, stopped processes continue.
+    func extend(to deadline: UInt64) {
+        state.withLock { state in
+            state.deadline = deadline
+            guard state.hasExpired, bootNanoseconds() < deadline else { return }
+            state.hasExpired = false
+            for process in state.stopped { kill(process, SIGCONT) }
+            state.stopped = []
+        }
+    }
+
+    /// Removes the deadline: the lock is released, or the processes are being ended.
+    func disarm() { extend(to: .max) }
+
+    private func run() {
+        while true {
+            let now = bootNanoseconds()
+            let deadline = state.withLock { state in
+                if now >= state.deadline && !state.hasExpired { Self.stopAll(&state) }
+                return state.hasExpired ? now + Self.sleepMax / 100 : state.deadline
+            }
+            Self.sleep(until: min(deadline, now + Self.sleepMax))
+        }
+    }
+
+    /// Repeats until no process is new, because one may start another before it is stopped.
+    private static func stopAll(_ state: inout WatchState) {
+        state.hasExpired = true
+        while true {
+            let new = (ProcessTree.descendants() ?? []).filter {
+                !state.stopped.contains($0) && !isStopped($0)
+            }
+            let stopped = new.filter { kill($0, SIGSTOP) == 0 }
+            if stopped.isEmpty { return }
+            state.stopped += stopped
+        }
+    }
+
+    /// Whether a process is stopped already: `17 (name) T …` in its status.
+    private static func isStopped(_ process: pid_t) -> Bool {
+        guard let status = try? fileContents("/proc/\(process)/stat"),
+            let name = status.lastIndex(of: UInt8(ascii: ")")), name + 2 < status.count
+        else { return true }
+        return status[name + 2] == UInt8(ascii: "T")
+    }
+
+    private static func sleep(until time: UInt64) {
+        var end = timespec()
+        end.tv_sec = Int(time / 1_000_000_000)
+        end.tv_nsec = Int(time % 1_000_000_000)
+        _ = clock_nanosleep(CLOCK_BOOTTIME, TIMER_ABSTIME, &end, nil)
+    }
+}

@@ -1,0 +1,82 @@
+// `rast list`: lists keys by prefix.
+internal import ArgumentParser
+internal import Client
+internal import Server
+
+struct ListCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "List keys and values, in byte order.",
+        discussion: """
+            Each line has a key, its revision and the first 60 characters of its value, separated by tabs. \
+            Control characters, backslashes and invalid UTF-8 are escaped as in C. Long lists are read in \
+            pages. Each page is consistent, but later pages may include later changes.
+
+            EXAMPLES:
+              rast list
+              rast list config/ --keys
+              rast list --limit 10 --output json | jq -r .key
+
+            EXIT STATUS: 0 done, 1 the node refuses, 2 usage, 3 no leader or unreachable.
+            """)
+
+    @Argument(help: ArgumentHelp("Only keys with this prefix.", valueName: "prefix"))
+    var prefix: String?
+    @Flag(help: "Print only the keys.")
+    var keys = false
+    @Option(help: ArgumentHelp("The maximum number of keys.", valueName: "count"))
+    var limit: Int?
+    @Option(help: "local: accept the state of any node, which may be stale.")
+    var consistency = ConsistencyOption.linearizable
+    @Option(help: "text: a line for each key; json: an object for each key.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    private static let pageMax = 1_000
+
+    func run() throws {
+        if let limit, limit < 1 { throw UsageError("--limit expects a positive number, not \(limit).") }
+        var client = try options.client()
+        // A cursor is valid only with the same parameters, so each page has the same limit.
+        var query: [UInt8] = []
+        if let prefix {
+            appendParameter("prefix", try argumentBytes(prefix, "PREFIX"), to: &query)
+        }
+        if let limit, limit < Self.pageMax { appendParameter("limit", Array("\(limit)".utf8), to: &query) }
+        if keys { appendParameter("keys", to: &query) }
+        if consistency == .local { appendParameter("consistency", Array("local".utf8), to: &query) }
+        var remaining = limit ?? .max
+        var cursor: [UInt8]?
+        repeat {
+            var request = ClientRequest(.get, path: "/kv")
+            request.query = query
+            request.sendsTimeout = true
+            if let cursor { appendParameter("cursor", cursor, to: &request.query) }
+            let response = try send(request, with: &client)
+            guard response.isSuccess else { throw refused(response) }
+            guard let page = JSONValue(response.body), let entries = page["entries"]?.elements else {
+                throw failed("\(response.endpoint): its response is not a list of keys.")
+            }
+            try show(entries.prefix(remaining), in: response.body)
+            remaining -= min(remaining, entries.count)
+            cursor = page["next"]?.bytes
+        } while cursor != nil && remaining > 0
+    }
+
+    private func show(_ entries: ArraySlice<JSONValue>, in text: [UInt8]) throws {
+        var lines: [UInt8] = []
+        for entry in entries {
+            if output == .json {
+                // JSON strings have no newlines, so these are whitespace between tokens.
+                lines += text[entry.range].map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
+            } else {
+                lines += printable(entry["key"]?.bytes ?? []).utf8
+                if !keys {
+                    lines += "\t\(entry["revision"]?.digits ?? "?")\t\(preview(of: entry))".utf8
+                }
+            }
+            lines.append(0x0A)
+        }
+        try writeOutput(lines)
+    }
+}

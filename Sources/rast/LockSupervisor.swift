@@ -1,0 +1,100 @@
+// The process that a user starts as `rast lock`: it runs the lock's holder as a child.
+//
+// SIGKILL gives a process no time to end its command. So there are two processes, and each ends the command
+// if the other one is killed:
+//
+//     rast lock (supervisor)  →  lock-holder  →  COMMAND and its descendants
+//
+// Without the supervisor, the holder ends the command, and keeps the lease alive until that has ended.
+// Without the holder, the supervisor inherits the command's processes, and ends them before the lease can
+// end. The holder has its own process group and name, so that killing a group or all programs named `rast`
+// leaves one.
+internal import CLinux
+internal import Glibc
+internal import Network
+internal import Server
+
+enum LockSupervisor {
+    /// Runs the same command line with `--parent`, passes signals on to it, and returns its exit status.
+    ///
+    /// - Parameters:
+    ///   - signals: those for this process.
+    ///   - graceNanoseconds: how long the command's processes get to end if the holder was killed.
+    /// - Returns: nil if the holder cannot be started, as without /proc.
+    static func run(_ signals: borrowing SignalInbox, graceNanoseconds: UInt64) -> Int32? {
+        // Adopt the command's processes if the holder ends before them.
+        _ = linux_become_subreaper()
+        let words = CommandLine.arguments.dropFirst(2)
+        guard
+            let holder = try? spawn(
+                "/proc/self/exe", ["lock-holder", "lock", "--parent", "\(getpid())"] + words, inGroup: 0)
+        else { return nil }
+        while true {
+            while let signal = signals.next() { if signal != SIGCHLD { kill(holder, signal) } }
+            if let end = reap(holder) {
+                // The low seven bits are the number of a signal.
+                if end & 0x7F == 0 { return end >> 8 & 0xFF }
+                endAll(graceNanoseconds)
+                printError("the process that held the lock was killed: the command was ended.")
+                return 3
+            }
+            var signal = pollfd(fd: signals.descriptor.raw, events: Int16(POLLIN), revents: 0)
+            poll(&signal, 1, -1)
+        }
+    }
+
+    /// Reaps all children that have ended. Returns the status from `waitpid` if the holder is among them.
+    private static func reap(_ holder: pid_t) -> Int32? {
+        var found: Int32?
+        var end: Int32 = 0
+        while true {
+            let child = waitpid(-1, &end, WNOHANG)
+            guard child > 0 else { return found }
+            if child == holder { found = end }
+        }
+    }
+
+    /// Ends all descendants: SIGTERM, then SIGKILL.
+    private static func endAll(_ graceNanoseconds: UInt64) {
+        let start = bootNanoseconds()
+        var signal = SIGTERM
+        while let processes = ProcessTree.descendants(), !processes.isEmpty {
+            for process in processes {
+                kill(process, signal)
+                // The watchdog may have stopped it.
+                kill(process, SIGCONT)
+            }
+            repeat {
+                usleep(10_000)
+                _ = reap(0)
+            } while signal == SIGTERM && bootNanoseconds() - start < graceNanoseconds
+                && ProcessTree.descendants()?.isEmpty == false
+            signal = SIGKILL
+            // A process that waits for a disk cannot be killed.
+            if bootNanoseconds() - start > graceNanoseconds + 10_000_000_000 { return }
+        }
+    }
+}
+
+/// The supervisor, as the holder sees it.
+struct ParentProcess {
+    let id: pid_t
+    /// The process group of the terminal's job, which the command belongs to.
+    let group: pid_t
+
+    /// Prepares this process to be the holder.
+    ///
+    /// - Throws: `StartFailure` if the supervisor has ended already.
+    init(_ id: pid_t) throws(StartFailure) {
+        linux_name_thread("lock-holder")
+        // A background process that writes to its terminal may be stopped otherwise.
+        _ = signal(SIGTTOU, SIG_IGN)
+        // Wakes the holder when the supervisor ends.
+        linux_set_parent_death_signal(SIGCHLD)
+        self.id = id
+        group = getpgid(id)
+        if hasEnded { throw StartFailure("The parent, process \(id), has ended.") }
+    }
+
+    var hasEnded: Bool { getppid() != id }
+}

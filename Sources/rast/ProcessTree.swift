@@ -1,0 +1,68 @@
+// A command with all its descendant processes.
+//
+// A process group would be simpler, but a command in the background group cannot read from the terminal. So
+// this process becomes a subreaper (PR_SET_CHILD_SUBREAPER): it adopts orphaned descendants, and finds all of
+// them by their parents.
+internal import CLinux
+internal import Glibc
+
+/// A running command and its descendants. A process has only one at a time.
+struct ProcessTree {
+    private let command: pid_t
+    /// The command's exit status once it has ended; 128 plus the signal number if a signal ended it.
+    private(set) var status: Int32?
+
+    /// Starts the command in a process group; nil for that of this process.
+    init(_ command: [String], inGroup group: pid_t?) throws(SpawnFailure) {
+        _ = linux_become_subreaper()
+        self.command = try spawn(command[0], command, inGroup: group)
+    }
+
+    /// All running processes, parents before their children. Without /proc, only the command itself is known.
+    var running: [pid_t] { Self.descendants() ?? (status == nil ? [command] : []) }
+
+    /// All running descendants of this process, parents before their children; nil without /proc.
+    static func descendants() -> [pid_t]? {
+        var processes: [linux_process] = []
+        var capacity = 1_024
+        while true {
+            processes = [linux_process](repeating: linux_process(), count: capacity)
+            let count = Int(linux_processes(&processes, Int32(capacity)))
+            if count < 0 { return nil }
+            if count <= capacity {
+                processes.removeLast(capacity - count)
+                break
+            }
+            // Twice as many, because new ones may start meanwhile.
+            capacity = count * 2
+        }
+        let children = Dictionary(grouping: processes, by: \.parent)
+        var found = (children[getpid()] ?? []).map(\.id)
+        var next = 0
+        while next < found.count {
+            found += (children[found[next]] ?? []).map(\.id)
+            next += 1
+        }
+        return found
+    }
+
+    /// Sends a signal to all processes. Returns whether any received it.
+    ///
+    /// Parents come first, because a shell would start its next command when the current one ends.
+    @discardableResult
+    func send(_ signal: Int32) -> Bool {
+        var isSent = false
+        for process in running where kill(process, signal) == 0 { isSent = true }
+        return isSent
+    }
+
+    /// Reaps the children that have ended.
+    mutating func reap() {
+        var end: Int32 = 0
+        while true {
+            let child = waitpid(-1, &end, WNOHANG)
+            guard child > 0 else { return }
+            if child == command { status = end & 0x7F == 0 ? end >> 8 & 0xFF : 128 + end & 0x7F }
+        }
+    }
+}

@@ -1,0 +1,148 @@
+// `rast restore`: creates the first node of a new cluster from a backup.
+internal import ArgumentParser
+internal import Consensus
+internal import Glibc
+internal import KeyValue
+internal import Server
+internal import Snapshot
+internal import Wire
+
+struct RestoreCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore",
+        abstract: "Create a new cluster from a backup.",
+        discussion: """
+            Verifies the whole backup before it writes anything, and reports the position of an error. DIR \
+            must be absent or empty. After an interruption no node starts there, and the same command \
+            starts over.
+
+            The new cluster has its own id. Its revision is higher than that of any earlier cluster with \
+            these data, also of an earlier restore, so that clients never mistake one state for another. \
+            With --bump, it is exactly that of the backup plus COUNT.
+
+            Restore the backup on one node only. Start the other nodes with empty directories and the same \
+            --peers: they copy all data from the first. Two restored nodes are two clusters, and can never \
+            join. The output lists the commands to run.
+
+            EXAMPLES:
+              rast restore backup.gz --data data/1
+              rast serve --id 1 --data data/1 --listen HOST1:8001 --peers 1=URL,2=URL,3=URL
+              rast serve --id 2 --data empty/2 --listen HOST2:8001 --peers 1=URL,2=URL,3=URL
+              ssh backups cat rast.gz | rast restore - --data data/1
+
+            EXIT STATUS: 0 done, 1 invalid backup or directory, 2 usage.
+            """)
+
+    @Argument(
+        help: ArgumentHelp("The backup, or - for standard input.", valueName: "file"), completion: .file())
+    var file: String
+    @Option(
+        help: ArgumentHelp("The new data directory.", valueName: "dir"), completion: .directory)
+    var data: String
+    @Option(help: ArgumentHelp("The id of the new node.", valueName: "id"))
+    var id = "1"
+    @Option(
+        help: ArgumentHelp(
+            """
+            How much to add to the backup's revision (default: a number that no other restore uses). It must \
+            exceed the number of writes since the backup.
+            """, valueName: "count"))
+    var bump: UInt64?
+    @Option(help: "text: a summary and the next commands; json: the summary as an object.")
+    var output = OutputFormat.text
+
+    func run() throws {
+        let node = try Server.NodeConfiguration.nodeID(id, for: "--id")
+        if file.isEmpty { throw UsageError("FILE expects a file name.") }
+        // Check --bump before the long read.
+        _ = try newRevision(after: .empty)
+        // Keeps the directory locked until the end.
+        let restoring = try RestoredDirectory(at: data)
+        let backup = try read()
+        let revision = try newRevision(after: backup.store.revision)
+        // Cluster time has the same upper limit as revisions, and must be able to advance.
+        guard backup.store.clusterTime.milliseconds <= maxSafeInteger / 2 else {
+            throw failed(
+                "\(file) has a cluster time of \(backup.store.clusterTime), too close to the limit for a "
+                    + "new cluster. Nothing was restored.")
+        }
+        let cluster = ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
+        var bar = ProgressBar("writing")
+        var done: UInt64 = 0
+        defer { bar.clear() }
+        try restoring.write(backup, cluster: cluster, node: node, revision: revision) { count in
+            done += UInt64(count)
+            bar.show(min(1, Double(done) / Double(backup.bytes)), bytes: done)
+        }
+        bar.clear()
+        let keys = backup.head.keys
+        if output == .json {
+            try writeLine(
+                "{\"cluster\":\"\(cluster)\",\"node\":\(node),\"keys\":\(keys),\"revision\":\(revision)}")
+        } else {
+            try writeLine(
+                "\(data): node \(node) of the new cluster \(cluster), "
+                    + "\(keyCount(keys)) at revision \(revision)"
+            )
+            try writeLine(RestoreInstructions(node: node, data: data).text)
+        }
+    }
+
+    /// The minimum number of revisions left for a new cluster: more than three years of 10,000 writes per
+    /// second.
+    private static let revisionsLeftMin: UInt64 = 1_000_000_000_000
+
+    /// The revision of the new cluster. It uses at most half of the remaining revisions, so that the cluster
+    /// can be written to, backed up and restored again.
+    private func newRevision(after backup: Revision) throws -> Revision {
+        let half = (Revision.largest.rawValue - backup.rawValue) / 2
+        guard half >= Self.revisionsLeftMin else {
+            throw failed(
+                "\(file) is at revision \(backup) of \(Revision.largest): too few are left for a new "
+                    + "cluster. Nothing was restored.")
+        }
+        if let bump, bump > half {
+            throw UsageError(
+                "--bump expects at most \(half), half of the remaining revisions, not \(bump).")
+        }
+        return Revision(backup.rawValue + (bump ?? Self.automaticBump(after: backup, most: half)))
+    }
+
+    private static func automaticBump(after backup: Revision, most: UInt64) -> UInt64 {
+        var time = timespec()
+        clock_gettime(CLOCK_REALTIME, &time)
+        return RestoredRevision.bump(
+            after: backup, most: most,
+            microseconds: UInt64(max(0, time.tv_sec)) * 1_000_000 + UInt64(time.tv_nsec) / 1_000,
+            random: .random(in: 0 ... .max))
+    }
+
+    /// Reads and verifies the backup.
+    private func read() throws -> SnapshotDecoder.Decoded {
+        let raw = file == "-" ? 0 : open(file, O_RDONLY | O_CLOEXEC)
+        guard raw >= 0 else { throw failed("\(file): \(String(cString: strerror(errno))).") }
+        defer { if raw > 0 { close(raw) } }
+        var status = stat()
+        let isSized = fstat(raw, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && status.st_size > 0
+        var bar = ProgressBar("reading")
+        defer { bar.clear() }
+        var decoder = BackupDecoder()
+        var chunk = [UInt8](repeating: 0, count: 1 << 20)
+        do throws(BackupError) {
+            while true {
+                let count = Glibc.read(raw, &chunk, chunk.count)
+                if count == 0 { return try decoder.finish() }
+                if count < 0 {
+                    if errno == EINTR { continue }
+                    break
+                }
+                try decoder.feed(chunk.span.extracting(0..<count))
+                bar.show(isSized ? Double(decoder.bytes) / Double(status.st_size) : nil, bytes: decoder.bytes)
+            }
+        } catch {
+            bar.clear()
+            throw failed("\(file) is not a complete backup: it is \(error). Nothing was restored.")
+        }
+        throw failed("\(file): \(String(cString: strerror(errno))).")
+    }
+}

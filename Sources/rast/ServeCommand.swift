@@ -1,0 +1,241 @@
+// `rast serve`: runs a node.
+internal import ArgumentParser
+internal import CLinux
+internal import Consensus
+internal import Glibc
+internal import KeyValue
+internal import Logging
+internal import Network
+internal import Server
+
+struct ServeCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "serve",
+        abstract: "Run one node.",
+        discussion: """
+            Without --peers, the node is a cluster of one. On SIGTERM it transfers leadership, serves \
+            requests for --drain-time, finishes the last ones for at most 5 s, and exits with 0. A further \
+            SIGTERM, at least 1 s later, skips the rest. On SIGHUP it reads the options again, and takes \
+            over those that can change while it runs.
+
+            Options can also be set in the environment (--election-timeout as RAST_ELECTION_TIMEOUT) and in \
+            --config FILE, a JSON object ({"election-timeout":"500ms"}). The command line overrides the \
+            environment, which overrides the file.
+
+            EXAMPLES:
+              rast serve --id 1 --listen 127.0.0.1:8001 --data data/1 \\
+                --peers 1=http://127.0.0.1:8001,2=http://127.0.0.1:8002,3=http://127.0.0.1:8003
+            """)
+
+    @Option(
+        help: """
+            The node's id, a positive integer. "hostname" takes the number that ends the host name, plus 1.
+            """)
+    var id = "1"
+    @Option(
+        help: ArgumentHelp(
+            "The listen address: all addresses of a name, or of this machine with \"*:8001\".",
+            valueName: "host:port"))
+    var listen = "127.0.0.1:8001"
+    @Option(
+        help: ArgumentHelp(
+            "The node's URL for clients. Without it: the node's URL in --peers, or else the listen address.",
+            valueName: "url"))
+    var advertise: String?
+    @Option(
+        help: ArgumentHelp(
+            "All members with their URLs, including this node: 1=http://…,2=http://…", valueName: "list"))
+    var peers: String?
+    @Option(help: ArgumentHelp("The data directory. It is created if it does not exist.", valueName: "dir"))
+    var data: String
+    @Option(help: ArgumentHelp("The interval between a leader's heartbeats.", valueName: "time"))
+    var heartbeat = Self.text(NodeConfiguration.Defaults.heartbeat)
+    @Option(
+        help: ArgumentHelp(
+            "A node campaigns after one to two times this time without a leader.", valueName: "time"))
+    var electionTimeout = Self.text(NodeConfiguration.Defaults.electionTimeout)
+    @Option(help: ArgumentHelp("The maximum size of a value.", valueName: "bytes"))
+    var maxValueSize = NodeConfiguration.Defaults.valueBytesMax
+    @Option(help: ArgumentHelp("The size of each log file.", valueName: "bytes"))
+    var segmentSize = NodeConfiguration.Defaults.segmentBytes
+    @Option(help: ArgumentHelp("Take a snapshot after this much new log.", valueName: "bytes"))
+    var snapshotBytes = NodeConfiguration.Defaults.snapshotBytes
+    @Option(help: ArgumentHelp("Take a snapshot after this many new entries.", valueName: "count"))
+    var snapshotEntries = NodeConfiguration.Defaults.snapshotEntries
+    @Option(
+        help: ArgumentHelp(
+            "How much log to retain after a snapshot, for followers that are slightly behind.",
+            valueName: "bytes"))
+    var logTail = NodeConfiguration.Defaults.logTailBytes
+    @Option(
+        help: ArgumentHelp(
+            "Free disk space to reserve for the next snapshot; at least 1.2 times the size of the last one.",
+            valueName: "bytes"))
+    var diskReserve = NodeConfiguration.Defaults.diskReserveBytes
+    @Option(
+        help: ArgumentHelp(
+            "The number of events to retain for watches. Must be equal on all nodes.", valueName: "count"))
+    var historyEvents = Store.Settings.standard.historyEvents
+    @Option(
+        help: ArgumentHelp(
+            "The size of the keys and values in retained events. Must be equal on all nodes.",
+            valueName: "bytes"))
+    var historyBytes = Store.Settings.standard.historyBytes
+    @Option(
+        help: ArgumentHelp(
+            "The memory limit for keys, leases and stored responses. Without it: what the machine allows.",
+            valueName: "bytes"))
+    var maxStoreBytes: Int?
+    @Option(help: ArgumentHelp("The maximum number of client connections.", valueName: "count"))
+    var maxConnections = NodeConfiguration.Defaults.connectionsMax
+    @Option(
+        help: ArgumentHelp(
+            "The memory limit for the request and response bodies of all connections.", valueName: "bytes"))
+    var maxConnectionMemory = NodeConfiguration.Defaults.connectionBytesMax
+    @Option(help: ArgumentHelp("The time limit for receiving a request.", valueName: "time"))
+    var headTime = Self.text(NodeConfiguration.Defaults.headTime)
+    @Option(help: ArgumentHelp("The time limit for an idle connection.", valueName: "time"))
+    var idleTime = Self.text(NodeConfiguration.Defaults.idleTime)
+    @Option(
+        help: ArgumentHelp(
+            "Origins of other web pages that may send requests, such as https://kv.example.com.",
+            valueName: "list"))
+    var allowOrigin: String?
+    @Option(
+        help: ArgumentHelp(
+            "Names to accept as Host. Without it: any. Addresses and localhost are always accepted.",
+            valueName: "list"))
+    var allowHost: String?
+    @Option(
+        help: ArgumentHelp(
+            "Whether a follower redirects clients to the leader (yes), or forwards their requests (no).",
+            valueName: "yes|no"))
+    var redirect = "yes"
+    @Option(help: ArgumentHelp("Log requests that take at least this long.", valueName: "time"))
+    var slowRequest = Self.text(NodeConfiguration.Defaults.slowRequest)
+    @Option(
+        help: ArgumentHelp(
+            "How long to serve requests after SIGTERM, while /readyz sends load balancers elsewhere.",
+            valueName: "time"))
+    var drainTime = Self.text(ProcessSettings().drainTime)
+    @Flag(help: "Allow peers on other machines, without authentication.")
+    var insecurePeers = false
+    @Option(
+        help: ArgumentHelp("The log level: trace, debug, info, notice, warning or error.", valueName: "level")
+    )
+    var logLevel = "info"
+    @Option(help: ArgumentHelp("The format of log lines: text or json.", valueName: "form"))
+    var logFormat = "text"
+    @Option(help: ArgumentHelp("A JSON file with options.", valueName: "file"))
+    var config: String?
+    @Option(help: .hidden)
+    var parent: Int32?
+
+    /// The interval as an option has it.
+    private static func text(_ interval: Interval) -> String {
+        let milliseconds = interval.milliseconds
+        return milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms"
+    }
+
+    func run() throws {
+        if let parent { try die(with: parent) }
+        let configuration = try checked()
+        guard let form = LogFormat(rawValue: logFormat) else {
+            throw UsageError("--log-format expects text or json, not \"\(logFormat)\".")
+        }
+        try serve(configuration, logFormat: form, reloadingFrom: Self.reread)
+    }
+
+    /// Reads the options of this process again: its command line, the environment and `--config FILE`.
+    @Sendable
+    private static func reread() throws(UsageError) -> Server.NodeConfiguration {
+        let arguments = try ServeOptions.completed(Array(CommandLine.arguments.dropFirst()))
+        let command: ServeCommand
+        do {
+            command = try ServeCommand.parse(Array(arguments.dropFirst()))
+        } catch {
+            throw UsageError(message(for: error))
+        }
+        return try command.checked()
+    }
+
+    private func checked() throws(UsageError) -> Server.NodeConfiguration {
+        // As in other programs, `:8001` means all addresses.
+        guard let address = HostPort(listen.hasPrefix(":") ? "*\(listen)" : listen) else {
+            throw UsageError("--listen expects HOST:PORT such as 127.0.0.1:8001, not \"\(listen)\".")
+        }
+        var url: BaseURL?
+        if let advertise { url = try BaseURL(advertise, for: "--advertise") }
+        var configuration = try Server.NodeConfiguration(
+            node: try Server.NodeConfiguration.nodeID(id == "hostname" ? try hostNumber() : id, for: "--id"),
+            listen: address, advertise: url,
+            peers: try peers.map(Server.NodeConfiguration.peers) ?? [], data: data)
+        configuration.heartbeat = try time(heartbeat, for: "--heartbeat")
+        configuration.electionTimeout = try time(electionTimeout, for: "--election-timeout")
+        configuration.headTime = try time(headTime, for: "--head-time")
+        configuration.idleTime = try time(idleTime, for: "--idle-time")
+        configuration.valueBytesMax = maxValueSize
+        configuration.segmentBytes = segmentSize
+        configuration.snapshotBytes = snapshotBytes
+        configuration.snapshotEntries = snapshotEntries
+        configuration.logTailBytes = logTail
+        configuration.diskReserveBytes = diskReserve
+        configuration.store.historyEvents = historyEvents
+        configuration.store.historyBytes = historyBytes
+        configuration.storeBytesMax = maxStoreBytes
+        configuration.connectionsMax = maxConnections
+        configuration.connectionBytesMax = maxConnectionMemory
+        configuration.allowedOrigins = list(allowOrigin)
+        configuration.allowedHosts = list(allowHost)
+        guard redirect == "yes" || redirect == "no" else {
+            throw UsageError("--redirect expects yes or no, not \"\(redirect)\".")
+        }
+        configuration.mayRedirect = redirect == "yes"
+        configuration.slowRequest = try time(slowRequest, for: "--slow-request")
+        configuration.isInsecurePeersAllowed = insecurePeers
+        guard let level = Logger.Level(rawValue: logLevel) else {
+            throw UsageError(
+                "--log-level expects trace, debug, info, notice, warning or error, not \"\(logLevel)\".")
+        }
+        configuration.process.logLevel = level
+        configuration.process.drainTime = try time(drainTime, for: "--drain-time", min: 0)
+        try configuration.check()
+        return configuration
+    }
+
+    /// The number at the end of the host name, plus 1: `rast-0` of a StatefulSet is node 1.
+    private func hostNumber() throws(UsageError) -> String {
+        var name = [CChar](repeating: 0, count: 256)
+        gethostname(&name, name.count - 1)
+        let text = name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
+        let digits = text.reversed().prefix { (0x30...0x39).contains($0) }.reversed()
+        guard let number = UInt64(String(decoding: digits, as: UTF8.self)), number < 1 << 53 else {
+            let host = String(decoding: text, as: UTF8.self)
+            throw UsageError("--id hostname expects a host name that ends in a number, not \"\(host)\".")
+        }
+        return "\(number + 1)"
+    }
+
+    /// Splits a comma-separated list. The user of each list rejects empty parts.
+    private func list(_ text: String?) -> [String] {
+        text?.split(separator: ",", omittingEmptySubsequences: false).map(String.init) ?? []
+    }
+
+    private func time(
+        _ text: String, for option: String, min nanosecondsMin: UInt64 = 1
+    ) throws(UsageError) -> Interval {
+        guard let time = interval(text), time.nanoseconds >= nanosecondsMin,
+            time.nanoseconds <= 3_600_000_000_000
+        else {
+            throw UsageError("\(option) expects a time such as 500ms or 2s, not \"\(text)\".")
+        }
+        return time
+    }
+
+    /// Makes the kernel kill this node when its parent ends. `rast dev` and tests use it.
+    private func die(with parent: Int32) throws {
+        linux_set_parent_death_signal(SIGKILL)
+        // The parent may have ended before the line above.
+        if getppid() != parent { throw StartFailure("The parent, process \(parent), has ended.") }
+    }
+}

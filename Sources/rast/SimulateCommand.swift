@@ -1,0 +1,249 @@
+// `rast simulate`: runs simulated clusters under injected faults, and checks their guarantees.
+internal import ArgumentParser
+internal import Glibc
+internal import Simulation
+internal import Synchronization
+
+struct SimulateCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "simulate",
+        abstract: "Test simulated clusters under faults.",
+        discussion: """
+            Runs a cluster in one thread, with the production code for members, logs and messages. A run \
+            takes 60 simulated seconds, with 20 client requests per second. Messages are lost, duplicated, \
+            delayed and corrupted. Disks fail and lose unsynced data. Nodes crash, pause and have wrong \
+            clocks. The seed determines everything. If a run violates a guarantee, the command prints the \
+            last events and how to repeat the run.
+
+            EXAMPLES:
+              rast simulate --seeds 1000                 run seeds 1 to 1000
+              rast simulate --seed 42 --nodes 3 --trace  print every event of one run
+              rast simulate --seed 42 --shrink           find a shorter run with the same failure
+              rast simulate --seeds 100 --fault syncFailed --fault powerLost
+            """)
+
+    @Option(help: "The first seed.")
+    var seed: UInt64 = 1
+
+    @Option(help: "The number of seeds to run.")
+    var seeds: UInt64 = 1
+
+    @Option(help: "The number of nodes, 1 to 9 (default: depends on the seed, mostly 3 or 5).")
+    var nodes: Int?
+
+    @Option(help: "The length of each run in simulated minutes.")
+    var minutes = 1.0
+
+    @Option(
+        help: ArgumentHelp(
+            "Inject only this kind of fault, or 'none'. Can be repeated. Kinds: \(Self.faults).",
+            valueName: "name"))
+    var fault: [String] = []
+
+    @Flag(help: "Find a shorter run with the same failure.")
+    var shrink = false
+
+    @Flag(help: "Stop at the first failure.")
+    var untilFailure = false
+
+    @Option(help: "Inject a bug, to test that the checks find it: \(Self.sabotages).")
+    var sabotage: String?
+
+    @Flag(help: "Print every event.")
+    var trace = false
+
+    @Flag(help: "Print the hash of each trace. It is equal in every process.")
+    var traceHash = false
+
+    private static let sabotages = Sabotage.allCases.map(\.rawValue).joined(separator: ", ")
+    private static let faults = Fault.injected.map { "\($0)" }.joined(separator: ", ")
+
+    func validate() throws {
+        if let nodes, !(1...9).contains(nodes) {
+            throw ValidationError("--nodes expects 1 to 9, not \(nodes)")
+        }
+        if let sabotage, Sabotage(rawValue: sabotage) == nil {
+            throw ValidationError("--sabotage expects one of \(Self.sabotages), not \(sabotage)")
+        }
+        for name in fault where name != "none" && Fault(named: name) == nil {
+            throw ValidationError("--fault expects 'none' or one of \(Self.faults), not \(name)")
+        }
+        guard minutes >= 0.01, minutes <= 1_440 else {
+            throw ValidationError("--minutes expects 0.01 to 1440, not \(minutes)")
+        }
+        if seeds == 0 || seed > UInt64.max - seeds { throw ValidationError("--seeds expects at least 1") }
+    }
+
+    func run() throws {
+        printSeedOnTrap()
+        let isTerminal = isatty(STDERR_FILENO) == 1
+        var summary = Summary()
+        for seed in seed..<seed + seeds {
+            let plan = plan(seed)
+            currentSeed.store(seed, ordering: .relaxed)
+            if isTerminal, !trace { say("\r\u{1B}[K\(summary.progress(of: seeds))") }
+            let report = SimulatedCluster(plan, onLine: trace ? { say($0 + "\n", on: STDOUT_FILENO) } : nil)
+                .run()
+            summary.add(report)
+            if traceHash { print("seed \(seed) nodes \(plan.nodes) trace \(hexadecimal(report.traceHash))") }
+            guard let violation = report.violation else { continue }
+            if isTerminal { say("\r\u{1B}[K") }
+            say(Self.failureReport(of: violation, in: report))
+            if shrink { shrink(report, isTerminal) }
+            if untilFailure { break }
+        }
+        if isTerminal { say("\r\u{1B}[K") }
+        print(summary.text)
+        if !summary.failed.isEmpty { throw ExitCode.failure }
+    }
+
+    private func plan(_ seed: UInt64) -> SimulationPlan {
+        var plan = SimulationPlan.mixed(seed: seed)
+        if let nodes { plan.nodes = nodes }
+        plan.milliseconds = UInt64((minutes * 60_000).rounded())
+        plan.sabotage = sabotage.flatMap { Sabotage(rawValue: $0) }
+        if !fault.isEmpty {
+            plan.faults = .none
+            for name in fault { if let fault = Fault(named: name) { plan.faults.insert(fault) } }
+        }
+        return plan
+    }
+
+    private static func failureReport(of violation: Violation, in report: SimulationReport) -> String {
+        """
+        seed \(report.plan.seed), \(report.plan.nodes) nodes, \
+        at \(violation.time / 1_000_000) ms: \(violation)
+        the last events:
+        \(report.lastLines.suffix(40).map { "  \($0)\n" }.joined())run it again: \(report.plan.command)
+
+        """
+    }
+
+    private func shrink(_ report: SimulationReport, _ isTerminal: Bool) {
+        let shorter = Shrinker.shortest(from: report) { plan, tried in
+            if isTerminal {
+                say("\r\u{1B}[K\(tried) tried; \(plan.milliseconds) ms, \(plan.faults.count) kinds of faults")
+            }
+        }
+        if isTerminal { say("\r\u{1B}[K") }
+        guard let shorter, let violation = shorter.violation else {
+            return say("no shorter run has the same failure\n")
+        }
+        say("shorter:\n" + Self.failureReport(of: violation, in: shorter))
+    }
+
+    private func hexadecimal(_ number: UInt64) -> String {
+        let digits = String(number, radix: 16)
+        return String(repeating: "0", count: 16 - digits.count) + digits
+    }
+}
+
+/// The totals of all runs.
+private struct Summary {
+    var runs = 0
+    var failed: [UInt64] = []
+    var milliseconds: UInt64 = 0
+    var events = 0
+    var committed = 0
+    var terms: UInt64 = 0
+    var calls = 0
+    var answered = 0
+    var workloadRequests = 0
+    var watchedEvents = 0
+    var searches = 0
+    var undecided = 0
+    var failovers: [UInt64] = []
+    var faults = Array(repeating: 0, count: Fault.allCases.count)
+    let start = ContinuousClock.now
+
+    mutating func add(_ report: SimulationReport) {
+        runs += 1
+        if report.violation != nil { failed.append(report.plan.seed) }
+        milliseconds += report.milliseconds
+        events += report.events
+        committed += report.committed
+        terms += report.terms
+        calls += report.calls
+        answered += report.answered
+        workloadRequests += report.workloadRequests
+        watchedEvents += report.watchedEvents
+        searches += report.searches
+        undecided += report.undecided
+        failovers += report.failovers
+        for index in faults.indices { faults[index] += report.faults[index] }
+    }
+
+    /// Simulated seconds per real second.
+    var speed: UInt64 {
+        let (seconds, attoseconds) = (ContinuousClock.now - start).components
+        let real = Double(seconds) + Double(attoseconds) / 1e18
+        return real > 0 ? UInt64(Double(milliseconds) / 1_000 / real) : 0
+    }
+
+    /// The progress line: `412 of 1000 seeds, 0 failed; 24720 simulated seconds, 1210 a second; 88012 faults`
+    func progress(of seeds: UInt64) -> String {
+        "\(runs) of \(seeds) seeds, \(failed.count) failed; \(milliseconds / 1_000) simulated seconds, "
+            + "\(speed) a second; \(faults.reduce(0, +)) faults"
+    }
+
+    var text: String {
+        var lines = [
+            "\(runs) runs, \(failed.count) failed; \(milliseconds / 1_000) simulated s, \(speed) a second",
+            "\(events) events, \(committed) entries committed in \(terms) terms",
+            "\(calls) requests, \(answered) with a definite result; \(workloadRequests) workload operations; "
+                + "\(watchedEvents) watch events",
+        ]
+        if undecided > 0 {
+            lines.append("\(undecided) of \(searches) linearizability searches were inconclusive")
+        }
+        if !failovers.isEmpty {
+            let sorted = failovers.sorted()
+            lines.append(
+                "\(sorted.count) leaders killed without other faults: the next write was acknowledged after "
+                    + "\(sorted[sorted.count / 2]) ms (median), \(sorted[sorted.count * 99 / 100]) ms (p99), "
+                    + "\(sorted[sorted.count - 1]) ms at most")
+        }
+        lines.append("faults:")
+        for fault in Fault.allCases { lines.append("  \(fault): \(faults[fault.rawValue])") }
+        if !failed.isEmpty { lines.append("failed seeds: \(failed.map { "\($0)" }.joined(separator: " "))") }
+        return lines.joined(separator: "\n")
+    }
+}
+
+/// Writes text without buffering, so that nothing is lost if a run traps.
+private func say(_ text: String, on descriptor: Int32 = STDERR_FILENO) { writeText(text, to: descriptor) }
+
+/// The seed of the current run, for ``printSeedOnTrap()``.
+private let currentSeed = Atomic<UInt64>(0)
+
+/// Prints the seed if a failed precondition ends the process, so that the run can be repeated. The handler
+/// uses only functions that are safe in a signal handler.
+private func printSeedOnTrap() {
+    for number in [SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGBUS] {
+        signal(number) { number in
+            withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 48) { line in
+                var index = 47
+                line[index] = 0x0A
+                var rest = currentSeed.load(ordering: .relaxed)
+                repeat {
+                    index -= 1
+                    line[index] = UInt8(0x30 + rest % 10)
+                    rest /= 10
+                } while rest > 0
+                for byte in StaticString("\ntrapped: --seed ").utf8Bytes.reversed() {
+                    index -= 1
+                    line[index] = byte
+                }
+                _ = write(STDERR_FILENO, line.baseAddress.map { $0 + index }, 48 - index)
+            }
+            signal(number, SIG_DFL)
+            raise(number)
+        }
+    }
+}
+
+extension StaticString {
+    fileprivate var utf8Bytes: UnsafeBufferPointer<UInt8> {
+        UnsafeBufferPointer(start: utf8Start, count: utf8CodeUnitCount)
+    }
+}

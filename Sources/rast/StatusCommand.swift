@@ -1,0 +1,145 @@
+// `rast status`: shows all members of the cluster, once or continuously.
+internal import ArgumentParser
+internal import Client
+internal import Glibc
+internal import Server
+
+struct StatusCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "status",
+        abstract: "Show all members of the cluster.",
+        discussion: """
+            Asks the endpoints, and all members that they list. One node that this client can reach is \
+            enough: it forwards the leader's report. Each node reports its own CONDITION. The leader reports \
+            HEALTHY, LAG (the entries that a member lacks) and RTT (in milliseconds); - means unknown.
+
+            On a terminal, or with COLUMNS set, the table fits its width: long URLs are shortened, then \
+            columns left out. Colours appear on a terminal only, and not if NO_COLOR is set. Programs should \
+            read --output json.
+
+            EXAMPLES:
+              rast status
+              rast status --watch --endpoints http://10.0.0.1:8001,http://10.0.0.2:8001
+              rast status --output json | jq -r 'select(.status) | .status.raft.appliedIndex'
+
+            EXIT STATUS: 0 done, 2 usage, 3 no leader or unreachable.
+            """)
+
+    private static let endpointDefault = ClientOptions.endpointDefault
+
+    @Flag(help: "Refresh every second until Ctrl-C.")
+    var watch = false
+    @Option(help: "text: a table; json: an object for each node.")
+    var output = OutputFormat.text
+    @Option(
+        help: ArgumentHelp(
+            "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(Self.endpointDefault)).",
+            valueName: "url,url"))
+    var endpoints: String?
+    @Option(help: ArgumentHelp("The time limit for each node.", valueName: "time"))
+    var timeout = "1s"
+
+    func run() throws {
+        let nodes = try ClientOptions.parseEndpoints(endpoints)
+        let time = try ClientOptions.nanoseconds(timeout)
+        guard watch else {
+            try once(ClusterView(of: nodes, timeoutNanoseconds: time), timeoutNanoseconds: time)
+            return
+        }
+        stopOnSignals()
+        // Remember all members, so that the view stays complete if an endpoint stops.
+        var known = nodes
+        var drawnLines = 0
+        while true {
+            let view = ClusterView(of: known, timeoutNanoseconds: time)
+            known = nodes + view.members.filter { !nodes.contains($0) }
+            if output == .json {
+                try writeOutput(lines(of: view))
+            } else {
+                drawnLines = try redraw(view, over: drawnLines)
+            }
+            sleep(1)
+        }
+    }
+
+    private func once(_ view: ClusterView, timeoutNanoseconds: UInt64) throws {
+        if output == .json {
+            try writeOutput(lines(of: view))
+        } else {
+            let table = StatusTable(view, isColoured: StatusTable.mayColour)
+            try writeOutput(Array(table.lines(width: outputWidth()).map { $0 + "\n" }.joined().utf8))
+        }
+        guard view.leaderID == nil else { return }
+        if view.rows.allSatisfy({ $0.status == nil }) {
+            printError("no member answers: start one, or name others with --endpoints or RAST_ENDPOINTS.")
+        } else {
+            let reason = view.reasonForNoLeader(timeoutNanoseconds: timeoutNanoseconds)
+            printError(
+                "no member leads: \(reason?.statement ?? "one may have been elected just now. Try again").")
+        }
+        throw ExitCode(3)
+    }
+
+    private func lines(of view: ClusterView) -> [UInt8] {
+        var lines: [UInt8] = []
+        for row in view.rows {
+            lines += "{".utf8
+            if let id = row.id { lines += "\"id\":\(id),".utf8 }
+            lines += "\"url\":".utf8 + jsonString(row.url)
+            if let document = row.document {
+                lines += ",\"status\":".utf8
+                lines += document.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
+            } else {
+                lines += ",\"error\":".utf8 + jsonString(row.errorText ?? "not asked")
+            }
+            lines += "}\n".utf8
+        }
+        return lines
+    }
+
+    /// Overwrites the previous table without flicker. Returns the number of lines drawn.
+    private func redraw(_ view: ClusterView, over drawnLines: Int) throws -> Int {
+        guard isatty(1) == 1 else {
+            let table = StatusTable(view, isColoured: false).lines(width: outputWidth())
+            try writeOutput(Array((table + [""]).map { $0 + "\n" }.joined().utf8))
+            return 0
+        }
+        let (columns, rows) = terminalSize()
+        let table = StatusTable(view, isColoured: StatusTable.mayColour).lines(width: columns)
+        let lines = (table + ["Ctrl-C exits."]).prefix(max(1, rows - 1))
+        // Hide the cursor, move it up, and clear the rest of each line and of the screen.
+        let start = "\u{1B}[?25l\r" + (drawnLines > 0 ? "\u{1B}[\(drawnLines)A" : "")
+        let body = lines.map { $0 + "\u{1B}[K\n" }.joined()
+        try writeOutput(Array("\(start)\(body)\u{1B}[J".utf8))
+        return lines.count
+    }
+}
+
+/// Makes Ctrl-C and SIGTERM show the cursor again and exit with 0.
+private func stopOnSignals() {
+    for number in [SIGINT, SIGTERM] {
+        signal(number) { _ in
+            // Only functions that are safe in a signal handler.
+            if isatty(1) == 1 {
+                let end: StaticString = "\r\u{1B}[K\u{1B}[?25h"
+                _ = write(1, end.utf8Start, end.utf8CodeUnitCount)
+            }
+            _exit(0)
+        }
+    }
+}
+
+/// The width for the output: that of the terminal, or else COLUMNS, which programs such as watch(1) set.
+/// Nil if there is none.
+private func outputWidth() -> Int? {
+    if isatty(1) == 1 { return terminalSize().columns }
+    let width = getenv("COLUMNS").flatMap { Int(String(cString: $0)) } ?? 0
+    return width > 0 ? width : nil
+}
+
+/// The size of the terminal; 80 by 24 if it is unknown.
+private func terminalSize() -> (columns: Int, rows: Int) {
+    var size = winsize()
+    guard ioctl(1, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0, size.ws_row > 0 else { return (80, 24) }
+    return (Int(size.ws_col), Int(size.ws_row))
+}

@@ -1,0 +1,59 @@
+// `rast txn`: runs a transaction from a file or standard input.
+internal import ArgumentParser
+internal import Client
+internal import Server
+
+struct TxnCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "txn",
+        abstract: "Run a transaction, and print its revision.",
+        discussion: """
+            FILE has the JSON for POST /txn: {"if":[...],"then":[...],"else":[...]}. If a condition is \
+            false, the operations in "else" run, and the exit status is 1. Errors name the line and the \
+            column in FILE.
+
+            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
+            If the response would exceed 64 KiB, it is sent without such a key, and not retried. "Outcome \
+            unknown" (exit status 3) means that no response arrived in time: the transaction may have been \
+            applied, or may still be.
+
+            EXAMPLES:
+              rast txn move.json
+              rast txn - --output json < move.json      with the values that were read
+
+            EXIT STATUS: 0 done, 1 a condition is false or the node refuses, 2 usage, 3 no leader, \
+            unreachable or outcome unknown.
+            """)
+
+    @Argument(help: ArgumentHelp("The transaction, or - for standard input.", valueName: "file"))
+    var file: String
+    @Option(help: "text: the revision; json: the node's response, with the values that were read.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        var request = ClientRequest(.post, path: "/txn")
+        request.sendsTimeout = true
+        request.headers = [ClientRequest.Header("Content-Type", Array("application/json".utf8))]
+        var client = try options.client()
+        let text = JSONFile(try fileContents(file), name: file == "-" ? "standard input" : file)
+        if let error = text.syntaxError { throw failed(error) }
+        request.body = text.text
+        var keyed = request
+        keyed.addIdempotencyKey()
+        var response = try send(keyed, with: &client)
+        // Nodes store responses by idempotency key, up to a size limit. Nothing was applied.
+        if response.problem?.code == "answer_too_large" { response = try send(request, with: &client) }
+        if response.status == 400 { throw failed(text.located(response.errorText)) }
+        guard response.isSuccess else { throw refused(response) }
+        let revision = try revision(of: response)
+        if output == .json {
+            try writeOutput(response.body)
+        } else {
+            try writeLine("\(revision)")
+        }
+        if JSONValue(response.body)?["succeeded"]?.boolean == false {
+            throw failed("a condition is false: the \"else\" operations were applied.")
+        }
+    }
+}

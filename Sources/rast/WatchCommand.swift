@@ -1,0 +1,127 @@
+// `rast watch`: prints changes of keys, and reconnects when a connection is lost.
+internal import ArgumentParser
+internal import Client
+internal import KeyValue
+internal import Server
+
+struct WatchCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "watch",
+        abstract: "Print changes of keys as they happen.",
+        discussion: """
+            Each line has an event's id, its kind (put, delete or expire), the key, and for a put the first \
+            60 characters of the value, separated by tabs. If a connection is lost, the watch resumes at \
+            another node. No event is lost or repeated. Ctrl-C exits.
+
+            With --initial, the current keys come first, as put events with the id 0. If the nodes turn out \
+            to be another cluster, such as a restored or a new one, a message on standard error says so, and \
+            the watch starts again: with --initial with the current keys, and a delete event for each key \
+            that has disappeared; otherwise with the first event that the cluster still has.
+
+            EXAMPLES:
+              rast watch config/
+              rast watch flags/ --initial               the current keys first, then changes
+              rast watch --key config/app --count 1     wait for one change
+              rast watch --since 41                     start with the changes after revision 41
+              rast watch --output json | jq -r .key
+
+            EXIT STATUS: 0 done (--count), 1 the events after --since or the last one are gone, 2 usage, \
+            3 unreachable.
+            """)
+
+    @Argument(help: ArgumentHelp("Only keys with this prefix (default: all keys).", valueName: "prefix"))
+    var prefix: String?
+    @Option(help: ArgumentHelp("Only this key.", valueName: "key"))
+    var key: String?
+    @Option(
+        help: ArgumentHelp(
+            "Start after this revision or event id (default: with new events).", valueName: "id"))
+    var since: String?
+    @Flag(help: "Print the current keys first.")
+    var initial = false
+    @Option(help: ArgumentHelp("Exit after this number of events.", valueName: "count"))
+    var count: Int?
+    @Option(help: "text: a line for each event; json: an object for each event.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        if prefix != nil && key != nil {
+            throw UsageError("PREFIX and --key exclude each other: give one of them.")
+        }
+        if let count, count < 1 { throw UsageError("--count expects a positive number, not \(count).") }
+        if let since, !isID(since) {
+            throw UsageError(
+                """
+                --since expects a revision (at most \(Revision.largest)) or an event's id, as 11 or 11.0, \
+                not "\(since)".
+                """)
+        }
+        if initial && since != nil {
+            throw UsageError("--initial and --since exclude each other: give one of them.")
+        }
+        var query: [UInt8] = []
+        if let key {
+            appendParameter("key", try keyBytes(key), to: &query)
+        } else {
+            appendParameter("prefix", try argumentBytes(prefix ?? "", "PREFIX"), to: &query)
+        }
+        var watch = ReconnectingWatch(
+            try ClientOptions.parseEndpoints(options.endpoints), query: query,
+            after: since.map { Array($0.utf8) },
+            timeoutNanoseconds: try ClientOptions.nanoseconds(options.timeout))
+        watch.sendsCurrentKeys = initial
+        watch.comparesClusters = true
+        watch.onRestart = { printError(Self.explanation(of: $0, initial: initial)) }
+        var left = count ?? .max
+        var errorText: (any Error)?
+        let refusal: ClientResponse?
+        do throws(ClientError) {
+            refusal = try watch.run { event in
+                do {
+                    try show(event)
+                } catch {
+                    errorText = error
+                    return false
+                }
+                left -= 1
+                return left > 0
+            }
+        } catch {
+            printError(error.description)
+            throw ExitCode(error.exitStatus)
+        }
+        if let errorText { throw errorText }
+        if let refusal { throw refused(refusal) }
+    }
+
+    private static func explanation(of restart: WatchRestart, initial: Bool) -> String {
+        let start = initial ? "the current keys" : "the first event that it still has"
+        return switch restart {
+        case .otherCluster:
+            "the nodes are another cluster than before, or a restored one: the watch starts again with "
+                + "\(start)."
+        case .eventsGone:
+            "the nodes no longer have the events after the last one: the watch starts again with \(start)."
+        }
+    }
+
+    /// Whether the text is a revision (`11`) or an event id (`11.0`: the event's index within a revision).
+    private func isID(_ text: String) -> Bool {
+        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+        guard parts.count <= 2, parts.allSatisfy({ $0.allSatisfy { $0.isASCII && $0.isNumber } }),
+            let revision = UInt64(parts[0]), revision <= Revision.largest.rawValue
+        else { return false }
+        return parts.count == 1 || UInt32(parts[1]).map { $0 < .max } == true
+    }
+
+    private func show(_ event: WatchEvent) throws {
+        if output == .json {
+            try writeOutput(event.text + [0x0A])
+            return
+        }
+        var line = "\(event.document["id"]?.string ?? "")\t\(event.kind)\t\(printable(event.key))"
+        if event.kind == "put" { line += "\t\(preview(of: event.document))" }
+        try writeLine(line)
+    }
+}

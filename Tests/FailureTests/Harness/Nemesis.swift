@@ -1,0 +1,122 @@
+// Chooses random faults, starts them, and ends them.
+import Foundation
+import Testing
+
+/// Injects random faults into a cluster.
+final class Nemesis {
+    let cluster: TestCluster
+    let clients: ContendingClients
+    var random: SplitMix64
+    let patterns: FaultPatterns
+    private let kinds: [NemesisFault]
+    var effects = ObservedEffects()
+    /// The log of this run: each fault, with the seconds since the beginning.
+    var events: [String] = []
+    private let begun = Clock.now
+
+    init(
+        _ cluster: TestCluster, _ clients: ContendingClients, seed: UInt64,
+        kinds: [NemesisFault] = NemesisFault.allCases
+    ) {
+        self.cluster = cluster
+        self.clients = clients
+        random = SplitMix64(state: seed)
+        patterns = FaultPatterns(ids: cluster.ids)
+        self.kinds = kinds.filter { $0.isPossible(on: cluster) }
+    }
+
+    /// Injects one fault after the other for `seconds`, and sometimes a process fault during a network fault.
+    ///
+    /// Each kind is used once before any is repeated.
+    func run(seconds: Double, progress: (Double) -> Void = { _ in }) throws {
+        let deadline = Clock.now + seconds
+        var left: [NemesisFault] = []
+        while Clock.now < deadline {
+            if left.isEmpty { left = kinds.shuffled(using: &random) }
+            let fault = left.removeFirst()
+            if fault.affectsNetwork {
+                try startNetworkFault(fault)
+                if random.next() % 3 == 0,
+                    let next = left.firstIndex(where: { !$0.affectsNetwork && !$0.needsRecovery })
+                {
+                    try process(left.remove(at: next))
+                } else {
+                    waitForRandomTime()
+                }
+                try endNetworkFault(fault)
+            } else {
+                try process(fault)
+            }
+            if random.next() % 4 > 0 || fault.needsRecovery {
+                let end = Clock.now
+                try #require(
+                    clients.waitFor(writes: 10, seconds: 40), "no more writes succeed after \(fault)")
+                effects.add(fault, "ten writes later, after s", Clock.now - end)
+            }
+            events.append(String(format: "%.1f s over", Clock.now - begun))
+            progress(Clock.now - begun)
+        }
+        try cluster.networkFaults?.set([:])
+        try cluster.start()
+        try cluster.ready(seconds: 60)
+    }
+
+    func note(_ fault: NemesisFault, _ what: String = "") {
+        effects.count(fault)
+        events.append(String(format: "%.1f s %@ %@", Clock.now - begun, fault.rawValue, what))
+    }
+
+    func draw(_ ids: [Int]) -> Int { ids[Int(random.next() % UInt64(ids.count))] }
+
+    /// The current leader; a random node if there is none.
+    func leader() -> Int { cluster.leader() ?? draw(cluster.ids) }
+
+    /// Waits for a random time, up to several election timeouts.
+    func waitForRandomTime() {
+        let longest: UInt64 = random.next() % 3 == 0 ? 4_000 : 1_200
+        usleep(UInt32(random.next() % longest) * 1_000)
+    }
+
+    private func process(_ fault: NemesisFault) throws {
+        let id = draw(cluster.ids)
+        switch fault {
+        case .killLeader: try kill([leader()], fault)
+        case .killAll: try kill(cluster.ids, fault)
+        case .restartLoop:
+            note(fault, "\(id)")
+            for _ in 0..<5 {
+                cluster.kill(id)
+                try cluster.start(id)
+                usleep(UInt32(random.next() % 400) * 1_000)
+            }
+        case .end:
+            note(fault, "\(id)")
+            cluster.signal(id, SIGTERM)
+            let code = cluster.waitForExit(id, seconds: 20)
+            // A node that has just started does not transfer leadership yet.
+            try #require(code == 0 || code == -SIGTERM, "node \(id) does not end on SIGTERM: \(code ?? -99)")
+            try cluster.start(id)
+        case .pause: pause([id], fault)
+        case .pauseLeader: pause([leader()], fault)
+        case .pauseMajority:
+            pause(Array(cluster.ids.shuffled(using: &random).prefix(cluster.ids.count / 2 + 1)), fault)
+        case .slowDisk, .failedSync, .fullDisk, .corruptLog, .corruptSnapshot, .divergeState, .loseData:
+            try disk(fault, id)
+        default: try kill([id], fault)
+        }
+    }
+
+    private func kill(_ ids: [Int], _ fault: NemesisFault) throws {
+        note(fault, ids.map { "\($0)" }.joined(separator: "+"))
+        cluster.kill(ids)
+        waitForRandomTime()
+        for id in ids { try cluster.start(id) }
+    }
+
+    private func pause(_ ids: [Int], _ fault: NemesisFault) {
+        note(fault, ids.map { "\($0)" }.joined(separator: "+"))
+        for id in ids { cluster.signal(id, SIGSTOP) }
+        waitForRandomTime()
+        for id in ids { cluster.signal(id, SIGCONT) }
+    }
+}

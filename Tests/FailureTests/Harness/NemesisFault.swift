@@ -1,0 +1,86 @@
+// The kinds of faults for real processes, and the effects that were observed.
+import Foundation
+
+/// A kind of fault. Each lasts for a while, and then ends. `scripts/nemesis --faults` takes the raw values.
+enum NemesisFault: String, CaseIterable {
+    // Processes.
+    case kill, killLeader, killAll, restartLoop, end, pause, pauseLeader, pauseMajority
+    // The network.
+    case isolate, isolateLeader, split, mute, deaf, chain, ring, slow, lossy, thin
+    // Disks and data.
+    case slowDisk, failedSync, fullDisk
+    case corruptLog = "damage"
+    case corruptSnapshot = "damageSnapshot"
+    case divergeState = "wrongState"
+    case loseData = "wipe"
+
+    var affectsNetwork: Bool {
+        switch self {
+        case .isolate, .isolateLeader, .split, .mute, .deaf, .chain, .ring, .slow, .lossy, .thin: true
+        default: false
+        }
+    }
+}
+
+extension NemesisFault {
+    /// Whether the node needs time to recover afterwards, so that no other fault may overlap.
+    var needsRecovery: Bool {
+        switch self {
+        case .slowDisk, .failedSync, .fullDisk, .corruptLog, .corruptSnapshot, .divergeState, .loseData: true
+        default: false
+        }
+    }
+
+    func isPossible(on cluster: TestCluster) -> Bool {
+        switch self {
+        case .slowDisk, .failedSync: TestCluster.canTrace
+        case .fullDisk: cluster.hasOwnDisks
+        case .ring: cluster.nodes.count > 3
+        default: !affectsNetwork || cluster.networkFaults != nil
+        }
+    }
+}
+
+/// The number of injections of each fault, and its observed effects. A fault without an observed effect may
+/// not have happened.
+struct ObservedEffects {
+    private struct Effect {
+        let what: String
+        var numbers: [Double]
+    }
+    private(set) var counts: [NemesisFault: Int] = [:]
+    private var effects: [NemesisFault: [Effect]] = [:]
+
+    mutating func count(_ fault: NemesisFault) { counts[fault, default: 0] += 1 }
+
+    /// Adds an observed effect. `number` is in seconds, or in the unit that `what` names.
+    mutating func add(_ fault: NemesisFault, _ what: String, _ number: Double) {
+        var known = effects[fault] ?? []
+        if let index = known.firstIndex(where: { $0.what == what }) {
+            known[index].numbers.append(number)
+        } else {
+            known.append(Effect(what: what, numbers: [number]))
+        }
+        effects[fault] = known
+    }
+
+    func count(of fault: NemesisFault, _ what: String) -> Int {
+        effects[fault]?.first { $0.what == what }?.numbers.count ?? 0
+    }
+
+    /// One line for each fault: its count, and the smallest and largest number of each effect.
+    var lines: [String] {
+        NemesisFault.allCases.compactMap { fault in
+            counts[fault].map { count in
+                let seen = (effects[fault] ?? []).map { effect in
+                    let range = [effect.numbers.min() ?? 0, effect.numbers.max() ?? 0].map {
+                        String(format: $0 == $0.rounded() || $0 >= 10 ? "%.0f" : "%.3f", $0)
+                    }
+                    return "\(effect.what) \(effect.numbers.count)× \(range[0])–\(range[1])"
+                }
+                return "  \(fault.rawValue) \(count)" + (seen.isEmpty ? "" : ": ")
+                    + seen.joined(separator: "; ")
+            }
+        }
+    }
+}

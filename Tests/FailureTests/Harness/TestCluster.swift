@@ -1,0 +1,265 @@
+// A cluster of real `rast serve` processes on loopback, for one test.
+import Foundation
+import Testing
+
+/// A cluster of processes, for use by one thread. Every request has a deadline.
+final class TestCluster {
+    struct Node {
+        let id: Int
+        let host: String
+        let port: UInt16
+        let data: String
+        let log: String
+        var process: ChildProcess?
+        var url: String { "http://\(host):\(port)" }
+    }
+    private(set) var nodes: [Node]
+    let folder: TemporaryFolder
+    private let client = CurlClient()
+    /// Clients that run beside the test. They are stopped when the test ends, also by a failure.
+    var loads: [any BackgroundClients] = []
+    /// Additional flags for every node.
+    var options: [String] = []
+    /// Flags for a snapshot every few hundred entries, with a short retained log.
+    static let frequentSnapshots = [
+        "--snapshot-entries", "400", "--segment-size", "1048576", "--log-tail", "65536",
+    ]
+    /// The network faults between the nodes, if the test uses any.
+    private(set) var networkFaults: (any NetworkFaults)?
+
+    /// The program under test, in the same build directory as the tests.
+    static let program = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
+        .deletingLastPathComponent().appendingPathComponent("rast").path
+
+    /// `hasNetworkFaults`: messages between the nodes can be dropped and delayed.
+    init(_ count: Int, hasNetworkFaults: Bool = false) throws {
+        try #require(access(Self.program, X_OK) == 0, "\(Self.program) is not there: swift build")
+        folder = try TemporaryFolder()
+        let path = folder.path
+        let hasRules = hasNetworkFaults && ProcessInfo.processInfo.environment["NEMESIS_NETWORK"] == "rules"
+        nodes = try Ports.free(count).enumerated().map { place, port in
+            let id = place + 1
+            let host = hasRules ? PacketRules.host(of: id) : "127.0.0.1"
+            return Node(id: id, host: host, port: port, data: "\(path)/\(id)", log: "\(path)/\(id).log")
+        }
+        let places = nodes.map { ($0.id, $0.host, $0.port) }
+        if hasRules {
+            networkFaults = try PacketRules(places)
+        } else if hasNetworkFaults {
+            networkFaults = try FaultProxy(places)
+        }
+    }
+
+    deinit {
+        for place in nodes.indices { nodes[place].process?.killNow() }
+        networkFaults?.end()
+        folder.remove()
+    }
+
+    var ids: [Int] { nodes.map(\.id) }
+    var urls: [String] { nodes.map(\.url) }
+    subscript(_ id: Int) -> Node { nodes[id - 1] }
+    func url(_ id: Int, _ path: String) -> String { self[id].url + path }
+
+    // Processes --------------------------------------------------------------------------------------------
+
+    func arguments(_ id: Int, data: String? = nil) -> [String] {
+        let peers = nodes.map { node in
+            let link = Link(from: id, to: node.id)
+            let url = node.id == id ? nil : networkFaults?.url(link, of: node.port, at: node.host)
+            return "\(node.id)=\(url ?? node.url)"
+        }.joined(separator: ",")
+        return [
+            "serve", "--id", "\(id)", "--listen", "\(self[id].host):\(self[id].port)", "--peers", peers,
+            "--data", data ?? self[id].data, "--parent", "\(getpid())",
+        ] + options
+    }
+
+    func start(_ id: Int, _ more: [String] = [], environment: [String] = []) throws {
+        try #require(nodes[id - 1].process == nil, "node \(id) is already running")
+        nodes[id - 1].process = try ChildProcess(
+            Self.program, arguments(id) + more, environment: environment, log: self[id].log)
+    }
+
+    /// Starts all nodes that are not running.
+    func start() throws { for node in nodes where node.process == nil { try start(node.id) } }
+
+    /// Starts all nodes with an election timeout longer than any expected stall.
+    ///
+    /// To avoid a first election of that length, node 1 first leads with the default timeout. It then
+    /// transfers leadership, and restarts with the longer timeout.
+    func start(electionTimeout: String) throws {
+        try start(1)
+        options += ["--election-timeout", electionTimeout]
+        try start()
+        try ready()
+        signal(1, SIGTERM)
+        try #require(waitForExit(1, seconds: 20) == 0, "node 1 does not end on SIGTERM")
+        try start(1)
+        try ready()
+    }
+
+    /// Starts node `id` through another program that replaces itself by the node, such as `strace -D`.
+    func start(_ id: Int, under program: String, _ arguments: [String], _ more: [String] = []) throws {
+        try #require(nodes[id - 1].process == nil, "node \(id) is already running")
+        nodes[id - 1].process = try ChildProcess(
+            program, arguments + [Self.program] + self.arguments(id) + more, log: self[id].log)
+    }
+
+    func signal(_ id: Int, _ signal: Int32) { nodes[id - 1].process?.send(signal) }
+
+    /// Kills a node. Unlike in a power loss, its writes stay in the page cache.
+    func kill(_ id: Int) {
+        nodes[id - 1].process?.killNow()
+        nodes[id - 1].process = nil
+    }
+
+    /// Kills several at once.
+    func kill(_ ids: [Int]) {
+        for id in ids { signal(id, SIGKILL) }
+        for id in ids { kill(id) }
+    }
+
+    /// Waits until a node ends, and returns its exit status or the negated signal.
+    func waitForExit(_ id: Int, seconds: Double = 10) -> Int32? {
+        guard let end = nodes[id - 1].process?.wait(seconds: seconds) else { return nil }
+        nodes[id - 1].process = nil
+        return end
+    }
+
+    // Requests ---------------------------------------------------------------------------------------------
+
+    func ask(_ call: HTTPCall) -> CallResult { client.perform(call) }
+    func follow(_ call: HTTPCall) -> CallResult { client.follow(call) }
+
+    /// Repeats a call until it has a definite response. Calls with an unknown outcome are repeated too.
+    func sendUntilDecided(_ call: HTTPCall, seconds: Double = 15) -> CallResult {
+        var answer = CallResult.notSent("")
+        _ = Clock.poll(seconds: seconds, every: 20_000) {
+            answer = follow(call)
+            return ![0, 503, 504].contains(answer.status)
+        }
+        return answer
+    }
+
+    /// Stores a value through node `id`, and repeats the write during elections.
+    func store(
+        _ id: Int, _ key: String, _ value: String = "1", _ place: SourceLocation = #_sourceLocation
+    ) throws {
+        let answer = sendUntilDecided(.put(url(id, "/kv/\(key)"), value))
+        try #require([200, 201].contains(answer.status), "\(key): \(answer)", sourceLocation: place)
+    }
+
+    func get(_ id: Int, _ path: String, milliseconds: Int = 3_000) -> HTTPResponse? {
+        var call = HTTPCall.get(url(id, path))
+        call.milliseconds = milliseconds
+        if case .response(let response) = ask(call) { return response }
+        return nil
+    }
+
+    /// A value from the node's `/status`: `status(1, "cluster", "term")`.
+    func status(_ id: Int, _ path: String...) -> Any? {
+        var value: Any? = get(id, "/status")?.object
+        for name in path { value = (value as? [String: Any])?[name] }
+        return value
+    }
+
+    /// The leader, by its own status and that of a majority.
+    func leader() -> Int? {
+        let running = nodes.filter { $0.process != nil }.map(\.id)
+        let named = running.compactMap { status($0, "cluster", "leader", "id") as? Int }
+        return running.first { id in
+            (status(id, "node", "role") as? String) == "leader" && named.count { $0 == id } * 2 > nodes.count
+        }
+    }
+
+    /// Waits for a leader other than `former`.
+    func newLeader(after former: Int? = nil, seconds: Double = 15) throws -> Int {
+        var found: Int?
+        _ = Clock.poll(seconds: seconds) {
+            found = leader()
+            return found != nil && found != former
+        }
+        return try #require(found, "no leader within \(seconds) s")
+    }
+
+    /// Whether the leader reports the node as a voter.
+    func isVoter(_ id: Int) -> Bool {
+        guard let leader = leader(), let members = status(leader, "members") as? [[String: Any]] else {
+            return false
+        }
+        return members.contains { $0["id"] as? Int == id && $0["role"] as? String == "voter" }
+    }
+
+    /// The node's condition, as in `/status`.
+    func condition(_ id: Int) -> String? { status(id, "node", "condition") as? String }
+
+    /// Whether the node reports its condition in `/status`, in `/metrics`, and under the right check in
+    /// `/readyz`.
+    func reportsCondition(_ id: Int, _ word: String, under check: String, seconds: Double = 10) -> Bool {
+        Clock.poll(seconds: seconds, every: 20_000) {
+            guard condition(id) == word, let metrics = get(id, "/metrics"),
+                let readiness = get(id, "/readyz?verbose")
+            else { return false }
+            return metrics.text.contains("rast_condition{condition=\"\(word)\"} 1")
+                && readiness.status == 503 && readiness.text.contains("{\"name\":\"\(check)\",\"ok\":false")
+        }
+    }
+
+    func isReady(_ id: Int) -> Bool { get(id, "/readyz")?.status == 200 }
+
+    /// Waits until the nodes `ids` are ready; all running nodes if nil.
+    func ready(_ ids: [Int]? = nil, seconds: Double = 20) throws {
+        for id in ids ?? nodes.filter({ $0.process != nil }).map(\.id) {
+            let isReady = Clock.poll(seconds: seconds) { self.isReady(id) }
+            try #require(
+                isReady, "node \(id) is not ready within \(seconds) s: \(get(id, "/readyz")?.text ?? "")")
+        }
+    }
+
+    /// The node's log output.
+    func log(_ id: Int) -> String { (try? String(contentsOfFile: self[id].log, encoding: .utf8)) ?? "" }
+
+    /// The node's log output after the first `bytes` bytes.
+    func log(_ id: Int, since bytes: Int) -> String {
+        String(decoding: log(id).utf8.dropFirst(bytes), as: UTF8.self)
+    }
+
+    /// Waits until the node's log contains a text.
+    func logs(_ id: Int, _ words: String, seconds: Double = 10) -> Bool {
+        Clock.poll(seconds: seconds, every: 50_000) { log(id).contains(words) }
+    }
+}
+
+/// A background client that runs until it is stopped.
+protocol BackgroundClients: AnyObject {
+    func end()
+}
+
+/// Runs a test with a cluster. If it fails, prints the last log lines of each node.
+///
+/// `electionTimeout`: for tests in which no election may happen; the default timeout if nil.
+func withCluster(
+    of count: Int = 3, isStarted: Bool = true, hasNetworkFaults: Bool = false, electionTimeout: String? = nil,
+    _ body: (TestCluster) throws -> Void
+) throws {
+    let cluster = try TestCluster(count, hasNetworkFaults: hasNetworkFaults)
+    defer { for load in cluster.loads { load.end() } }
+    do {
+        if let electionTimeout {
+            try cluster.start(electionTimeout: electionTimeout)
+        } else if isStarted {
+            try cluster.start()
+            try cluster.ready()
+        }
+        try body(cluster)
+    } catch {
+        for id in cluster.ids {
+            // Frequent messages about snapshots would hide everything else.
+            let lines = cluster.log(id).split(separator: "\n").filter { !$0.contains(LogMessage.snapshot) }
+                .suffix(60)
+            print("--- node \(id) ---\n" + lines.joined(separator: "\n"))
+        }
+        throw error
+    }
+}

@@ -1,0 +1,180 @@
+// The list of mutants: deliberate bugs in the product, for mutation tests of the simulator.
+
+/// A deliberate bug in the product. The simulator must detect each one.
+///
+/// `scripts/check-mutants` adds this file to a copy of the sources, and applies the patches in
+/// `Tests/Mutants` there. The product contains neither.
+public enum Mutant: String, CaseIterable, Sendable {
+    // Elections.
+
+    /// A node votes for each candidate of a term, not only for the first.
+    case voteTwice
+    /// A node sends its vote, and messages of a new term, before they are durable.
+    case voteWithoutPersisting
+    /// A node votes for a candidate whose log is behind its own (§5.4.1).
+    case voteForShorterLog
+    /// A candidate counts a repeated vote as another one.
+    case countVotesTwice
+    /// Half of an even number of voters is a majority.
+    case halfIsMajority
+    /// A corrupted node votes and campaigns (rule 12).
+    case corruptedNodeVotes
+    /// A corrupted node is healthy again after the first append that it takes (rule 12).
+    case healthyTooEarly
+    /// A node starts an election without a pre-vote (thesis §9.6).
+    case preVoteOff
+    /// A leader that hears no majority keeps leading (thesis §6.2).
+    case checkQuorumOff
+    /// A node grants votes and pre-votes although it hears a leader (thesis §4.2.3).
+    case stickinessOff
+    /// All nodes have the same election timeout (§5.2).
+    case timeoutsNotRandom
+    /// A candidate does not become a follower of the leader of its term.
+    case candidateIgnoresLeader
+
+    // Replication and commitment.
+
+    /// A leader commits entries that only its own disk has.
+    case commitWithoutMajority
+    /// A leader commits entries of older terms by counting replicas (§5.4.2).
+    case commitOlderTerm
+    /// A leader counts its own entries before they are durable (rule 14).
+    case countOwnBeforeSync
+    /// A follower acknowledges entries before they are durable (rule 14).
+    case acknowledgeBeforeSync
+    /// The late completion of an older write counts for the entries that replaced its own (rule 14).
+    case lateCompletionCounts
+    /// An append truncates the log although its entries match.
+    case truncateWithoutConflict
+    /// A heartbeat commits entries that no append of its term has verified (rule 16).
+    case heartbeatCommitsUnverified
+    /// An append commits entries after its last one.
+    case appendCommitsUnverified
+    /// A node accepts appends from leaders of older terms.
+    case acceptAppendOfOlderTerm
+    /// A leader keeps its knowledge of a peer's log after the peer has restarted (rule 2).
+    case keepMatchAcrossIncarnations
+    /// A leader ignores rejected appends, so the next index never moves back.
+    case rejectionIgnored
+    /// A leader ignores a peer whose incarnation is lower because its disk went back in time (rule 2).
+    case rollbackIgnored
+
+    // Reads.
+
+    /// A leader answers reads without a heartbeat round (rule 15).
+    case readWithoutRound
+    /// A leader answers reads before it has committed an entry of its own term (rule 15).
+    case readBeforeFirstEntry
+    /// A read joins a heartbeat round that was sent before the read arrived (rule 15).
+    case readJoinsOldRound
+    /// A leader accepts responses of a newer term as its own, and keeps serving reads.
+    case staleLeaderServes
+    /// A read is answered before its index is applied (rule 15).
+    case readBeforeApplied
+
+    // Replies, and applied entries.
+
+    /// A client gets the reply of any entry that is applied at the index of its write.
+    case answerWrongClient
+    /// A write is reported as not applied when its entry is truncated from this node's log (rule 18).
+    case truncationMeansNotApplied
+    /// A write is reported as not applied when its deadline passes (rule 18).
+    case timeoutMeansNotApplied
+    /// A leader proposes each put twice.
+    case proposeTwice
+    /// A node applies each entry twice.
+    case applyTwice
+    /// Some entries have no effect on any node.
+    case skipAtApply
+    /// Some entries have no effect on nodes that do not lead.
+    case divergeAtApply
+
+    // Leases, cluster time, idempotency keys, transactions and lists.
+
+    /// A new leader gives each lease only a quarter of its time (rule 22).
+    case leaseExpiresEarly
+    /// A lease expires at once if the previous one with its id ended in the same batch of applied entries.
+    case nextLeaseEndsWithLast
+    /// An expiry entry contains leases that another entry revokes, so it can end the next lease with the same
+    /// id (rule 22).
+    case expiryIgnoresRevocation
+    /// A lease is granted under the id of an existing one that has no keys.
+    case leaseGrantedTwice
+    /// A leader's cluster time runs twice as fast as its clock (rule 21).
+    case clusterTimeRunsFast
+    /// A snapshot lacks the replies that are stored for idempotency keys.
+    case snapshotLacksReplies
+    /// All nodes forget idempotency keys at once.
+    case idempotencyKeysIgnored
+    /// The second half of a transaction has no effect.
+    case transactionHalfApplied
+    /// The next page of a list can skip a key.
+    case cursorSkipsKey
+
+    // The first start, and nodes that lost their data.
+
+    /// A node that lost its data votes as if it were new (rule 1).
+    case votesAfterDataLoss
+    /// A node that lost its data votes as soon as it is readmitted, before it has caught up (rule 1).
+    case votesBeforeCatchingUp
+    /// A readmitted node does not join the term of the entry that readmits it (rule 1).
+    case readmittedInAnyTerm
+    /// A readmitted node acknowledges entries before its restored voting status is durable (rule 1).
+    case rejoinsBeforeSync
+    /// A node refuses a leader that only `--peers` names, and not its log (thesis §4.1).
+    case unknownLeaderRefused
+    /// The first start does not wait for all named nodes (rule 1).
+    case firstStartWithoutAllNodes
+    /// A node reports the cluster's id before the id is durable (rule 1).
+    case clusterIDBeforeSync
+    /// A restart keeps the previous incarnation number (rule 2).
+    case incarnationNotRaised
+
+    // The disk.
+
+    /// The checksum of an entry is not verified (rule 4).
+    case ignoreEntryChecksum
+    /// The checksum of a batch is not verified (rule 5).
+    case ignoreBatchChecksum
+    /// A restart forgets the vote of the current term.
+    case loseVoteAtRecovery
+    /// Recovery discards corrupted durable batches like an incomplete final write (rule 8).
+    case corruptionTakenForTornTail
+    /// Recovery treats a log without any files as an empty log.
+    case lostLogTakenForEmpty
+    /// Recovery skips some committed entries, but reports them as applied.
+    case replaySkipsEntries
+    /// A start does not rewrite the batches that are not recorded as durable (rule 10).
+    case noRewriteAtStart
+    /// Directories are never synced, so new names of files are not durable.
+    case noDirectorySync
+    /// Batches are never synced.
+    case noBatchSync
+    /// Votes are never synced.
+    case noVoteSync
+    /// Both copies of the vote are written to the same slot (rule 9).
+    case voteSlotNotAlternated
+    /// A failed disk operation counts as completed (rule 10).
+    case failedSyncIgnored
+    /// A batch header records a commit index that covers entries of pending writes.
+    case commitRecordedTooEarly
+    /// A snapshot lacks the effect of its last entry.
+    case snapshotLacksLastEntry
+    /// A node installs a snapshot that is older than its commit index.
+    case installOlderSnapshot
+    /// A snapshot gets its name before it is synced (rule 26).
+    case noSnapshotSync
+    /// The log is compacted before the snapshot that covers it is written (rule 26).
+    case compactBeforeSnapshot
+    /// A watch that moves to another node misses the events that the node has already applied.
+    case eventLostAtReconnect
+    /// A store that is loaded from a snapshot lacks its events, but claims to have them (rule 24).
+    case snapshotLacksEvents
+    /// A node whose state differs from a majority keeps serving (rule 25).
+    case divergedStateIgnored
+
+    /// The active mutant of this process. It is set before a run, and does not change during it.
+    nonisolated(unsafe) public static var active: Mutant?
+
+    public var isActive: Bool { unsafe Mutant.active == self }
+}

@@ -1,0 +1,32 @@
+// The wrong behaviour of the store's mutants.
+
+/// The active mutants of the store. The simulator sets them, because this module does not import Consensus.
+public enum StoreMutants {
+    nonisolated(unsafe) public static var cursorSkipsKey = false
+    nonisolated(unsafe) public static var idempotencyKeysIgnored = false
+    nonisolated(unsafe) public static var leaseGrantedTwice = false
+}
+
+extension Store {
+    /// For `Mutant.snapshotLacksReplies`.
+    public mutating func forgetReplies() { storedReplies = IdempotencyTable() }
+
+    /// For `Mutant.snapshotLacksEvents`.
+    public mutating func forgetEvents() { history.removeEvents() }
+
+    /// For `Mutant.transactionHalfApplied`: applies the first half of a transaction. Returns nil, without an
+    /// effect, if the command is not a transaction.
+    public mutating func applyHalf(_ command: Span<UInt8>, index: UInt64) -> Reply? {
+        guard let entry = try? CommandReader.read(command), case .transaction(var half) = entry.operation
+        else { return nil }
+        half.then.removeLast(half.then.count / 2)
+        appliedIndex = index
+        let answerBytesMax = IdempotencyKey.answerBytesMax
+        guard let idempotencyKey = entry.idempotencyKey else {
+            return apply(half, command, entry.at, answerBytesMax: answerBytesMax)
+        }
+        return apply(idempotencyKey, entry.at) {
+            $0.apply(half, command, entry.at, answerBytesMax: answerBytesMax)
+        }
+    }
+}

@@ -1,0 +1,222 @@
+// The store's memory limit: writes are refused before they are proposed, and deletes always succeed.
+import Consensus
+import KeyValue
+import Replica
+import Testing
+import Wire
+
+@Suite("The store's limit")
+struct MemoryTests {
+    private let value = String(repeating: "x", count: 10_000)
+
+    private func leader(_ storeBytesMax: Int) -> Member {
+        var member = Member(1, of: [1, 2, 3]) { $0.storeBytesMax = storeBytesMax }
+        member.elect()
+        member.acknowledge()
+        _ = member.takeEffects()
+        return member
+    }
+
+    private func isStoreFull(_ failure: RequestFailure?) -> Bool {
+        if case .storeFull = failure { true } else { false }
+    }
+
+    private func operatorEvents(_ effects: [Effect]) -> [OperatorEvent] {
+        effects.compactMap { if case .report(let operatorEvent) = $0 { operatorEvent } else { nil } }
+    }
+
+    /// Writes keys of 10,000 bytes until one is refused. Returns the number of accepted writes.
+    private func fill(_ member: inout Member, acknowledging: Bool = true) -> Int {
+        for key in 0..<1_000 {
+            member.put("k\(key)", value, ticket: 1)
+            if acknowledging { member.acknowledge() }
+            if isStoreFull(member.takeEffects().failure(of: 1)) { return key }
+        }
+        return 1_000
+    }
+
+    @Test("a leader accepts writes while the store has memory, and then refuses them before the proposal")
+    func refuses() {
+        var member = leader(200_000)
+        #expect(fill(&member) == 19)
+        let last = member.replica.raft.log.lastIndex
+        member.put("more", value, ticket: 2)
+        let failure = member.takeEffects().failure(of: 2)
+        #expect(failure == .storeFull(bytes: member.replica.store.memoryBytes, bytesMax: 200_000))
+        #expect(member.replica.raft.log.lastIndex == last && member.replica.store.memoryBytes <= 200_000)
+        #expect(member.replica.isStoreFull && member.replica.isReady)
+        member.put("little", "1", ticket: 3)
+        member.acknowledge()
+        #expect(member.takeEffects().answers(to: 3) == ["written"], "a write that fits is accepted")
+    }
+
+    @Test("proposed entries count before they are applied")
+    func proposed() {
+        var member = leader(200_000)
+        #expect((17...19).contains(fill(&member, acknowledging: false)))
+        #expect(member.replica.store.memoryBytes == 0, "nothing is applied yet")
+        member.acknowledge()
+        #expect((150_000...200_000).contains(member.replica.store.memoryBytes))
+    }
+
+    @Test("in a full store, deletes, reads, keepalives and expiry continue, and free memory")
+    func goesOn() {
+        // A single member needs no responses, so entries are applied in the iteration that proposes them.
+        var member = Member(1, of: [1]) { $0.storeBytesMax = 200_000 }
+        while member.replica.raft.role != .leader { member.advance(10) }
+        member.replica.grant(7, ttlMilliseconds: 1_000, for: Ticket(1), until: member.later(1_000))
+        member.endIteration()
+        _ = fill(&member, acknowledging: false)
+        let before = member.replica.store.memoryBytes
+        let until = member.later(60_000)
+        let key = Array("k1".utf8)
+        member.read(ticket: 2)
+        member.replica.delete(key: key.span, precondition: .none, for: Ticket(3), until: until)
+        member.replica.delete(KeyRange(prefix: Array("k2".utf8)), for: Ticket(4), until: until)
+        let step = Transaction.Step.delete(key: Array("k3".utf8))
+        member.replica.transact(Transaction(then: [step, .get(key: key)]), for: Ticket(5), until: until)
+        member.endIteration()
+        var effects = member.takeEffects()
+        #expect(effects.answers(to: 2) == ["readable"])
+        for ticket: UInt64 in 3...4 { #expect(effects.answers(to: ticket) == ["deleted"]) }
+        #expect(effects.answers(to: 5) == ["transacted"])
+        #expect(member.replica.store.memoryBytes < before - 30_000)
+        // An entry of the leader ends the lease.
+        #expect(member.replica.store.leaseCount == 1)
+        member.advance(1_100)
+        #expect(member.replica.store.leaseCount == 0)
+        member.put("new", value, ticket: 6)
+        member.advance(10)
+        effects = member.takeEffects()
+        #expect(effects.answers(to: 6) == ["written"])
+        #expect(!member.replica.isStoreFull && operatorEvents(effects).contains(.storeBelowLimit))
+    }
+
+    @Test("a full store refuses leases, and transactions that put keys")
+    func growth() {
+        var member = leader(50_000)
+        _ = fill(&member)
+        var key = 0
+        while !member.takeEffects().contains(where: { if case .failed = $0 { true } else { false } }) {
+            key += 1
+            member.put("s\(key)", "", ticket: 1)
+            member.acknowledge()
+        }
+        let until = member.later(1_000)
+        member.replica.grant(nil, ttlMilliseconds: 1_000, for: Ticket(2), until: until)
+        let put = Transaction.Step.put(key: [0x61], value: [], contentType: [])
+        member.replica.transact(Transaction(then: [put]), for: Ticket(3), until: until)
+        member.replica.transact(Transaction(otherwise: [put]), for: Ticket(4), until: until)
+        member.endIteration()
+        let effects = member.takeEffects()
+        for ticket: UInt64 in 2...4 { #expect(isStoreFull(effects.failure(of: ticket))) }
+    }
+
+    @Test("in a full store a value may be replaced by one that is no larger")
+    func replaced() {
+        var member = leader(200_000)
+        _ = fill(&member)
+        member.put("k1", String(value.dropLast(500)), ticket: 2)
+        member.put("k2", value + value, ticket: 3)
+        member.acknowledge()
+        let effects = member.takeEffects()
+        #expect(effects.answers(to: 2) == ["written"])
+        #expect(isStoreFull(effects.failure(of: 3)))
+    }
+
+    @Test("a repeated write with the same idempotency key gets its stored response, even in a full store")
+    func replayed() {
+        var member = leader(200_000)
+        let (key, type) = (Array("named".utf8), [UInt8]())
+        let bytes = Array(value.utf8)
+        func put(_ name: String, _ ticket: UInt64) -> [Effect] {
+            let idempotencyKey = IdempotencyKey(key: Array(name.utf8), request: .init(high: 1, low: 2))
+            member.replica.put(
+                key: key.span, value: bytes.span, contentType: type.span, precondition: .none,
+                idempotencyKey: idempotencyKey,
+                for: Ticket(ticket), until: member.later(1_000))
+            member.endIteration()
+            member.acknowledge()
+            return member.takeEffects()
+        }
+        #expect(put("A", 1).answers(to: 1) == ["written"])
+        _ = fill(&member)
+        #expect(put("A", 2).answers(to: 2) == ["replayed"])
+        #expect(isStoreFull(put("B", 3).failure(of: 3)))
+    }
+
+    @Test("a full store accepts deletes with idempotency keys until their responses take too much memory")
+    func named() {
+        var member = leader(200_000)
+        _ = fill(&member)
+        let read = Transaction(then: [.get(key: [0x61])])
+        var taken = 0
+        while taken < 1_000 {
+            let idempotencyKey = IdempotencyKey(key: Array("\(taken)".utf8), request: .init(high: 1, low: 2))
+            member.replica.transact(
+                read, idempotencyKey: idempotencyKey, for: Ticket(2), until: member.later(1_000))
+            member.endIteration()
+            if let failure = member.takeEffects().failure(of: 2) {
+                #expect(failure == .idempotencyFull)
+                break
+            }
+            taken += 1
+        }
+        // Each response may take 64 KiB, and all together 16 MiB.
+        #expect((200...256).contains(taken))
+        let key = Array("k1".utf8)
+        member.replica.delete(key: key.span, precondition: .none, for: Ticket(3), until: member.later(1_000))
+        member.acknowledge()
+        #expect(member.takeEffects().failure(of: 3) == nil, "without a key, no response is stored")
+    }
+
+    @Test("a follower applies all committed writes, and warns when it approaches its own limit")
+    func follower() {
+        var member = Member(2, of: [1, 2, 3]) { $0.storeBytesMax = 10_000 }
+        member.advance(10)
+        var warnings: [Int] = []
+        for index: UInt64 in 1...200 {
+            let one = lines(from: index, count: 1, term: 1)
+            let term: UInt64 = index == 1 ? 0 : 1
+            member.request(
+                by: 1, term: 1, append(after: index - 1, of: term, [(1, 1)], commit: index), lines: one)
+            member.advance(10)
+            for case .storeNearsLimit(let bytes, let bytesMax) in operatorEvents(member.takeEffects()) {
+                warnings.append(bytes * 100 / bytesMax)
+            }
+        }
+        #expect(member.replica.store.count == 200)
+        #expect(warnings.first.map { (80...82).contains($0) } == true, "\(warnings)")
+        #expect((4...8).contains(warnings.count) && warnings == warnings.sorted(), "\(warnings)")
+        #expect(member.replica.isStoreFull)
+    }
+
+    @Test("a node whose limit is below its store's size starts, serves, and refuses writes that add to it")
+    func lowered() {
+        var store = Store()
+        for index: UInt64 in 1...100 {
+            let key = Array("k\(index)".utf8)
+            var command: [UInt8] = []
+            Command.appendPut(
+                key: key.span, value: key.span, contentType: Span(), precondition: .none, at: .zero,
+                to: &command)
+            _ = store.apply(command.span, index: index)
+        }
+        let runs = [Message.Run(term: Term(1), count: 100)]
+        var member = Member(1, of: [1, 2, 3], runs: runs, store: store) { $0.storeBytesMax = 1_000 }
+        member.elect()
+        member.acknowledge()
+        #expect(
+            operatorEvents(member.takeEffects()).contains {
+                if case .storeNearsLimit = $0 { true } else { false }
+            }
+        )
+        member.put("new", "1", ticket: 1)
+        #expect(isStoreFull(member.takeEffects().failure(of: 1)))
+        let key = Array("k1".utf8)
+        member.replica.delete(key: key.span, precondition: .none, for: Ticket(2), until: member.later(1_000))
+        member.endIteration()
+        member.acknowledge()
+        #expect(member.takeEffects().answers(to: 2) == ["deleted"])
+    }
+}

@@ -1,0 +1,180 @@
+// Random commands of every kind, as in the log of a busy cluster. The same seed gives the same commands.
+import Consensus
+import KeyValue
+import Wire
+
+/// Generates commands from a seed.
+///
+/// A new kind of command, operation or lifetime does not compile until it is generated here, too: no `switch`
+/// over them has a `default:`.
+struct CommandGenerator: RandomNumberGenerator {
+    private var state: UInt64
+    private var time: UInt64 = 0
+    private let valueBytesMax: Int
+    /// Earlier writes with an idempotency key. Repeated, each gets the kept response.
+    private(set) var named: [[UInt8]] = []
+
+    /// - Parameters:
+    ///   - seed: the source of all random numbers.
+    ///   - valueBytesMax: the largest value.
+    init(seed: UInt64, valueBytesMax: Int) {
+        state = seed
+        self.valueBytesMax = valueBytesMax
+    }
+
+    /// SplitMix64.
+    mutating func next() -> UInt64 {
+        state &+= 0x9E37_79B9_7F4A_7C15
+        var value = state
+        value = (value ^ (value >> 30)) &* 0xBF58_476D_1CE4_E5B9
+        value = (value ^ (value >> 27)) &* 0x94D0_49BB_1331_11EB
+        return value ^ (value >> 31)
+    }
+
+    mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(bound)) }
+    private mutating func happens(_ percent: Int) -> Bool { below(100) < percent }
+    private mutating func one<Element>(of elements: [Element]) -> Element { elements[below(elements.count)] }
+
+    /// The next command for a store that has applied all before it.
+    mutating func command(for store: Store) -> [UInt8] {
+        // A client without a response repeats its write.
+        if !named.isEmpty, happens(4) { return one(of: Array(named.suffix(20))) }
+        // Rarely, so much time passes that kept responses expire.
+        time += happens(1) ? IdempotencyKey.storedMilliseconds : UInt64(below(400))
+        let at = ClusterTime(milliseconds: max(time, store.clusterTime.milliseconds))
+        // Half of the commands are puts, since others need keys to work on.
+        return command(happens(50) ? .put : one(of: Command.Kind.allCases), for: store, at: at)
+    }
+
+    private mutating func command(_ kind: Command.Kind, for store: Store, at: ClusterTime) -> [UInt8] {
+        var out: [UInt8] = []
+        let idempotencyKey = happens(20) ? name() : nil
+        switch kind {
+        case .none: Command.appendNone(at: at, to: &out)
+        case .members:
+            let voters = (1...UInt64(1 + below(5))).map { NodeID($0) }
+            MembershipCommand.append(
+                Membership(voters: voters), atMilliseconds: at.milliseconds, to: &out)
+        case .put:
+            let (key, value, type) = (key(), value(), contentType())
+            Command.appendPut(
+                key: key.span, value: value.span, contentType: type.span, precondition: precondition(store),
+                lifetime: lifetime(store), idempotencyKey: idempotencyKey, at: at, to: &out)
+        case .delete:
+            let key = key()
+            Command.appendDelete(
+                key: key.span, precondition: precondition(store), idempotencyKey: idempotencyKey, at: at,
+                to: &out)
+        case .deleteRange:
+            Command.appendDelete(
+                range: KeyRange(prefix: key()), idempotencyKey: idempotencyKey, at: at, to: &out)
+        case .transaction:
+            Command.append(transaction(store), idempotencyKey: idempotencyKey, at: at, to: &out)
+        case .grant:
+            Command.appendGrant(
+                happens(50) ? lease(store) : nil, ttlMilliseconds: UInt64(1_000 + below(60_000)),
+                idempotencyKey: idempotencyKey,
+                at: at, to: &out)
+        case .revoke: Command.appendRevoke(lease(store), idempotencyKey: idempotencyKey, at: at, to: &out)
+        case .expire:
+            Command.appendExpire((0..<below(3)).map { _ in lease(store) }, at: at, to: &out)
+        case .settings:
+            let limits = Store.Settings(historyEvents: 1 + below(300), historyBytes: 1 + below(200_000))
+            Command.append(limits, at: at, to: &out)
+        }
+        switch kind {
+        case .put, .delete, .deleteRange, .transaction, .grant, .revoke:
+            if idempotencyKey != nil { named.append(out) }
+        case .none, .members, .expire, .settings: break
+        }
+        return out
+    }
+
+    // Parts of commands ------------------------------------------------------------------------------------
+
+    private mutating func name() -> IdempotencyKey {
+        let key = Array("write \(below(100))".utf8)
+        return IdempotencyKey(
+            key: key, request: IdempotencyKey.Fingerprint(high: next(), low: UInt64(below(3))))
+    }
+
+    private mutating func key() -> [UInt8] {
+        Array((one(of: ["", "a/", "b/\"\n", "é"]) + "\(below(30))").utf8)
+    }
+
+    private mutating func value() -> [UInt8] {
+        let count = happens(10) ? below(valueBytesMax + 1) : below(20)
+        let isText = happens(70)
+        return (0..<count).map { _ in isText ? 0x20 + UInt8(below(0x5F)) : UInt8(below(256)) }
+    }
+
+    private mutating func contentType() -> [UInt8] {
+        Array(one(of: ["", "text/plain", "text/plain; a=\"b\""]).utf8)
+    }
+
+    /// A key, which mostly exists.
+    private mutating func lease(_ store: Store) -> UInt64 {
+        var ids: [UInt64] = []
+        store.forEachLease { lease in
+            ids.append(lease.id)
+            return true
+        }
+        return ids.isEmpty || happens(20) ? one(of: [1, 2, 3, Lease.idMax]) : one(of: ids)
+    }
+
+    private mutating func precondition(_ store: Store) -> Precondition {
+        let revision = Revision(store.revision.rawValue - min(store.revision.rawValue - 1, UInt64(below(9))))
+        let tags: [Precondition.Tags] = [
+            .absent, .absent, .absent, .absent, .absent, .any, .one(revision),
+            .list([revision, Revision(2)]),
+        ]
+        return Precondition(ifMatch: one(of: tags), ifNoneMatch: one(of: tags))
+    }
+
+    private mutating func lifetime(_ store: Store) -> Lifetime {
+        var lifetime = Lifetime.unbounded
+        for _ in 0..<below(5) {
+            // Each kind follows another one.
+            switch lifetime {
+            case .unbounded: lifetime = .lease(lease(store))
+            case .lease: lifetime = .ttl(milliseconds: UInt64(1_000 + below(20_000)))
+            case .ttl: lifetime = .unbounded
+            }
+        }
+        return lifetime
+    }
+
+    private mutating func transaction(_ store: Store) -> Transaction {
+        func steps(_ generator: inout Self) -> [Transaction.Step] {
+            var steps: [Transaction.Step] = []
+            for _ in 0..<generator.below(6) {
+                steps.append(generator.step(store))
+                // A transaction cannot write a key twice.
+                if Transaction.conflict(in: steps) != nil { steps.removeLast() }
+            }
+            return steps
+        }
+        return Transaction(
+            comparisons: (0..<below(3)).map { _ in comparison(store) }, then: steps(&self),
+            otherwise: steps(&self))
+    }
+
+    private mutating func step(_ store: Store) -> Transaction.Step {
+        switch one(of: Transaction.OperationPosition.Kind.allCases) {
+        case .put:
+            .put(key: key(), value: value(), contentType: contentType(), lifetime: lifetime(store))
+        case .get: .get(key: key())
+        case .list: .list(prefix: Array(key().prefix(2)), limit: 1 + below(5))
+        case .delete: .delete(key: key())
+        case .deleteAll: .deleteAll(prefix: key())
+        }
+    }
+
+    private mutating func comparison(_ store: Store) -> Comparison {
+        switch below(3) {
+        case 0: Comparison(key: key(), .exists(happens(70)))
+        case 1: Comparison(key: key(), .value([Comparison.Bound(.ge, [UInt8(below(0x40))])]))
+        default: Comparison(key: key(), .number(.version, [Comparison.Bound(.le, UInt64(below(5)))]))
+        }
+    }
+}

@@ -1,0 +1,146 @@
+// Long polls for lists: answered when a key of the range changes, or when the time is over (Interface §2).
+import Glibc
+import Network
+import Testing
+
+extension TestClient {
+    fileprivate func begin(_ target: String, _ fields: String = "") throws {
+        try send("GET \(target) HTTP/1.1\r\nHost: localhost\r\n\(fields)\r\n")
+    }
+
+    fileprivate func put(_ key: String, _ value: String = "x") throws {
+        let answer = try ask("PUT", "/kv/\(key)?redirect=no", Array(value.utf8))
+        if answer.status > 201 { throw TestError(description: "PUT: \(answer.status) \(answer.text)") }
+    }
+
+    fileprivate func delete(_ key: String) throws {
+        #expect(try ask("DELETE", "/kv/\(key)?redirect=no").status == 200)
+    }
+
+    /// Waits until so many long polls have reached this node.
+    fileprivate func untilWaiting(_ count: Int) throws {
+        try until { try ask("GET", "/status").text.contains("\"watchers\":\(count),") }
+    }
+}
+
+/// The revision of the store in a response.
+private func revision(_ answer: Response) -> String {
+    String(answer.head.split(separator: "Rast-Revision: ").last?.prefix { $0.isNumber } ?? "")
+}
+
+/// The keys of a page, in their order.
+private func keys(_ answer: Response) -> [String] {
+    answer.text.split(separator: "{\"key\":\"").dropFirst().map { String($0.prefix { $0 != "\"" }) }
+}
+
+@Suite("Long polls for lists")
+struct ListWaitTests {
+    @Test(
+        "a put and a delete in the range end a long poll, and changes of other keys do not",
+        arguments: [
+            ("prefix=jobs/", "jobs/1", "jobs"), ("prefix=jobs/&keys&limit=1", "jobs/9", "jobs0"),
+            ("start=jobs/2&end=jobs/5", "jobs/3", "jobs/5"),
+            ("prefix=jobs/&end=jobs/5&reverse", "jobs/3", "jobs/7"),
+            ("delimiter=/&start=jobs", "jobs/3", "a"),
+        ])
+    func changes(query: String, inside: String, outside: String) throws {
+        let node = try TestNode()
+        let writer = try TestClient(node.port)
+        for key in ["jobs/2", "jobs/4", "other"] { try writer.put(key) }
+        let caller = try TestClient(node.port)
+        var after = revision(try caller.ask("GET", "/kv?\(query)"))
+        for isPut in [true, false] {
+            try caller.begin("/kv?\(query)&wait=60s&after=\(after)")
+            try writer.untilWaiting(1)
+            try writer.put(outside)
+            try writer.delete(outside)
+            // Time enough for a wrong response to arrive.
+            usleep(150_000)
+            #expect(caller.statusSoFar() == nil)
+            if isPut { try writer.put(inside) } else { try writer.delete(inside) }
+            let answer = try caller.response()
+            #expect(answer.status == 200)
+            #expect(answer.text == (try writer.ask("GET", "/kv?\(query)")).text)
+            after = revision(answer)
+        }
+        try writer.untilWaiting(0)
+    }
+
+    @Test("an earlier change is answered at once, also a delete, and also if the history has lost it")
+    func already() throws {
+        let node = try TestNode(["--history-events", "5"])
+        let caller = try TestClient(node.port)
+        try caller.put("jobs/1")
+        try caller.put("jobs/2")
+        try caller.delete("jobs/1")
+        let start = monotonicNanoseconds()
+        #expect(keys(try caller.ask("GET", "/kv?prefix=jobs/&wait=60s&after=3")) == ["jobs/2"])
+        for number in 0..<10 { try caller.put("other/\(number)") }
+        #expect(keys(try caller.ask("GET", "/kv?prefix=jobs/&wait=60s&after=4")) == ["jobs/2"])
+        #expect(keys(try caller.ask("GET", "/kv?prefix=jobs/&wait=0")) == ["jobs/2"])
+        #expect(monotonicNanoseconds() - start < 40_000_000_000)
+    }
+
+    @Test("after its time, a long poll gets the list: a page, a stream, or 304")
+    func timeOver() throws {
+        let node = try TestNode()
+        let caller = try TestClient(node.port)
+        try caller.put("jobs/1")
+        let tag = try #require(try caller.ask("GET", "/kv?prefix=jobs/").field("ETag"))
+        let start = monotonicNanoseconds()
+        #expect(keys(try caller.ask("GET", "/kv?prefix=jobs/&wait=300ms&after=2")) == ["jobs/1"])
+        #expect(keys(try caller.ask("GET", "/kv?prefix=none/&wait=300ms")) == [])
+        let unchanged = try caller.ask(
+            "GET", "/kv?prefix=jobs/&wait=300ms&after=2", nil, "If-None-Match: \(tag)\r\n")
+        #expect(unchanged.status == 304 && unchanged.field("ETag") == tag)
+        try caller.begin("/kv?prefix=jobs/&wait=300ms&after=2", "Accept: application/x-ndjson\r\n")
+        #expect(try caller.streamed().text.hasPrefix("{\"key\":\"jobs/1\""))
+        #expect(monotonicNanoseconds() - start >= 1_190_000_000)
+        // The connection can be used again.
+        #expect(try caller.ask("GET", "/livez").text == "ok\n")
+    }
+
+    @Test("hundreds of clients wait for the same prefix or for ranges, and each gets every change")
+    func many() throws {
+        let node = try TestNode()
+        let writer = try TestClient(node.port)
+        // The history that a long poll has to look at.
+        for number in 0..<500 { try writer.put("other/\(number)") }
+        let queries = ["prefix=jobs/", "start=jobs/2&end=jobs/8", "start=jobs/4&end=jobs/6", "prefix="]
+        let callers = try (0..<400).map { _ in try TestClient(node.port) }
+        var after = "1"
+        for round in 0..<3 {
+            for (place, caller) in callers.enumerated() where round > 0 || place % 4 < 3 {
+                try caller.begin("/kv?\(queries[place % 4])&keys&limit=1&wait=60s&after=\(after)")
+            }
+            try writer.untilWaiting(round > 0 ? 400 : 300)
+            try writer.put("jobs/5", "\(round)")
+            for (place, caller) in callers.enumerated() where round > 0 || place % 4 < 3 {
+                let answer = try caller.response()
+                #expect(answer.status == 200)
+                if place % 4 < 3 { #expect(keys(answer) == ["jobs/5"]) }
+                if place == 0 { after = revision(answer) }
+            }
+        }
+        try writer.untilWaiting(0)
+    }
+
+    @Test("a follower redirects to the leader, or waits itself with redirect=no")
+    func followers() throws {
+        let cluster = try TestCluster()
+        let (leader, follower) = try cluster.leaderAndFollower()
+        let redirect = try TestClient(follower.port).ask("GET", "/kv?prefix=a&wait=20s&after=1")
+        #expect(redirect.status == 307)
+        #expect(redirect.has("Location: http://127.0.0.1:\(leader.port)/kv?prefix=a&wait=20s&after=1"))
+        let writer = try TestClient(leader.port)
+        for query in ["redirect=no", "redirect=no&after=1", "consistency=local"] {
+            let caller = try TestClient(follower.port)
+            let prefix = "k\(query.utf8.count)"
+            try caller.begin("/kv?prefix=\(prefix)&wait=60s&\(query)")
+            try TestClient(follower.port).untilWaiting(1)
+            #expect(caller.statusSoFar() == nil)
+            try writer.put("\(prefix)/new")
+            #expect(keys(try caller.response()) == ["\(prefix)/new"])
+        }
+    }
+}

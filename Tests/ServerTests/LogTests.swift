@@ -1,0 +1,71 @@
+// Log lines: their form, and the limit for repeated messages.
+import Logging
+import Server
+import Testing
+
+/// A filter. `#expect` cannot call mutating functions, so it is a class.
+private final class MessageFilter {
+    private var messages = RepeatedMessages()
+    var nextDue: UInt64? { messages.nextDue }
+    func admits(_ line: LogLine, at now: UInt64) -> Bool { messages.admits(line, at: now) }
+    func due(at now: UInt64) -> [LogLine] { messages.due(at: now) }
+}
+
+@Suite struct LogTests {
+    private static let minute = RepeatedMessages.interval
+
+    @Test("a line has its time in milliseconds, and stays one line")
+    func form() {
+        // 2026-02-28 23:59:59.007
+        let line = LogLine(.warning, "two\nlines", ["node": "1", "a": "x"], time: 1_772_323_199_007)
+        #expect(LogFormat.text.text(of: line) == "2026-02-28T23:59:59.007Z warning two\\nlines a=x node=1\n")
+        #expect(
+            LogFormat.json.text(of: line)
+                == #"{"time":"2026-02-28T23:59:59.007Z","level":"warning","message":"two\nlines","a":"x","#
+                + #""node":"1"}"# + "\n")
+    }
+
+    @Test("a repeated warning is written once a minute, with the number of those left out")
+    func repeated() {
+        let messages = MessageFilter()
+        #expect(messages.admits(LogLine(.warning, "a"), at: 0))
+        for second: UInt64 in 1...50 {
+            #expect(!messages.admits(LogLine(.warning, "a", time: second), at: second * 1_000_000_000))
+        }
+        #expect(messages.admits(LogLine(.warning, "b"), at: 9), "another message is not affected")
+        #expect(messages.nextDue == Self.minute && messages.due(at: Self.minute - 1).isEmpty)
+        let due = messages.due(at: Self.minute + 9)
+        #expect(due.map(\.message) == ["a"] && due.first?.time == 50)
+        #expect(due.first?.metadata["suppressed"] == "49")
+        // It was written just now, so the next one waits, too.
+        #expect(!messages.admits(LogLine(.warning, "a"), at: Self.minute + 10))
+        let last = messages.due(at: 2 * Self.minute + 9)
+        #expect(last.count == 1 && last.first?.metadata["suppressed"] == nil)
+        #expect(messages.due(at: 3 * Self.minute + 9).isEmpty && messages.nextDue == nil)
+        #expect(messages.admits(LogLine(.warning, "a"), at: 4 * Self.minute), "after a quiet minute")
+    }
+
+    @Test("messages of a kind are limited together, and the last one is the present state")
+    func kinds() {
+        let messages = MessageFilter()
+        let kind = LimitedMessages("node 2", countMax: 2)
+        let texts = ["gone", "back", "gone", "back", "gone"]
+        let written = texts.enumerated().filter { second, text in
+            messages.admits(LogLine(.notice, text, kind: kind), at: UInt64(second))
+        }
+        #expect(written.map(\.element) == ["gone", "back"])
+        #expect(messages.due(at: .max - 1).map(\.message) == ["gone"])
+        for number in 0..<9 {
+            #expect(messages.admits(LogLine(.info, "same"), at: UInt64(number)), "information is not limited")
+            #expect(messages.admits(LogLine(.error, "same", kind: .unlimited), at: UInt64(number)))
+        }
+    }
+
+    @Test("any number of different texts takes little memory, and does not fill the log")
+    func manyTexts() {
+        let messages = MessageFilter()
+        let written = (0..<10_000).count { messages.admits(LogLine(.warning, "text \($0)"), at: 0) }
+        #expect(written < 300)
+        #expect(messages.due(at: Self.minute).count == 1)
+    }
+}

@@ -1,0 +1,143 @@
+// The memory that a node may take, from kernel files as containers and services see them.
+import Consensus
+import Foundation
+import Network
+import Server
+import Testing
+
+/// A folder in the place of `/`. It is removed with its owner.
+private final class Root {
+    let path = NSTemporaryDirectory() + "rast-memory-\(UUID().uuidString)"
+
+    init(_ files: [String: String]) throws {
+        for (name, text) in files {
+            let file = URL(filePath: path + name)
+            let folder = file.deletingLastPathComponent()
+            try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+            try Data(text.utf8).write(to: file)
+        }
+    }
+
+    deinit { try? FileManager.default.removeItem(atPath: path) }
+
+    var limit: MemoryLimit? { .ofMemory(root: path) }
+}
+
+@Suite struct MemoryLimitTests {
+    private static let machine = "MemTotal:        1048576 kB\nMemFree:          10 kB\n"
+    private static let version2 = "30 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw\n"
+
+    private func bytes(_ files: [String: String]) throws -> UInt64? {
+        var files = files
+        files["/proc/meminfo"] = files["/proc/meminfo"] ?? Self.machine
+        return try Root(files).limit?.bytes
+    }
+
+    @Test("without cgroups, the machine's memory is the limit")
+    func machine() throws {
+        #expect(try bytes([:]) == 1 << 30)
+        #expect(try Root([:]).limit == nil, "where nothing is said, nothing is known")
+        let own = try #require(MemoryLimit.ofMemory())
+        #expect(own.bytes > 64 << 20 && own.description.contains("bytes, which is what "))
+    }
+
+    @Test("the lowest limit of a service's cgroup and those above it counts")
+    func service() throws {
+        var files = [
+            "/proc/self/cgroup": "0::/system.slice/rast.service\n",
+            "/proc/self/mountinfo": "29 1 8:1 / / rw - ext4 /dev/sda1 rw\n" + Self.version2,
+            "/sys/fs/cgroup/system.slice/rast.service/memory.max": "max\n",
+            "/sys/fs/cgroup/system.slice/memory.max": "max\n",
+        ]
+        #expect(try bytes(files) == 1 << 30)
+        files["/sys/fs/cgroup/system.slice/memory.max"] = "536870912\n"
+        #expect(try bytes(files) == 512 << 20)
+        files["/sys/fs/cgroup/system.slice/rast.service/memory.max"] = "268435456\n"
+        #expect(try bytes(files) == 256 << 20)
+        files["/sys/fs/cgroup/system.slice/rast.service/memory.high"] = "134217728\n"
+        #expect(try bytes(files) == 128 << 20)
+        files["/sys/fs/cgroup/other/memory.max"] = "1\n"
+        #expect(try bytes(files) == 128 << 20, "another one's limit is none of this process")
+        files["/proc/meminfo"] = "MemTotal: 1024 kB\n"
+        #expect(try bytes(files) == 1 << 20)
+    }
+
+    @Test("a container sees its own cgroup at the mount point, whatever its path is")
+    func container() throws {
+        for path in ["/", "/../../elsewhere", "/docker/abc"] {
+            let source = path == "/docker/abc" ? path : "/"
+            let mount = "30 23 0:26 \(source) /sys/fs/cgroup ro - cgroup2 cgroup rw\n"
+            let files = [
+                "/proc/self/cgroup": "0::\(path)\n", "/proc/self/mountinfo": mount,
+                "/sys/fs/cgroup/memory.max": "536870912",
+            ]
+            #expect(try bytes(files) == 512 << 20, "\(path)")
+        }
+    }
+
+    @Test("version 1 has a hierarchy of its own for memory, whose mount point may have spaces")
+    func version1() throws {
+        var files = [
+            "/proc/self/cgroup": "5:cpu,cpuacct:/\n4:memory:/docker/abc/inner\n0::/\n",
+            "/proc/self/mountinfo": """
+            35 32 0:32 / /sys/fs/cgroup/cpu rw - cgroup cgroup rw,cpu,cpuacct
+            36 32 0:33 /docker/abc /my\\040cgroups/memory rw master:9 - cgroup cgroup rw,memory
+            42 32 0:39 / /sys/fs/cgroup/unified rw - cgroup2 cgroup2 rw
+
+            """,
+            "/my cgroups/memory/memory.limit_in_bytes": "268435456\n",
+            "/my cgroups/memory/inner/memory.limit_in_bytes": "9223372036854771712\n",
+        ]
+        #expect(try bytes(files) == 256 << 20)
+        files["/my cgroups/memory/memory.limit_in_bytes"] = "9223372036854771712\n"
+        #expect(try bytes(files) == 1 << 30, "a number near 2^63 is none")
+    }
+
+    @Test("a store gets half of the remaining memory; with little memory, every part gets less")
+    func plan() throws {
+        let listen = HostPort(host: "127.0.0.1", port: 1)
+        let usual = try Server.NodeConfiguration(
+            node: NodeID(1), listen: listen, advertise: nil, peers: [], data: "")
+        var before = 0
+        for megabytes: UInt64 in [64, 128, 256, 512, 1_024, 4_096, 24_000, 1_000_000] {
+            let memory = Int(megabytes) << 20
+            let plan = MemoryPlan(memory: megabytes << 20, for: usual)
+            #expect(plan.storeBytes > 0 && plan.storeBytes >= before)
+            if megabytes >= 256 {
+                #expect(2 * plan.storeBytes + plan.connectionBytes + plan.logCacheBytes < memory)
+                #expect(plan.storeBytes > memory / 8, "\(megabytes) MiB: \(plan)")
+            }
+            before = plan.storeBytes
+        }
+        let large = MemoryPlan(memory: 64 << 30, for: usual)
+        #expect(large.connectionBytes == usual.connectionBytesMax)
+        for bytes: UInt64 in [0, 1, .max] {
+            #expect(MemoryPlan(memory: bytes, for: usual).storeBytes >= 1 << 20)
+        }
+        let one = try #require(MemoryPlan.storeBytes(ofEach: 1, for: usual))
+        let third = try #require(MemoryPlan.storeBytes(ofEach: 3, for: usual))
+        #expect(third < one && third > 0)
+    }
+
+    @Test("unreadable limits are ignored")
+    func garbage() throws {
+        let texts = [
+            "", "\n", " ", "-", ":", "::", "0::", "0::\n", "\u{0}", "- - - - - - - - - -", "\\", "\\0",
+            "\\777",
+            "max max", "-1", "1e9", "99999999999999999999999", "MemTotal:", "MemTotal: x kB",
+            "MemTotal: 18446744073709551615 kB", String(repeating: "/", count: 100_000),
+            "30 23 0:26 / \\057 rw - cgroup2 cgroup2 rw", "1 2 3 4 5 6 - cgroup2 x", "0::relative",
+        ]
+        for text in texts {
+            for path in ["/proc/self/cgroup", "/proc/self/mountinfo", "/sys/fs/cgroup/memory.max"] {
+                var files = [
+                    "/proc/self/cgroup": "0::/\n", "/proc/self/mountinfo": Self.version2,
+                    "/sys/fs/cgroup/memory.max": "max\n",
+                ]
+                files[path] = text
+                #expect(try bytes(files) == 1 << 30, "\(path): \(text.prefix(40))")
+            }
+            #expect(try bytes(["/proc/meminfo": text]) == nil, "\(text.prefix(40))")
+        }
+    }
+}

@@ -1,0 +1,63 @@
+// The package's modules in the documentation, and the dependencies in manifests.
+import Foundation
+
+/// A Swift module and its permitted imports: a row of the table in `docs/internals/architecture.md`.
+struct Module: Equatable {
+    let name: String
+    /// The module uses no clock, input, output or randomness of its own, and no order of a hash table.
+    let isDeterministic: Bool
+    /// Modules and libraries that are declared in the manifest.
+    let dependencies: Set<String>
+    /// Modules that come with Swift and need no declaration.
+    let systemModules: Set<String>
+
+    /// Reads the module table, without C modules.
+    static func all(in page: Page) -> [Module] {
+        page.table(below: "Modules").compactMap { row in
+            guard row.count > 2, row[1] != "C" else { return nil }
+            let (name, isDeterministic) = (row[0], row[1] == "deterministic")
+            return Module(
+                name: name, isDeterministic: isDeterministic,
+                dependencies: Set(row[2].components(separatedBy: ", ").filter { !$0.isEmpty }),
+                systemModules: isDeterministic ? [] : shellModules.union(moreModules[name] ?? []))
+        }
+    }
+
+    private static let shellModules: Set = ["Glibc", "Musl", "Synchronization"]
+    private static let moreModules: [String: Set<String>] = ["rast": ["FoundationEssentials"]]
+}
+
+/// The dependencies of each target in a manifest, by name.
+///
+/// In each call that declares a target, the first string is its name. The others are dependencies, except for
+/// package names of products.
+func manifestDependencies(in manifest: [Token]) -> [String: Set<String>] {
+    var declared: [String: Set<String>] = [:]
+    for (start, token) in manifest.enumerated() {
+        guard ["target", "executableTarget"].contains(token.text), token.kind == .word,
+            start + 1 < manifest.count, manifest[start + 1].text == "("
+        else { continue }
+        let call = manifest[start..<closing(of: start + 1, in: manifest)]
+        let strings = call.indices.filter { index in
+            manifest[index].kind == .string
+                && !(manifest[index - 1].text == ":" && manifest[index - 2].text == "package")
+        }
+        guard let name = strings.first else { continue }
+        declared[manifest[name].text] = Set(strings.dropFirst().map { manifest[$0].text })
+    }
+    return declared
+}
+
+/// The index after the bracket that closes the one at `open`.
+func closing(of open: Int, in tokens: [Token]) -> Int {
+    var depth = 0
+    for index in open..<tokens.count where tokens[index].kind == .symbol {
+        switch tokens[index].text {
+        case "(", "[", "{": depth += 1
+        case ")", "]", "}": depth -= 1
+        default: continue
+        }
+        if depth == 0 { return index + 1 }
+    }
+    return tokens.count
+}

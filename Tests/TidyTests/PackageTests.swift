@@ -1,0 +1,148 @@
+// Applies the rules to the package's sources and manifests.
+import Testing
+
+/// The package's files. Scanning them takes seconds, so all tests share one result.
+struct PackageFiles {
+    let modules: [Module]
+    let sources: [SourceFile]
+    let tests: [SourceFile]
+    let declared: [String: Set<String>]
+
+    static let shared = Result { try PackageFiles() }
+
+    private init() throws {
+        let path = "docs/internals/architecture.md"
+        modules = Module.all(in: Page(path: path, text: try Checkout.text(path)))
+        sources = try Checkout.swiftFiles(below: "Sources")
+        tests = try ["Tests", "Fuzz/Targets", "Fuzz/Driver"].flatMap(Checkout.swiftFiles)
+        declared = manifestDependencies(in: tokens(of: try Checkout.text("Package.swift")))
+    }
+}
+
+@Suite("Package")
+struct PackageTests {
+    let modules: [Module]
+    let sources: [SourceFile]
+    let tests: [SourceFile]
+    let declared: [String: Set<String>]
+
+    init() throws {
+        let files = try PackageFiles.shared.get()
+        (modules, sources, tests, declared) = (files.modules, files.sources, files.tests, files.declared)
+    }
+
+    private func files(of module: Module) -> [SourceFile] { sources.filter { $0.target == module.name } }
+
+    private func expectNone(_ findings: [Finding], _ place: SourceLocation = #_sourceLocation) {
+        for finding in findings { Issue.record("\(finding)", sourceLocation: place) }
+    }
+
+    @Test("the files and the manifest are found")
+    func somethingIsRead() {
+        #expect(sources.contains { $0.path == "Sources/Consensus/Names.swift" })
+        #expect(tests.contains { $0.path == "Tests/TidyTests/PackageTests.swift" })
+        #expect(declared["Wire"]?.contains("CZlib") == true)
+        #expect(declared["rast"]?.contains("ArgumentParser") == true)
+    }
+
+    @Test("the module table in the documentation has a row for each folder of Swift files in Sources")
+    func moduleTable() {
+        #expect(modules.map(\.name).sorted() == Set(sources.map(\.target)).sorted())
+    }
+
+    @Test("modules import only their dependencies, and deterministic ones no system modules")
+    func imports() {
+        for module in modules { expectNone(files(of: module).flatMap { Rules.imports($0, of: module) }) }
+    }
+
+    @Test("the manifest, the module table and the imports name the same dependencies")
+    func manifest() {
+        expectNone(Rules.dependencies(declared, of: modules))
+        for module in modules {
+            expectNone(Rules.agreement(module, declared: declared, files: files(of: module)))
+        }
+    }
+
+    @Test("the fuzzing package declares the same dependencies")
+    func fuzzing() throws {
+        let fuzzed = manifestDependencies(in: tokens(of: try Checkout.text("Fuzz/Package.swift")))
+        #expect(fuzzed["Replica"] != nil && fuzzed["Snapshot"] != nil)
+        for module in modules {
+            if let named = fuzzed[module.name] { #expect(named == declared[module.name], "\(module.name)") }
+        }
+    }
+
+    @Test("the image's build context contains every folder of the manifest")
+    func image() throws {
+        let manifest = tokens(of: try Checkout.text("Package.swift"))
+        let named = manifest.indices.dropFirst(2).filter { place in
+            manifest[place].kind == .string && manifest[place - 1].text == ":"
+                && manifest[place - 2].text == "path"
+        }
+        #expect(named.count > 3)
+        let folders = Set(["Sources"] + named.compactMap { manifest[$0].text.split(separator: "/").first })
+        let lines = try Checkout.text(".dockerignore").split(separator: "\n")
+        for folder in folders.sorted() { #expect(lines.contains("!\(folder)"), "\(folder)") }
+    }
+
+    @Test("deterministic modules use no clock, randomness, threads or terminal")
+    func purity() {
+        for module in modules where module.isDeterministic {
+            expectNone(files(of: module).flatMap(Rules.impurities))
+        }
+    }
+
+    @Test("deterministic modules do not iterate over hash tables")
+    func order() {
+        for module in modules where module.isDeterministic { expectNone(Rules.hashOrder(files(of: module))) }
+    }
+
+    @Test("switches of the state machines have no default case")
+    func exhaustiveSwitches() {
+        let machines: Set = ["Consensus", "Replica", "Journal"]
+        expectNone(sources.filter { machines.contains($0.target) }.flatMap(Rules.defaults))
+    }
+
+    @Test("the first line of a file states its responsibility")
+    func firstLines() { expectNone((sources + tests).flatMap(Rules.firstLine)) }
+
+    @Test("lines have at most 110 columns")
+    func lineWidths() { expectNone((sources + tests).flatMap(Rules.lineWidth)) }
+
+    @Test("files have at most 400 lines, functions at most 60")
+    func sizes() {
+        expectNone(sources.flatMap(Rules.fileLength))
+        expectNone(sources.flatMap(Rules.functionLength))
+    }
+
+    @Test("folders and types have meaningful names")
+    func names() {
+        expectNone(Rules.folderNames(["Sources", "Tests", "Benchmarks"].flatMap(Checkout.paths)))
+        expectNone(sources.flatMap(Rules.typeNames))
+    }
+
+    @Test("a type name has one meaning in all modules")
+    func duplicateTypeNames() { Allowance.duplicateTypeNames.expect(Rules.duplicateTypeNames(sources)) }
+
+    @Test("sentences in comments and pages have clear subjects and common terms")
+    func wording() throws {
+        let pages = try Checkout.pages()
+        let texts = (sources + tests).map { ($0.path, $0.comments) } + pages.map { ($0.path, $0.textLines) }
+        let sentences = texts.map { path, lines in (path: path, sentences: Sentence.all(in: lines)) }
+        #expect(sentences.reduce(0) { $0 + $1.sentences.count } > 5_000)
+        Allowance.unclearSubjects.expect(
+            sentences.flatMap { Rules.unclearSubjects($0.sentences, in: $0.path) })
+        Allowance.uncommonTerms.expect(sentences.flatMap { Rules.uncommonTerms($0.sentences, in: $0.path) })
+    }
+
+    @Test("the sources contain no notes of open work")
+    func finished() { expectNone(sources.flatMap(Rules.notesToSelf)) }
+
+    @Test("there are no forced tries or casts, no empty catch blocks, and no @testable imports")
+    func traps() {
+        expectNone(sources.flatMap(Rules.forced))
+        expectNone(sources.flatMap(Rules.silentCatch))
+        expectNone(sources.filter { $0.target != "rast" }.flatMap(Rules.fatalErrors))
+        expectNone((sources + tests).flatMap(Rules.testable))
+    }
+}

@@ -1,0 +1,108 @@
+# Tests of the alert rules: promtool test rules prometheus-alerts-test.yaml
+# Each test lists exactly the alerts that fire.
+rule_files: [prometheus-alerts.yaml]
+evaluation_interval: 15s
+
+tests:
+  - name: a healthy cluster fires nothing, also when a node restarts and the leader changes
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="a"}', values: "1x20 0x2 1x40"}
+      - {series: 'rast_raft_has_leader{job="rast", instance="a"}', values: "1x20 _x2 1x40"}
+      - {series: 'rast_raft_has_leader{job="rast", instance="b"}', values: "1x20 0 1x41"}
+      - {series: 'rast_raft_leader_changes_total{job="rast", instance="b"}', values: "1x20 2x42"}
+      - {series: 'rast_member_healthy{job="rast", instance="b", peer="1"}', values: "_x20 0x2 1x40"}
+      - {series: 'rast_member_healthy{job="rast", instance="b", peer="3"}', values: "_x20 1x42"}
+      - {series: 'rast_member_lag{job="rast", instance="b", peer="1"}', values: "_x20 20000x2 0x40"}
+      - {series: 'rast_condition{job="rast", instance="a", condition="whole"}', values: "1x62"}
+      - {series: 'rast_condition{job="rast", instance="a", condition="wiped"}', values: "0x62"}
+      - {series: 'rast_raft_states_differ{job="rast", instance="b"}', values: "0x62"}
+      - {series: 'rast_disk_free_bytes{job="rast", instance="a"}', values: "50e9-1e4x62"}
+      - {series: 'rast_disk_reserve_bytes{job="rast", instance="a"}', values: "67108864x62"}
+      - {series: 'rast_store_memory_bytes{job="rast", instance="a"}', values: "1e8x62"}
+      - {series: 'rast_store_max_bytes{job="rast", instance="a"}', values: "1e9x62"}
+      - {series: 'rast_http_connections{job="rast", instance="a"}', values: "500x62"}
+      - {series: 'rast_http_requests_total{job="rast", instance="a", route="/kv/{key}", status="503"}', values: "0x62"}
+      - {series: 'rast_http_requests_total{job="rast", instance="a", route="/readyz", status="503"}', values: "0+1x62"}
+      - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="0.0512"}', values: "0+99x62"}
+      - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="+Inf"}', values: "0+99x62"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m15s}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 6m}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15m}
+
+  - name: one of three nodes is dead
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="c"}', values: "0x40"}
+      - {series: 'rast_raft_has_leader{job="rast", instance="a"}', values: "1x40"}
+      - {series: 'rast_member_healthy{job="rast", instance="a", peer="2"}', values: "1x40"}
+      - {series: 'rast_member_healthy{job="rast", instance="a", peer="3"}', values: "0x40"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 45s}
+      - expr: count by (alertname, peer) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="RastNodeDown"}', value: 1}
+          - {labels: '{alertname="RastMemberUnhealthy", peer="3"}', value: 1}
+          - {labels: '{alertname="RastQuorumAtRisk"}', value: 1}
+
+  - name: five nodes can lose two, so the quorum is at risk from the second on
+    interval: 15s
+    input_series:
+      - {series: 'rast_member_healthy{job="rast", instance="a", peer="2"}', values: "0x80"}
+      - {series: 'rast_member_healthy{job="rast", instance="a", peer="3"}', values: "1x40 0x40"}
+      - {series: 'rast_member_healthy{job="rast", instance="a", peer="4"}', values: "1x80"}
+      - {series: 'rast_member_healthy{job="rast", instance="a", peer="5"}', values: "1x80"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing", alertname="RastQuorumAtRisk"}', eval_time: 9m}
+      - expr: count by (alertname) (ALERTS{alertstate="firing", alertname="RastQuorumAtRisk"})
+        eval_time: 18m
+        exp_samples: [{labels: '{alertname="RastQuorumAtRisk"}', value: 1}]
+
+  - name: lost quorum, and the first errors of clients
+    interval: 15s
+    input_series:
+      - {series: 'rast_raft_has_leader{job="rast", instance="a"}', values: "1x20 0x20"}
+      - {series: 'rast_raft_has_leader{job="rast", instance="b"}', values: "1x20 0x20"}
+      - {series: 'rast_http_requests_total{job="rast", instance="a", route="/kv/{key}", status="503"}', values: "0x20 3x20"}
+      - {series: 'rast_raft_leader_changes_total{job="rast", instance="a"}', values: "1x10 2x3 3x3 4x3 6x21"}
+    promql_expr_test:
+      - expr: count by (alertname, status) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="RastNoLeader"}', value: 1}
+          - {labels: '{alertname="RastErrors", status="503"}', value: 1}
+          - {labels: '{alertname="RastFrequentElections"}', value: 1}
+
+  - name: nodes with all other problems
+    interval: 15s
+    input_series:
+      - {series: 'rast_member_lag{job="rast", instance="a", peer="2"}', values: "50000x160"}
+      - {series: 'rast_condition{job="rast", instance="b", condition="damaged"}', values: "1x160"}
+      - {series: 'rast_condition{job="rast", instance="c", condition="disk_full"}', values: "1x160"}
+      - {series: 'rast_raft_states_differ{job="rast", instance="a"}', values: "1x160"}
+      - {series: 'rast_disk_free_bytes{job="rast", instance="a"}', values: "10e9-5e6x160"}
+      - {series: 'rast_disk_reserve_bytes{job="rast", instance="a"}', values: "67108864x160"}
+      - {series: 'rast_store_memory_bytes{job="rast", instance="a"}', values: "9e8x160"}
+      - {series: 'rast_store_max_bytes{job="rast", instance="a"}', values: "1e9x160"}
+      - {series: 'rast_http_connections{job="rast", instance="a"}', values: "9500x160"}
+      - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="0.1024"}', values: "0+50x160"}
+      - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="0.4096"}', values: "0+99x160"}
+      - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="+Inf"}', values: "0+99x160"}
+      - {series: 'rast_loop_seconds_bucket{job="rast", instance="a", le="0.1024"}', values: "0+50x160"}
+      - {series: 'rast_loop_seconds_bucket{job="rast", instance="a", le="0.4096"}', values: "0+99x160"}
+      - {series: 'rast_loop_seconds_bucket{job="rast", instance="a", le="+Inf"}', values: "0+99x160"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 38m
+        exp_samples:
+          - {labels: '{alertname="RastMemberLags"}', value: 1}
+          - {labels: '{alertname="RastUnhealthyNode"}', value: 1}
+          - {labels: '{alertname="RastDiskFull"}', value: 1}
+          - {labels: '{alertname="RastStatesDiffer"}', value: 1}
+          - {labels: '{alertname="RastDiskFillsUp"}', value: 1}
+          - {labels: '{alertname="RastStoreFillsUp"}', value: 1}
+          - {labels: '{alertname="RastConnections"}', value: 1}
+          - {labels: '{alertname="RastSlowDisk"}', value: 1}
+          - {labels: '{alertname="RastBusyEventLoop"}', value: 1}

@@ -1,0 +1,28 @@
+# The values of the Python clients, and a line of output for each step: its name, then `ok` or the error.
+SMALL = "günstig\n".encode()
+STREAMED = [b"%5d %s\n" % (number, b"x" * 49_993) for number in range(20)]
+
+
+def events(lines):
+    """The names and data of server-sent events."""
+    name = "message"
+    for line in lines:
+        field, _, value = (line.decode() if isinstance(line, bytes) else line).partition(": ")
+        if field == "event":
+            name = value.strip()
+        elif field == "data":
+            yield name, value
+
+
+def check(holds, problem):
+    if not holds:
+        raise ValueError(problem)
+
+
+def run(**steps):
+    for name, step in steps.items():
+        try:
+            step()
+            print(name, "ok", flush=True)
+        except Exception as error:
+            print(name, f"{type(error).__name__}: {error}".splitlines()[0][:300], flush=True)

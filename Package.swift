@@ -68,31 +68,33 @@ let package = Package(
                 .product(name: "HeapModule", package: "swift-collections"),
             ], settings: deterministic),
         target("API", ["HTTP", "JSON", "KeyValue"], settings: deterministic),
+        target("Access", ["JSON", "HTTP", "KeyValue", "API"], settings: deterministic),
         target(
             "Simulation",
             ["Replica", "Snapshot", "Journal", "Wire", "API", "HTTP", "Consensus", "KeyValue", "JSON"],
             settings: deterministic + [unchecked]),
         // The shell: system calls, server and command line.
         .target(name: "CLinux"),
-        target("Network", ["CLinux"]),
+        .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+        target("TLS", ["COpenSSL"]),
+        target("Network", ["CLinux", "TLS"]),
         target(
             "Server",
             [
                 "API", "HTTP", "JSON", "Network", "Journal", "Replica", "Snapshot", "Wire", "Consensus",
-                "KeyValue", "CAssets", "CLinux",
+                "KeyValue", "Access", "TLS", "CAssets", "CLinux",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
-        target("Client", ["HTTP", "JSON", "Network"]),
-        target("Load", ["Client", "HTTP", "Network"]),
+        target("Client", ["HTTP", "JSON", "Network", "TLS"]),
+        target("Load", ["Client", "HTTP", "Network", "TLS"]),
         // Embedded files.
         .target(name: "CAssets"),
         .executableTarget(
             name: "rast",
             dependencies: [
                 "Server", "Client", "Load", "Simulation", "Snapshot", "Journal", "Network", "Wire",
-                "KeyValue",
-                "Consensus", "CLinux",
+                "KeyValue", "Consensus", "Access", "TLS", "CLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ], swiftSettings: common),
@@ -105,6 +107,7 @@ let package = Package(
         tests("Snapshot", ["Wire", "KeyValue", "Consensus", "Journal", "CZlib"], .optimised),
         tests("Replica", ["Snapshot", "Wire", "Consensus", "KeyValue", "JSON"], .optimised),
         tests("API", ["HTTP", "JSON", "KeyValue"]),
+        tests("Access", ["API", "HTTP", "KeyValue"]),
         tests("Network", ["CLinux"]),
         tests("Client"),
         tests("Load"),
@@ -112,7 +115,7 @@ let package = Package(
             "Server",
             [
                 "API", "HTTP", "JSON", "Network", "Journal", "Replica", "Snapshot", "Wire", "Consensus",
-                "KeyValue", "CZlib",
+                "KeyValue", "Access", "TLS", "CZlib",
             ],
             exclude: ["malformed.requests"]),
         tests("Simulation", ["KeyValue"]),
@@ -123,13 +126,14 @@ let package = Package(
         .target(name: "CCurl", path: "Tests/CCurl", linkerSettings: [.linkedLibrary("curl")]),
         .testTarget(
             name: "FailureTests",
-            dependencies: ["CCurl", "Simulation", "Snapshot", "Wire", "Consensus", "KeyValue"],
+            dependencies: ["CCurl", "Simulation", "Snapshot", "Wire", "Consensus", "KeyValue", "TLS"],
             swiftSettings: common + [unoptimised]),
         // Fuzzing targets, and their corpus as a test. Fuzz/Package.swift builds the fuzzer.
         .target(
             name: "FuzzTargets",
             dependencies: [
                 "API", "Consensus", "HTTP", "JSON", "Journal", "KeyValue", "Replica", "Snapshot", "Wire",
+                "Access",
             ],
             path: "Fuzz/Targets", swiftSettings: common),
         .testTarget(name: "FuzzTests", dependencies: ["FuzzTargets"], swiftSettings: common),

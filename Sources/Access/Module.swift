@@ -1,0 +1,1 @@
+// Tokens, grants, and the permissions that each request needs.

@@ -54,7 +54,7 @@ extension [UInt8] {
                 Access-Control-Expose-Headers: Accept-Encoding, Allow, Content-Disposition, Date, ETag, \
                 Idempotency-Replayed, Location, Rast-Applied-Index, Rast-Created-Revision, Rast-Leader, \
                 Rast-Leader-Contact, Rast-Lease, Rast-Node, Rast-Revision, Rast-TTL, Rast-Version, \
-                Retry-After\r\n
+                Retry-After, WWW-Authenticate\r\n
                 """)
     }
 

@@ -44,18 +44,22 @@ public final class OriginPolicy: Sendable {
         }
     }
 
-    /// Refuses a request whose Origin field is neither the node's own origin nor accepted by `originPolicy`.
+    /// Refuses a request whose Origin field is neither the node's own origin nor an accepted one.
     static func checkOrigin(
         _ origin: Span<UInt8>, _ head: borrowing RequestHead, in bytes: Span<UInt8>,
-        _ originPolicy: OriginPolicy?
+        _ limits: RequestLimits
     ) throws(Refusal) {
-        if isOwn(origin, head, in: bytes) || originPolicy?.accepts(origin: origin) ?? false { return }
+        let originPolicy = limits.originPolicy
+        if isOwn(origin, limits.schemes, head, in: bytes) || originPolicy?.accepts(origin: origin) ?? false {
+            return
+        }
         let host = head.host.map { text(bytes.extracting($0)) } ?? ""
         if let originPolicy, !originPolicy.origins.isEmpty {
+            let own = "\(limits.schemes == .http ? "http" : "https")://\(host)"
             throw Refusal(
                 403, .crossOrigin,
                 """
-                The Origin field "\(text(origin))" is neither this node's own origin, "http://\(host)", \
+                The Origin field "\(text(origin))" is neither this node's own origin, "\(own)", \
                 nor in --allow-origin.
                 """)
         }
@@ -74,11 +78,15 @@ public final class OriginPolicy: Sendable {
     /// `X-Forwarded-Host` and `X-Forwarded-Proto`. These are safe to use here: a page of another origin
     /// cannot add fields to a request without a preflight, and the node refuses that.
     private static func isOwn(
-        _ origin: Span<UInt8>, _ head: borrowing RequestHead, in bytes: Span<UInt8>
+        _ origin: Span<UInt8>, _ schemes: RequestLimits.Schemes, _ head: borrowing RequestHead,
+        in bytes: Span<UInt8>
     ) -> Bool {
         guard let start = hostOffset(origin) else { return false }
         let host = origin.extracting(start..<origin.count)
-        if start == 7, let own = head.host, areEqualIgnoringCase(host, bytes.extracting(own)) { return true }
+        let hasOwnScheme = schemes == .both || schemes == (start == 7 ? .http : .https)
+        if hasOwnScheme, let own = head.host, areEqualIgnoringCase(host, bytes.extracting(own)) {
+            return true
+        }
         let scheme = head.fields.next(named: "x-forwarded-proto", after: 0, in: bytes)
         let name = head.fields.next(named: "x-forwarded-host", after: 0, in: bytes)
         guard scheme != nil || name != nil else { return false }

@@ -12,6 +12,9 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case duplicateKey = "duplicate_key"
     case answerTooLarge = "answer_too_large"
     case crossOrigin = "cross_origin"
+    case unauthorized, forbidden
+    case clientCertificateRequired = "client_certificate_required"
+    case tlsRequired = "tls_required"
     case keyNotFound = "key_not_found"
     case leaseNotFound = "lease_not_found"
     case leaseExists = "lease_exists"

@@ -16,7 +16,7 @@ extension Request {
     ) throws(Refusal) {
         if let originPolicy = limits.originPolicy { try originPolicy.checkHost(head, in: bytes) }
         if let origin = head[.origin] {
-            try OriginPolicy.checkOrigin(bytes.extracting(origin), head, in: bytes, limits.originPolicy)
+            try OriginPolicy.checkOrigin(bytes.extracting(origin), head, in: bytes, limits)
         }
         let route = try Request.route(head, in: bytes)
         guard head.method != .other else {
@@ -65,6 +65,7 @@ extension Request {
         case .metrics: .metrics
         case .openapi: .openapi
         case .dashboard: .dashboard
+        case .token: .token
         case .members: .members
         case .leader: .transfer
         case .snapshot: .snapshot
@@ -116,7 +117,7 @@ extension Request {
             bodyBytesMax = min(bodyBytesMax, Request.objectBytesMax)
         case .snapshot: bodyBytesMax = 0
         case .metrics, .openapi, .dashboard: coding = ContentCoding(acceptedBy: head, in: bytes)
-        case .live, .ready, .status, .options: break
+        case .live, .ready, .status, .token, .options: break
         }
         if let key = head[.idempotencyKey] { try readIdempotencyKey(key, in: bytes) }
         if action == .list || action == .deleteRange || action == .leases {
@@ -230,7 +231,7 @@ extension Request {
         switch action {
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke: break
         case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .transfer,
-            .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .options, .peer:
+            .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .token, .options, .peer:
             throw Refusal.badRequest("Idempotency-Key is only for writes.")
         }
         var key = field

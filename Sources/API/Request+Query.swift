@@ -45,7 +45,8 @@ private enum QueryParameter: UInt8, CaseIterable {
             case .read, .put, .delete, .list, .members, .transfer, .backup, .transaction, .deleteRange,
                 .leases, .lease, .grant, .revoke, .keepAlive:
                 true
-            case .live, .ready, .status, .metrics, .openapi, .dashboard, .snapshot, .watch, .options, .peer:
+            case .live, .ready, .status, .metrics, .openapi, .dashboard, .snapshot, .watch, .token, .options,
+                .peer:
                 false
             }
         case .consistency, .minRevision: action == .read || action == .list || action == .backup

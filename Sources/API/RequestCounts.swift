@@ -17,7 +17,7 @@ public struct RequestCounts: Sendable {
     private var seriesIndexes = [UInt16](
         repeating: 0, count: RequestCounts.routesMax * RequestCounts.methodsMax * RequestCounts.statusesMax)
 
-    private static let routesMax = 24
+    private static let routesMax = 32
     private static let methodsMax = 8
     private static let statusesMax = 32
 
@@ -73,7 +73,7 @@ public struct RequestCounts: Sendable {
 }
 
 extension Route {
-    /// A number below 24. 0 is for requests without a route.
+    /// A number below `routesMax`. 0 is for requests without a route.
     fileprivate var number: Int {
         switch self {
         case .key: 1
@@ -99,6 +99,7 @@ extension Route {
         case .backup: 21
         case .peer: 22
         case .server: 23
+        case .token: 24
         }
     }
 }

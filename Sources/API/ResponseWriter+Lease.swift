@@ -29,10 +29,12 @@ extension ResponseWriter {
     ///   - lease: the lease.
     ///   - remainingMilliseconds: its remaining time without another keepalive.
     ///   - keys: the keys attached to it.
+    ///   - hiddenKeys: the number of further keys, which the client's token may not see.
     ///   - revision: the store's revision.
     ///   - out: receives the response.
     public func append(
-        _ lease: Lease, remainingMilliseconds: UInt64, keys: [[UInt8]], storeRevision revision: Revision,
+        _ lease: Lease, remainingMilliseconds: UInt64, keys: [[UInt8]], hiddenKeys: Int = 0,
+        storeRevision revision: Revision,
         to out: inout [UInt8]
     ) {
         var body: [UInt8] = []
@@ -44,7 +46,9 @@ extension ResponseWriter {
             if index > 0 { body.append(UInt8(ascii: ",")) }
             body.append(jsonString: key.span)
         }
-        body.append(literal: "]}\n")
+        body.append(UInt8(ascii: "]"))
+        if hiddenKeys > 0 { body.append(text: ",\"hiddenKeys\":\(hiddenKeys)") }
+        body.append(literal: "}\n")
         append(object: body, revision: revision, to: &out)
     }
 

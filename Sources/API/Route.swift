@@ -21,7 +21,7 @@ public enum PeerCall: String, CaseIterable, Sendable, Equatable {
 /// The route of a request, by its path.
 public enum Route: Sendable, Equatable {
     case key, list, transaction, watch, leases, lease, keepalive
-    case livez, healthz, readyz, status, metrics, openapi, dashboard
+    case livez, healthz, readyz, status, metrics, openapi, dashboard, token
     case members, member, promote, demote, leader, snapshot, backup
     case peer(PeerCall)
     /// `OPTIONS *`.
@@ -44,6 +44,7 @@ public enum Route: Sendable, Equatable {
         case .metrics: "/metrics"
         case .openapi: "/openapi.yaml"
         case .dashboard: "/"
+        case .token: "/token"
         case .members: "/cluster/members"
         case .member: "/cluster/members/{id}"
         case .promote: "/cluster/members/{id}/promote"
@@ -64,7 +65,8 @@ public enum Route: Sendable, Equatable {
         case .leases: "GET, HEAD, POST, OPTIONS"
         case .transaction, .keepalive, .leader, .snapshot, .peer: "POST, OPTIONS"
         case .member, .promote, .demote: "OPTIONS"
-        case .members, .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup:
+        case .members, .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup,
+            .token:
             "GET, HEAD, OPTIONS"
         case .server: "GET, HEAD, PUT, POST, DELETE, OPTIONS"
         }
@@ -83,7 +85,7 @@ public enum Route: Sendable, Equatable {
         case .leases, .members: return method != .put && method != .delete
         case .transaction, .keepalive, .promote, .demote, .leader, .snapshot, .peer: return method == .post
         case .member: return method == .delete
-        case .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup:
+        case .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup, .token:
             return method == .get || method == .head
         case .server: return false
         }
@@ -95,7 +97,7 @@ public enum Route: Sendable, Equatable {
         case .key, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .leader, .snapshot,
             .server:
             true
-        case .list, .transaction: true
+        case .list, .transaction, .token: true
         case .members, .backup, .watch: method == .get || method == .head
         case .peer(let call): call.isImplemented
         case .leases, .lease, .keepalive: true
@@ -123,6 +125,7 @@ extension Route {
         if path.equals("/watch") { return .watch }
         if path.equals("/leases") { return .leases }
         if path.equals("/backup") { return .backup }
+        if path.equals("/token") { return .token }
         if path.equals("/openapi.yaml") { return .openapi }
         return nil
     }

@@ -4,7 +4,7 @@ extension [UInt8] {
     /// Decodes strict Base64: the standard alphabet with padding, no unused bits set, no other characters.
     ///
     /// - Returns: whether the text is valid; if not, the array is unchanged.
-    mutating func append(base64Decoding text: Span<UInt8>) -> Bool {
+    public mutating func append(base64Decoding text: Span<UInt8>) -> Bool {
         guard text.count % 4 == 0 else { return false }
         guard text.count > 0 else { return true }
         var end = text.count

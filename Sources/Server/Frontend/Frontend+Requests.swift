@@ -125,6 +125,7 @@ extension Frontend {
         case .status: request(.status, for: slot)
         case .metrics: request(.metrics, for: slot)
         case .live: respond(slot) { $0.appendLive(to: &$1) }
+        case .token: respond(slot) { $0.append(token: nil, to: &$1) }
         case .options(let route): respond(slot) { $0.appendOptions(route, to: &$1) }
         case .openapi: respond(slot, .openapi, .openapi)
         case .dashboard:
@@ -321,7 +322,8 @@ extension RequestAction {
         switch self {
         case .live, .ready, .status, .metrics, .peer: true
         case .read, .list, .put, .delete, .openapi, .dashboard, .members, .transfer, .snapshot, .backup,
-            .watch, .options, .transaction, .deleteRange, .leases, .lease, .grant, .revoke, .keepAlive:
+            .watch, .options, .transaction, .deleteRange, .leases, .lease, .grant, .revoke, .keepAlive,
+            .token:
             false
         }
     }
@@ -331,7 +333,7 @@ extension RequestAction {
         switch self {
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke: true
         case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .transfer,
-            .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .options, .peer:
+            .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .token, .options, .peer:
             false
         }
     }
@@ -343,7 +345,7 @@ extension RequestAction {
             .keepAlive:
             true
         case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .snapshot,
-            .backup, .watch, .options, .peer:
+            .backup, .watch, .token, .options, .peer:
             false
         }
     }

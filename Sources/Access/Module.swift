@@ -1,1 +1,0 @@
-// Tokens, grants, and the permissions that each request needs.

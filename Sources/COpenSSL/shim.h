@@ -44,3 +44,4 @@ static inline EVP_PKEY *openssl_generate_ec_key(const char *curve) { return EVP_
 static inline long openssl_set_groups(SSL_CTX *context, const char *groups) {
     return SSL_CTX_set1_groups_list(context, groups);
 }
+static inline long openssl_has_extended_master_secret(SSL *ssl) { return SSL_get_extms_support(ssl); }

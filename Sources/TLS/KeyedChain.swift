@@ -8,6 +8,12 @@ final class PrivateKey: @unchecked Sendable {
 
     deinit { EVP_PKEY_free(raw) }
 
+    static func generate() throws(TLSError) -> PrivateKey {
+        OpenSSL.initialise()
+        guard let raw = openssl_generate_ec_key("P-256") else { throw OpenSSL.failure(to: "create a key") }
+        return PrivateKey(owning: raw)
+    }
+
     func belongs(to certificate: Certificate) -> Bool {
         defer { OpenSSL.clearErrors() }
         return X509_check_private_key(certificate.raw, raw) == 1

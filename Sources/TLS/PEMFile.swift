@@ -1,4 +1,4 @@
-// Reads certificates and keys from PEM files (RFC 7468), and explains files that are something else.
+// Certificates and keys as PEM text (RFC 7468), with explanations for files that are something else.
 internal import COpenSSL
 internal import Glibc
 
@@ -75,7 +75,7 @@ struct PEMFile {
         }
         if section.hasHeaders || section.label.hasPrefix("ENCRYPTED") {
             throw TLSError(
-                "\(path): the key is encrypted; decrypt it with 'openssl pkey -in \(path) -out NEW.pem'")
+                "\(path): the key is encrypted; decrypt it with `openssl pkey -in \(path) -out NEW.pem`")
         }
         let raw = section.der.withUnsafeBufferPointer { der in
             var start = der.baseAddress
@@ -96,7 +96,7 @@ struct PEMFile {
         let isArchive = path.hasSuffix(".p12") || path.hasSuffix(".pfx")
         let (format, command) = isArchive ? ("PKCS#12", "pkcs12 -noenc") : ("DER", "\(converter) -inform DER")
         return TLSError(
-            "\(path): the file is \(format), not PEM; convert it with 'openssl \(command) -in \(path) -out NEW.pem'"
+            "\(path): the file is \(format), not PEM; convert it with `openssl \(command) -in \(path) -out NEW.pem`"
         )
     }
 
@@ -137,5 +137,25 @@ struct PEMFile {
             bytes += chunk.prefix(max(0, count))
         }
         throw TLSError("\(path): the file is larger than \(bytesMax >> 20) MiB; check the path")
+    }
+}
+
+// Writing.
+extension PEMFile {
+    static func text(of certificates: [Certificate]) throws(TLSError) -> String {
+        try text { output in certificates.allSatisfy { PEM_write_bio_X509(output, $0.raw) == 1 } }
+    }
+
+    static func text(of key: PrivateKey) throws(TLSError) -> String {
+        try text { PEM_write_bio_PrivateKey($0, key.raw, nil, nil, 0, nil, nil) == 1 }
+    }
+
+    private static func text(by write: (OpaquePointer) -> Bool) throws(TLSError) -> String {
+        let output = BIO_new(BIO_s_mem())
+        defer { BIO_free(output) }
+        guard let output, write(output) else { throw OpenSSL.failure(to: "write PEM") }
+        var bytes = [UInt8](repeating: 0, count: BIO_ctrl_pending(output))
+        BIO_read(output, &bytes, Int32(bytes.count))
+        return String(decoding: bytes, as: UTF8.self)
     }
 }

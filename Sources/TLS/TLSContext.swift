@@ -60,6 +60,12 @@ public final class TLSContext: @unchecked Sendable {
         return context
     }
 
+    /// Settings for outgoing connections that accept any server. The server must prove its identity in
+    /// another way, bound to ``TLSSession/channelBinding()``.
+    public static func unverifiedClient() throws(TLSError) -> TLSContext {
+        try TLSContext(chain: nil, caFile: nil, purpose: X509_PURPOSE_SSL_CLIENT)
+    }
+
     private init(chain: KeyedChain?, caFile: String?, purpose: Int32) throws(TLSError) {
         OpenSSL.initialise()
         guard let raw = SSL_CTX_new(TLS_method()) else { throw OpenSSL.failure(to: "set up TLS") }

@@ -173,6 +173,21 @@ public final class TLSSession: @unchecked Sendable {
         return problem.map { .failure(TLSError($0)) } ?? .success(leaf)
     }
 
+    /// 32 bytes that only the two ends of this connection know (`tls-exporter`, RFC 9266).
+    ///
+    /// Nil during the handshake, and for TLS 1.2 without the extended master secret: there, a relay could
+    /// give two connections the same bytes.
+    public func channelBinding() -> [UInt8]? {
+        defer { OpenSSL.clearErrors() }
+        let label = "EXPORTER-Channel-Binding"
+        var bytes = [UInt8](repeating: 0, count: 32)
+        guard SSL_is_init_finished(ssl) == 1,
+            SSL_version(ssl) >= TLS1_3_VERSION || openssl_has_extended_master_secret(ssl) == 1,
+            SSL_export_keying_material(ssl, &bytes, bytes.count, label, label.utf8.count, nil, 0, 1) == 1
+        else { return nil }
+        return bytes
+    }
+
     private func endAfterFailedRead() -> TLSTransfer? {
         switch SSL_get_error(ssl, 0) {
         case SSL_ERROR_WANT_READ, SSL_ERROR_WANT_WRITE: return socket.pointee.hasEnded ? .ended : nil

@@ -91,6 +91,6 @@ public final class TrustStore: @unchecked Sendable {
     static func purposeProblem(_ certificate: Certificate, purpose: Int32) -> String {
         let side = purpose == X509_PURPOSE_SSL_SERVER ? "server" : "client"
         return "the certificate '\(certificate.name)' is not for \(side)s; "
-            + "use one with the extended key usage \(side)Auth, as from 'rast cert create-node'"
+            + "use one with the extended key usage \(side)Auth, as from `rast cert create-node`"
     }
 }

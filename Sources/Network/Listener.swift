@@ -1,4 +1,4 @@
-// Listening sockets: one port on one or more addresses (accept(2), ipv6(7)).
+// Listening sockets on one or more addresses (accept(2), ipv6(7)).
 internal import CLinux
 internal import Glibc
 
@@ -15,7 +15,7 @@ public enum AcceptResult: ~Copyable {
     case stuck
 }
 
-/// Listens at one port, on one or more addresses.
+/// Listens on one or more addresses.
 public struct Listener: ~Copyable, Sendable {
     /// Readable while a connection waits. With several sockets, this is an epoll instance that watches them.
     public let descriptor: Descriptor
@@ -51,10 +51,10 @@ public struct Listener: ~Copyable, Sendable {
         reserve = Self.openReserve()
     }
 
-    /// Listens on all of `addresses` that this machine has, at the same port.
+    /// Listens on all of `addresses` that this machine has.
     ///
     /// - Parameters:
-    ///   - addresses: at least one, all with the same port. If that is 0, the system chooses one.
+    ///   - addresses: at least one. The system chooses one port for the first ones if theirs is 0.
     ///   - backlog: the maximum number of connections that wait to be accepted at each address.
     /// - Returns: the listener.
     /// - Throws: `SystemError` if the port is in use at one of the addresses, or if none can be used.
@@ -78,7 +78,7 @@ public struct Listener: ~Copyable, Sendable {
         var addresses: [SocketAddress] = []
         var missing: [SystemError] = []
         for address in wanted {
-            let address = address.with(port: addresses.first?.port ?? address.port)
+            let address = address.port == 0 ? address.with(port: addresses.first?.port ?? 0) : address
             do throws(SystemError) {
                 let socket = try Self.listen(at: address, backlog, isOneOfMany: true)
                 addresses.append(socket.ownAddress() ?? address)

@@ -1,5 +1,6 @@
 // The receive buffer of a connection, and the pool that idle connections return their buffers to.
 internal import Glibc
+public import TLS
 
 /// A pool of receive buffers. Idle connections hold no buffer, and busy ones do not allocate.
 public struct BufferPool: Sendable {
@@ -54,7 +55,7 @@ public struct ReceiveBuffer: Sendable {
 
     /// Reads once from `descriptor`, and appends the bytes.
     public mutating func receive(
-        from descriptor: borrowing Descriptor, pool: inout BufferPool
+        from descriptor: borrowing Descriptor, tls: TLSSession? = nil, pool: inout BufferPool
     )
         -> ReceiveResult
     {
@@ -71,6 +72,7 @@ public struct ReceiveBuffer: Sendable {
                 return .full
             }
         }
+        if let tls { return receive(through: tls) }
         let end = unread.upperBound
         let space = bytes.count - end
         let raw = descriptor.raw
@@ -85,6 +87,21 @@ public struct ReceiveBuffer: Sendable {
             if count == 0 { return .ended }
             if errno == EINTR { continue }
             return errno == EAGAIN || errno == EWOULDBLOCK ? .nothing : .broken
+        }
+    }
+
+    private mutating func receive(through tls: TLSSession) -> ReceiveResult {
+        let end = unread.upperBound
+        let transfer = bytes.withUnsafeMutableBytes {
+            tls.read(into: UnsafeMutableRawBufferPointer(rebasing: $0[end...]))
+        }
+        switch transfer {
+        case .blocked: return .nothing
+        case .ended: return .ended
+        case .broken: return .broken
+        case .bytes(let count):
+            unread = unread.lowerBound..<end + count
+            return .received(count, mayHaveMore: tls.mayHaveMore)
         }
     }
 

@@ -1,5 +1,6 @@
 // The send buffer of a connection: copies small slices, and references large shared ones.
 internal import Glibc
+public import TLS
 
 /// The result of a flush.
 public enum FlushResult: Hashable, Sendable {
@@ -95,7 +96,10 @@ public struct SendBuffer: Sendable {
     }
 
     /// Sends until the buffer is empty, the socket is not writable, or `bytesMax` bytes are sent.
-    public mutating func flush(to descriptor: borrowing Descriptor, bytesMax: Int = .max) -> FlushResult {
+    public mutating func flush(
+        to descriptor: borrowing Descriptor, tls: TLSSession? = nil, bytesMax: Int = .max
+    ) -> FlushResult {
+        if let tls { return flush(through: tls, bytesMax: bytesMax) }
         var left = bytesMax
         while !isEmpty {
             if left <= 0 { return .paused }
@@ -112,6 +116,39 @@ public struct SendBuffer: Sendable {
         clear()
         return .sent
     }
+
+    private mutating func flush(through tls: TLSSession, bytesMax: Int) -> FlushResult {
+        var left = bytesMax
+        while !isEmpty {
+            if left <= 0 { return .paused }
+            switch sendRecord(through: tls) {
+            case .blocked: return .blocked
+            case .ended, .broken: return .broken
+            case .bytes(let count):
+                advance(count)
+                left -= count
+            }
+        }
+        clear()
+        return .sent
+    }
+
+    /// Sends one record that is as full as possible. So after `.blocked`, the next call has at least the same
+    /// bytes, as TLS requires.
+    private func sendRecord(through tls: TLSSession) -> TLSTransfer {
+        if slices.isEmpty { return bytes[sent...].withUnsafeBytes { tls.write($0) } }
+        let first = slices[slicesSent].bytes[slices[slicesSent].range].dropFirst(sent)
+        if first.count >= Self.recordBytes { return first.withUnsafeBytes { tls.write($0) } }
+        var record = Array(first)
+        for slice in slices[(slicesSent + 1)...] {
+            if record.count == Self.recordBytes { break }
+            record += slice.bytes[slice.range].prefix(Self.recordBytes - record.count)
+        }
+        record += bytes.prefix(Self.recordBytes - record.count)
+        return record.withUnsafeBytes { tls.write($0) }
+    }
+    /// The most plain text in a record (RFC 8446 §5.1).
+    private static let recordBytes = 16 << 10
 
     /// Removes the end of `bytes`, from `start` on.
     public mutating func truncate(from start: Int) {

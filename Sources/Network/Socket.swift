@@ -10,12 +10,18 @@ extension Descriptor {
     }
 
     /// The local address.
-    func ownAddress() -> SocketAddress? {
+    public func ownAddress() -> SocketAddress? { address(isOwn: true) }
+
+    /// The address of the other end.
+    public func remoteAddress() -> SocketAddress? { address(isOwn: false) }
+
+    private func address(isOwn: Bool) -> SocketAddress? {
         var storage = sockaddr_storage()
         var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
         return withUnsafeMutablePointer(to: &storage) { pointer in
             pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                getsockname(raw, $0, &length) == 0 ? SocketAddress($0) : nil
+                (isOwn ? getsockname(raw, $0, &length) : getpeername(raw, $0, &length)) == 0
+                    ? SocketAddress($0) : nil
             }
         }
     }
@@ -31,6 +37,27 @@ extension Descriptor {
 
     /// Disables Nagle's algorithm, because messages are written completely at once.
     func setNoDelay() { setOption(Int32(IPPROTO_TCP), TCP_NODELAY, 1) }
+
+    /// The first unread byte, which stays unread; nil if none has arrived.
+    ///
+    /// - Throws: `SystemError` if the connection has ended.
+    public func peekByte() throws(SystemError) -> UInt8? {
+        var byte: UInt8 = 0
+        let count = recv(raw, &byte, 1, Int32(MSG_PEEK))
+        if count > 0 { return byte }
+        if count < 0, errno == EAGAIN { return nil }
+        throw SystemError("recv", code: count == 0 ? ECONNRESET : errno)
+    }
+
+    /// Blocks until a read or a write would not. Returns false at `deadline` on the monotonic clock.
+    public func waitUntilReady(toWrite: Bool, deadline: UInt64) -> Bool {
+        var watched = pollfd(fd: raw, events: Int16(toWrite ? POLLOUT : POLLIN), revents: 0)
+        while case let now = monotonicNanoseconds(), now < deadline {
+            let count = poll(&watched, 1, Int32(clamping: (deadline - now) / 1_000_000 + 1))
+            if count >= 0 || errno != EINTR { return count > 0 }
+        }
+        return false
+    }
 
     /// Closes the sending side. Data from the peer can still be read.
     public func shutDownWriting() { _ = shutdown(raw, Int32(SHUT_WR)) }

@@ -13,7 +13,7 @@ public struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
         self.code = code
     }
 
-    /// The system's text for the errno: `SocketAddress already in use`.
+    /// The system's text for the errno: `Address already in use`.
     public var reason: String { String(cString: strerror(code)) }
     public var description: String { "\(call): \(reason)" }
 

@@ -109,7 +109,8 @@ let package = Package(
         tests("API", ["HTTP", "JSON", "KeyValue"]),
         tests("Access", ["API", "HTTP", "KeyValue"]),
         tests("Network", ["CLinux"]),
-        tests("Client"),
+        tests("TLS"),
+        tests("Client", ["TLS"]),
         tests("Load"),
         tests(
             "Server",

@@ -5,7 +5,10 @@
 public struct NodeFailure: Error, Sendable {
     public enum Cause: Int, Sendable {
         // In ascending order of how much they tell the user.
-        case unreachable, lost, malformed, timedOut, failed, overloaded, noLeader
+        case unreachable, lost, malformed
+        /// TLS failed because of a certificate or a setting.
+        case rejected
+        case timedOut, failed, overloaded, noLeader
     }
     public let endpoint: Endpoint
     public let cause: Cause
@@ -41,6 +44,8 @@ public struct NodeFailure: Error, Sendable {
 public enum ClientError: Error, Sendable, CustomStringConvertible {
     /// No endpoint could be reached.
     case unreachable([NodeFailure])
+    /// A node was reached, but TLS failed because of a certificate or a setting.
+    case rejected(NodeFailure)
     /// A node was reached, but did not respond in time.
     case timedOut(NodeFailure, isWrite: Bool, timeoutNanoseconds: UInt64)
     /// A node was reached, but the cluster has no leader.
@@ -59,6 +64,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
         }
         switch mostInformative.cause {
         case .unreachable, .lost, .malformed: self = .unreachable(failures)
+        case .rejected: self = .rejected(mostInformative)
         case .timedOut:
             self = .timedOut(mostInformative, isWrite: isWrite, timeoutNanoseconds: timeoutNanoseconds)
         case .noLeader:
@@ -70,7 +76,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
     /// 1 if a node refused the request, 3 if no leader could decide on it.
     public var exitStatus: Int32 {
         switch self {
-        case .unreachable, .timedOut, .noLeader, .outcomeUnknown, .interrupted: 3
+        case .unreachable, .rejected, .timedOut, .noLeader, .outcomeUnknown, .interrupted: 3
         case .refused(let failure, _): failure.cause == .overloaded ? 1 : 3
         }
     }
@@ -81,6 +87,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
             let reasons = failures.map { "\($0.endpoint): \($0.reason)" }.joined(separator: "; ")
             return "no node answers (\(reasons.isEmpty ? "no endpoint is given" : reasons)): start one, or "
                 + "name others with --endpoints or RAST_ENDPOINTS."
+        case .rejected(let failure): return "\(failure.endpoint): \(sentence(failure.reason))"
         case .timedOut(let failure, let isWrite, let timeout):
             let advice = "ry again, or wait longer with --timeout."
             return "no answer within \(seconds(timeout)): \(failure.endpoint): \(sentence(failure.reason)) "

@@ -38,6 +38,9 @@ public struct ClientRequest: Sendable {
     public var sendsTimeout = false
     /// The query parameter `wait`, for a long poll. 0 leaves it out.
     public var waitNanoseconds: UInt64 = 0
+    /// Limit for one node, if there are others: to accept a connection, and to respond to a repeatable
+    /// request. It doubles with each round over all nodes.
+    public var attemptNanoseconds: UInt64 = 1_000_000_000
 
     public init(_ method: RequestMethod, path: [UInt8]) {
         self.method = method
@@ -50,8 +53,8 @@ public struct ClientRequest: Sendable {
     /// Whether the request can change the store.
     public var isWrite: Bool { method != .get }
 
-    /// Whether a retry is safe after the request may have arrived: it is a read, or has an idempotency key.
-    public private(set) var isRepeatable: Bool
+    /// Whether a retry is safe after the request may have arrived: it is idempotent by itself or by a key.
+    public var isRepeatable: Bool
 
     /// Adds a random `Idempotency-Key` of 128 bits.
     public mutating func addIdempotencyKey() {
@@ -97,6 +100,9 @@ public struct ClientRequest: Sendable {
         MessageWriter.appendRequestLine(
             method.name, target: target.span, host: Array(endpoint.authority.utf8).span, to: &head)
         MessageWriter.appendField("Connection", "close", to: &head)
+        if let token = endpoint.credentials.authorization() {
+            MessageWriter.appendField("Authorization", token.span, to: &head)
+        }
         for field in headers { MessageWriter.appendField(field.name, field.value.span, to: &head) }
         if let body { MessageWriter.appendField("Content-Length", body.count, to: &head) }
         if expectsContinue { MessageWriter.appendField("Expect", "100-continue", to: &head) }

@@ -60,10 +60,21 @@ public struct ClientResponse: Sendable {
             missing: (document["missing"]?.elements ?? []).compactMap(\.number))
     }
 
+    /// Whether the token or the client certificate is missing, invalid or insufficient.
+    public var isDenied: Bool { status == 401 || status == 403 }
+
     /// The error as a sentence: the node's detail, or else the status.
     public var errorText: String {
-        if let problem { return printable(Array(problem.detail.utf8)) }
-        return "HTTP status \(status), without details"
+        // A node cannot know the options of this program.
+        if status == 401, !endpoint.credentials.hasToken {
+            return "A token is required (401 unauthorized): give it with --token-file or RAST_TOKEN."
+        }
+        guard let problem else { return "HTTP status \(status), without details" }
+        if problem.code == "client_certificate_required", !endpoint.credentials.hasCertificate {
+            return "A client certificate is required (403): give it with --cert and --key."
+        }
+        let detail = printable(Array(problem.detail.utf8))
+        return status == 401 ? "\(detail) Check --token-file or RAST_TOKEN (401 unauthorized)." : detail
     }
 }
 

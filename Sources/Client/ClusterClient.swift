@@ -6,11 +6,13 @@ internal import Glibc
 /// Reads and writes with an idempotency key are always retried. Any other write is retried only if no node
 /// received it, or if a node guarantees that it was not applied.
 public struct ClusterClient {
-    public let endpoints: [Endpoint]
+    public var endpoints: [Endpoint]
     /// The time budget of a request, with all its retries.
     public var timeoutNanoseconds: UInt64
     /// The longest pause in a streamed body. Nil means ``timeoutNanoseconds``.
     public var idleTimeoutNanoseconds: UInt64?
+    /// Whether the last response followed an attempt of the same write whose outcome is unknown.
+    public private(set) var hasRepeatedWrite = false
     /// The endpoint that responded last. It is tried first.
     private var preferred: Endpoint?
     /// Targets of redirects to which no connection was possible: the nodes' names may be unknown here, or
@@ -23,9 +25,6 @@ public struct ClusterClient {
     private static let backoffMax: UInt64 = 500_000_000
     /// No attempt starts in the last tenth of the timeout, or in its last 500 ms if that is less.
     private static let marginMax: UInt64 = 500_000_000
-    /// Limit for one node, if there are others: to accept a connection, and to respond to a repeatable
-    /// request. It doubles with each round over all nodes.
-    private static let attemptTimeoutMin: UInt64 = 1_000_000_000
     private static let attemptTimeoutMax: UInt64 = 60_000_000_000
     /// The largest part of an attempt's time that a connection to the target of a redirect may take.
     private static let redirectTimeDivisor: UInt64 = 3
@@ -59,7 +58,7 @@ public struct ClusterClient {
         let margin = min(timeoutNanoseconds / 10, Self.marginMax)
         let lastStart = waitUntil.advanced(by: timeoutNanoseconds - margin)
         var backoff = Self.backoffMin
-        var attemptTimeout = Self.attemptTimeoutMin
+        var attemptTimeout = request.attemptNanoseconds
         var uncertain: NodeFailure?
         // The last failure of each endpoint. The deadline can cut the last round short, so earlier rounds
         // count too.
@@ -71,14 +70,12 @@ public struct ClusterClient {
                 if let uncertain, request.isWrite, MonotonicTime.now.since(start) >= Self.idempotentRetryMax {
                     throw .outcomeUnknown(uncertain)
                 }
-                let remainingWait = waitUntil.since(.now)
                 switch attempt(
-                    request, remainingWait: remainingWait, to: sink, at: endpoint,
-                    attemptTimeout: attemptTimeout,
-                    until: deadline)
+                    request, remainingWait: waitUntil.since(.now), to: sink, at: endpoint,
+                    attemptTimeout: attemptTimeout, until: deadline)
                 {
                 case .answered(let response):
-                    preferred = response.endpoint
+                    (preferred, hasRepeatedWrite) = (response.endpoint, uncertain != nil)
                     if let uncertain, Self.concernsLastAttempt(response) { throw .outcomeUnknown(uncertain) }
                     return response
                 case .failed(let failure, let seconds):
@@ -95,9 +92,10 @@ public struct ClusterClient {
             // Half of the backoff is random, so that many clients do not retry at the same moment.
             let wait = max(waitNanoseconds, backoff / 2 + UInt64.random(in: 0...backoff / 2))
             let next = MonotonicTime.now.advanced(by: wait)
-            if next < lastStart { sleep(until: next) }
+            let isFutile = endpoints.allSatisfy { failures[$0]?.cause == .rejected }
+            if next < lastStart, !isFutile { sleep(until: next) }
             // The sleep may have ended late.
-            guard max(next, MonotonicTime.now) < lastStart else {
+            guard !isFutile, max(next, MonotonicTime.now) < lastStart else {
                 if let uncertain { throw .outcomeUnknown(uncertain) }
                 throw ClientError(
                     tried.compactMap { failures[$0] }, isWrite: request.isWrite,
@@ -111,7 +109,8 @@ public struct ClusterClient {
 
     /// Whether a refusal says nothing about earlier attempts without a response, which may have been applied.
     private static func concernsLastAttempt(_ refusal: ClientResponse) -> Bool {
-        ["disk_full", "store_full", "answer_too_large"].contains(refusal.problem?.code)
+        let codes = ["disk_full", "store_full", "answer_too_large", "change_in_progress"]
+        return refusal.isDenied || codes.contains { $0 == refusal.problem?.code }
     }
 
     /// Sends a request to all endpoints at once, without redirects and retries.
@@ -176,8 +175,8 @@ public struct ClusterClient {
                 request, target: hop.target, at: hop.endpoint, connectBy: hop.connectBy, deadline: until,
                 to: sink, idleTimeout: idleTimeoutNanoseconds ?? timeoutNanoseconds)
             HTTPExchange.run([exchange])
-            if case .failure(let failure) = exchange.result, failure.cause == .unreachable,
-                let redirector = hop.redirector
+            if case .failure(let failure) = exchange.result, !failure.wasSent,
+                [.unreachable, .rejected].contains(failure.cause), let redirector = hop.redirector
             {
                 unreachableTargets.insert(hop.endpoint)
                 hop = RequestHop(

@@ -5,7 +5,14 @@ public struct NodeStatus: Sendable {
     public struct MemberReport: Sendable {
         public let id: UInt64
         public let url: String
+        public let peerURL: String
         public let isVoter: Bool
+        /// Whether it is a learner that becomes a voter when it has caught up.
+        public let isRising: Bool
+        /// The voter whose place it takes when it has caught up.
+        public let replaces: UInt64?
+        /// False if it was added and has never run.
+        public let hasStarted: Bool
         public let isHealthy: Bool?
         /// Whether its disk is full, according to the leader.
         public let isFull: Bool?
@@ -14,10 +21,14 @@ public struct NodeStatus: Sendable {
         /// Milliseconds, as the JSON number is written.
         public let roundTrip: String?
 
-        init?(_ member: JSONValue) {
+        public init?(_ member: JSONValue) {
             guard let id = member["id"]?.number else { return nil }
             self.id = id
             url = member["url"]?.string ?? ""
+            peerURL = member["peerUrl"]?.string ?? url
+            isRising = member["rising"]?.boolean ?? false
+            replaces = member["replaces"]?.number
+            hasStarted = member["started"]?.boolean ?? true
             isVoter = member["role"]?.string != "learner"
             isHealthy = member["healthy"]?.boolean
             isFull = member["full"]?.boolean
@@ -28,7 +39,7 @@ public struct NodeStatus: Sendable {
         }
 
         /// The members in a response of `/status` or `/cluster/members`.
-        static func all(in document: JSONValue) -> [MemberReport] {
+        public static func all(in document: JSONValue) -> [MemberReport] {
             (document["members"]?.elements ?? []).compactMap { MemberReport($0) }
         }
     }
@@ -52,6 +63,8 @@ public struct NodeStatus: Sendable {
     /// Whether the store has reached its memory limit.
     public let isStoreFull: Bool
     public let members: [MemberReport]
+    let warnings: [ClusterWarning]
+    let format: FormatSummary?
 
     /// Parses a status; nil if the JSON is not one.
     public init?(_ document: JSONValue) {
@@ -73,6 +86,8 @@ public struct NodeStatus: Sendable {
         keys = document["store"]?["keys"]?.number ?? 0
         isStoreFull = document["store"]?["full"]?.boolean ?? false
         members = MemberReport.all(in: document)
+        warnings = (document["warnings"]?.elements ?? []).compactMap(ClusterWarning.init)
+        format = document["cluster"]?["format"].flatMap(FormatSummary.init)
     }
 }
 
@@ -107,6 +122,15 @@ public struct ClusterView: Sendable {
     public let leader: NodeStatus?
     /// If no leader responded: the node with the highest term that knows one. It forwards requests there.
     public let contact: LeaderContact?
+    /// If no node gave its status: a reason that lies with this client's scheme, token or certificates.
+    public let denial: ClientDenial?
+    private let referrer: Endpoint?
+
+    /// A failure that retries do not change.
+    public struct ClientDenial: Sendable {
+        public let text: String
+        public let exitStatus: Int32
+    }
 
     /// The leader, by its own report or that of another node.
     public var leaderID: UInt64? { leader?.id ?? contact?.status.leader }
@@ -132,7 +156,9 @@ public struct ClusterView: Sendable {
             let known = replies.compactMap { $0.status?.id }
             next = []
             for member in members where !known.contains(member.id) {
-                guard let endpoint = try? Endpoint(member.url) else { continue }
+                guard let endpoint = Self.referrer(among: endpoints)?.referral(to: member.url) else {
+                    continue
+                }
                 if !asked.contains(endpoint) && !next.contains(endpoint) { next.append(endpoint) }
             }
         }
@@ -155,11 +181,18 @@ public struct ClusterView: Sendable {
         self.init(replies, reports: NodeStatus.MemberReport.all(in: document))
     }
 
+    /// The endpoint from which those of the members are derived. They may be http if the user named such a
+    /// URL.
+    private static func referrer(among endpoints: [Endpoint]) -> Endpoint? {
+        endpoints.first { !$0.isSecure && !$0.isDowngrade } ?? endpoints.first
+    }
+
     struct StatusReply {
         let endpoint: Endpoint
         let status: NodeStatus?
         let document: [UInt8]?
         let errorText: String?
+        private(set) var denial: ClientDenial?
 
         init(_ endpoint: Endpoint, _ answer: Result<ClientResponse, NodeFailure>) {
             self.endpoint = endpoint
@@ -171,8 +204,16 @@ public struct ClusterView: Sendable {
                     status != nil
                     ? nil
                     : response.isSuccess ? "its answer is no status of rast" : response.errorText
+                // A TLS port answers plain HTTP with 400.
+                if response.isDenied || response.status == 400 {
+                    denial = ClientDenial(text: "\(endpoint): \(response.errorText)", exitStatus: 1)
+                }
             case .failure(let failure):
                 (status, document, errorText) = (nil, nil, failure.reason)
+                if failure.cause == .rejected {
+                    let error = ClientError.rejected(failure)
+                    denial = ClientDenial(text: error.description, exitStatus: error.exitStatus)
+                }
             }
         }
     }
@@ -183,6 +224,8 @@ public struct ClusterView: Sendable {
         let statuses = replies.compactMap(\.status)
         let leader = statuses.filter { $0.role == "leader" }.max { $0.term < $1.term }
         self.leader = leader
+        denial = statuses.isEmpty ? replies.compactMap(\.denial).first : nil
+        referrer = Self.referrer(among: replies.map(\.endpoint))
         contact =
             leader != nil
             ? nil
@@ -232,5 +275,8 @@ public struct ClusterView: Sendable {
 
 extension ClusterView {
     /// The endpoints of all members.
-    public var members: [Endpoint] { rows.compactMap { $0.id == nil ? nil : try? Endpoint($0.url) } }
+    public var members: [Endpoint] { rows.compactMap { $0.id == nil ? nil : endpoint(of: $0) } }
+
+    /// The endpoint for a member's own URL.
+    public func endpoint(of row: MemberRow) -> Endpoint? { referrer?.referral(to: row.url) }
 }

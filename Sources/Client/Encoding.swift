@@ -115,3 +115,13 @@ public func jsonString(_ text: String) -> [UInt8] {
     out.append(jsonString: Array(text.utf8).span)
     return out
 }
+
+/// A JSON object of encoded values, without the members that are nil.
+public func jsonObject(_ members: KeyValuePairs<String, [UInt8]?>) -> [UInt8] {
+    var object = [UInt8(ascii: "{")]
+    for case (let name, let value?) in members {
+        if object.count > 1 { object.append(UInt8(ascii: ",")) }
+        object += jsonString(name) + [UInt8(ascii: ":")] + value
+    }
+    return object + [UInt8(ascii: "}")]
+}

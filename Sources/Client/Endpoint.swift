@@ -1,42 +1,67 @@
 // Parses node URLs and `Location` fields (RFC 3986 §3.2, RFC 9110 §10.2.2).
 
-/// The URL of a node: `http://host:port`.
+/// The URL of a node, and the credentials for it. Endpoints are equal if their URLs are.
 public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     /// A host name, or an IP address without brackets.
     public let host: String
     public let port: UInt16
+    /// Whether the scheme is https.
+    public let isSecure: Bool
+    public let credentials: Credentials
+    /// Whether an https node has named this http URL. Nothing is sent there: it would expose tokens and
+    /// values.
+    public private(set) var isDowngrade = false
 
     /// Thrown for a text that is not a node's URL. The description completes "--endpoints expects …".
     public struct InvalidURL: Error, Equatable, Sendable, CustomStringConvertible {
         public let description: String
     }
 
-    /// Parses `http://host:port`. The port defaults to 80. Only a slash may follow.
-    public init(_ url: String) throws(InvalidURL) {
-        let expected = "a URL such as http://127.0.0.1:8001, not \"\(url)\""
-        guard !url.hasPrefix("https://") else {
-            throw InvalidURL(description: "\(expected): TLS is not supported yet")
+    /// Parses `http://host:port` or `https://host:port`. The port is optional. Only a slash may follow.
+    public init(_ url: String, credentials: Credentials = .anonymous) throws(InvalidURL) {
+        let expected = "a URL such as http://127.0.0.1:8001"
+        // The message must not repeat a password.
+        guard !url.contains("@") else {
+            throw InvalidURL(
+                description: "\(expected), without user and password: use --token-file or RAST_TOKEN")
         }
-        guard url.hasPrefix("http://") else { throw InvalidURL(description: expected) }
-        var authority = url.dropFirst(7)
+        let isSecure = url.hasPrefix("https://")
+        var authority = url.dropFirst(isSecure ? 8 : 7)
         if authority.hasSuffix("/") { authority = authority.dropLast() }
-        guard let endpoint = Endpoint(authority: authority) else { throw InvalidURL(description: expected) }
+        guard isSecure || url.hasPrefix("http://"),
+            let endpoint = Endpoint(authority: authority, isSecure: isSecure, credentials)
+        else { throw InvalidURL(description: "\(expected), not \"\(url)\"") }
         self = endpoint
     }
 
+    /// The endpoint for a URL that this node has named, with the same credentials; nil if the URL is invalid.
+    public func referral(to url: String) -> Endpoint? {
+        guard var other = try? Endpoint(url, credentials: credentials) else { return nil }
+        other.isDowngrade = (isSecure || isDowngrade) && !other.isSecure
+        return other
+    }
+
+    public static func == (one: Endpoint, other: Endpoint) -> Bool {
+        (one.host, one.port, one.isSecure) == (other.host, other.port, other.isSecure)
+    }
+
+    public func hash(into hasher: inout Hasher) { hasher.combine(description) }
+
     /// Parses `URL,URL,…`, without duplicates.
-    public static func list(_ text: String) throws(InvalidURL) -> [Endpoint] {
+    public static func list(
+        _ text: String, credentials: Credentials = .anonymous
+    ) throws(InvalidURL) -> [Endpoint] {
         var endpoints: [Endpoint] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let endpoint = try Endpoint(String(part.drop { $0 == " " }))
+            let endpoint = try Endpoint(String(part.drop { $0 == " " }), credentials: credentials)
             if !endpoints.contains(endpoint) { endpoints.append(endpoint) }
         }
         return endpoints
     }
 
-    private init?(authority: Substring) {
+    private init?(authority: Substring, isSecure: Bool, _ credentials: Credentials) {
         var host = authority
-        var port: UInt16 = 80
+        var port: UInt16 = isSecure ? 443 : 80
         if let colon = authority.lastIndex(of: ":"), !authority.hasSuffix("]") {
             let digits = authority[authority.index(after: colon)...]
             guard digits.utf8.allSatisfy({ $0 &- 0x30 < 10 }), let number = UInt16(digits), number > 0 else {
@@ -60,11 +85,13 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         guard isNamed, !host.isEmpty else { return nil }
         self.host = String(host)
         self.port = port
+        self.isSecure = isSecure
+        self.credentials = credentials
     }
 
     /// `host:port`, as in the Host field.
     public var authority: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
-    public var description: String { "http://\(authority)" }
+    public var description: String { "\(isSecure ? "https" : "http")://\(authority)" }
 
     /// Resolves the `Location` field of a response from this endpoint: the next endpoint and request target.
     /// Nil if it is not an HTTP URL that this client supports.
@@ -75,11 +102,9 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         if target.first == UInt8(ascii: "/") {
             return target.starts(with: "//".utf8) ? nil : (self, Array(target))
         }
-        guard target.starts(with: "http://".utf8) else { return nil }
-        let rest = target.dropFirst(7)
+        let rest = target.dropFirst(target.starts(with: "https://".utf8) ? 8 : 7)
         let end = rest.firstIndex { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "?") } ?? rest.endIndex
-        let authority = String(decoding: rest[..<end], as: UTF8.self)
-        guard let endpoint = Endpoint(authority: authority[...]) else { return nil }
+        guard let endpoint = referral(to: String(decoding: target[..<end], as: UTF8.self)) else { return nil }
         var path = Array(rest[end...])
         if path.first != UInt8(ascii: "/") { path.insert(UInt8(ascii: "/"), at: 0) }
         return (endpoint, path)

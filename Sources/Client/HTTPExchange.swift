@@ -2,6 +2,7 @@
 internal import Glibc
 internal import HTTP
 internal import Network
+internal import TLS
 
 /// Why an exchange has no response.
 struct ExchangeFailure: Error, Sendable {
@@ -17,6 +18,7 @@ final class HTTPExchange {
     private enum ExchangeState {
         case resolving(HostLookup)
         case connecting
+        case handshaking(TLSSession, events: Int32)
         case open
     }
 
@@ -29,6 +31,7 @@ final class HTTPExchange {
     private(set) var result: Result<ClientResponse, ExchangeFailure>?
     private var state = ExchangeState.connecting
     private var socket = Descriptor.none
+    private var tls: TLSSession?
     private var addresses: ArraySlice<SocketAddress> = []
     /// The deadline for the current address.
     private var addressDeadline: MonotonicTime
@@ -71,7 +74,9 @@ final class HTTPExchange {
         deferredBody = request.expectsContinue ? request.body ?? [] : []
         if !request.expectsContinue, let body = request.body { out += body }
         let host = HostPort(host: endpoint.host, port: endpoint.port)
-        if let literal = host.literal {
+        if endpoint.isDowngrade {
+            fail(.unreachable, "its URL is http, and this client does not leave https")
+        } else if let literal = host.literal {
             addresses = [literal]
             connectNext()
         } else if let lookup = HostLookup(host) {
@@ -101,6 +106,7 @@ final class HTTPExchange {
         switch state {
         case .resolving(let lookup): return pollfd(fd: lookup.descriptor, events: Int16(POLLIN), revents: 0)
         case .connecting: return pollfd(fd: socket.raw, events: Int16(POLLOUT), revents: 0)
+        case .handshaking(_, let events): return pollfd(fd: socket.raw, events: Int16(events), revents: 0)
         case .open:
             let events = mayWrite && sent < out.count ? POLLIN | POLLOUT : POLLIN
             return pollfd(fd: socket.raw, events: Int16(events), revents: 0)
@@ -109,7 +115,7 @@ final class HTTPExchange {
 
     private var nextDeadline: MonotonicTime {
         switch state {
-        case .resolving: connectBy
+        case .resolving, .handshaking: connectBy
         case .connecting: addressDeadline
         case .open: continueDeadline ?? deadline
         }
@@ -131,6 +137,7 @@ final class HTTPExchange {
                 lastError = "no answer"
                 connectNext()
             }
+        case .handshaking(let session, _): continueHandshake(session)
         case .open:
             if readiness & Int16(POLLOUT) != 0 { send() }
             if readiness & Int16(POLLIN | POLLHUP | POLLERR) != 0 { receive() }
@@ -173,6 +180,35 @@ final class HTTPExchange {
             connectNext()
             return
         }
+        if !endpoint.isSecure {
+            beginRequest()
+        } else if let session = endpoint.credentials.session(on: socket.raw, host: endpoint.host) {
+            continueHandshake(session)
+        } else {
+            fail(.rejected, "TLS cannot be set up for this host")
+        }
+    }
+
+    private func continueHandshake(_ session: TLSSession) {
+        switch session.handshake() {
+        case .done:
+            tls = session
+            beginRequest()
+            // poll(2) does not report bytes that arrived with the handshake.
+            receive()
+        case .failed(let reason) where session.isRejected:
+            let needsCA = session.isUntrusted && !endpoint.credentials.hasCA
+            fail(.rejected, needsCA ? "\(reason). Name the CA file with --cacert or RAST_CACERT" : reason)
+        case .failed(let reason):
+            lastError = reason
+            connectNext()
+        case _ where MonotonicTime.now >= connectBy: fail(.unreachable, "no answer to the TLS handshake")
+        case .wantsRead: state = .handshaking(session, events: POLLIN)
+        case .wantsWrite: state = .handshaking(session, events: POLLOUT)
+        }
+    }
+
+    private func beginRequest() {
         state = .open
         if !deferredBody.isEmpty {
             continueDeadline = min(deadline, MonotonicTime.now.advanced(by: Self.continueTimeoutNanoseconds))
@@ -184,18 +220,12 @@ final class HTTPExchange {
 
     private func send() {
         while mayWrite && sent < out.count {
-            let count = out.withUnsafeBytes { bytes in
-                let rest = bytes.baseAddress.map { $0 + sent }
-                return Glibc.send(socket.raw, rest, bytes.count - sent, Int32(MSG_NOSIGNAL))
-            }
-            if count > 0 {
-                sent += count
-            } else if errno == EAGAIN {
-                return
-            } else if errno != EINTR {
-                // A response may have arrived before the connection broke, so keep reading.
-                mayWrite = false
-                lastError = SystemError("send", code: errno).reason
+            let transfer = out[sent...].withUnsafeBytes { SocketStream(socket.raw, tls: tls).write($0) }
+            switch transfer {
+            case .bytes(let count): sent += count
+            case .blocked: return
+            // A response may have arrived before the connection broke, so keep reading.
+            case .ended, .broken: mayWrite = false
             }
         }
     }
@@ -210,17 +240,22 @@ final class HTTPExchange {
     private func receive() {
         var buffer = [UInt8](repeating: 0, count: 64 << 10)
         while result == nil {
-            let count = recv(socket.raw, &buffer, buffer.count, 0)
-            if count > 0 {
-                take(buffer[..<count])
-            } else if count == 0 && reader.endsWithConnection {
-                succeed()
-            } else if count == 0 {
-                fail(.lost, "it closed the connection before the response was complete")
-            } else if errno == EAGAIN {
-                return
-            } else if errno != EINTR {
-                fail(.lost, "the connection was lost: \(SystemError("recv", code: errno).reason)")
+            let (transfer, code) = buffer.withUnsafeMutableBytes {
+                (SocketStream(socket.raw, tls: tls).read(into: $0), errno)
+            }
+            switch transfer {
+            case .bytes(let count): take(buffer[..<count])
+            case .blocked: return
+            case .ended where reader.endsWithConnection: succeed()
+            case .ended: fail(.lost, "it closed the connection before the response was complete")
+            case .broken:
+                let reason = tls?.failure ?? SystemError("recv", code: code).reason
+                guard tls?.isOwnCertificateRefused == true, reader.status == 0 else {
+                    return fail(.lost, "the connection was lost: \(reason)")
+                }
+                // In TLS 1.3 this is the end of the server's handshake, so it has not read the request.
+                sent = 0
+                fail(.rejected, "\(reason). See --cert and --key")
             }
         }
     }

@@ -52,12 +52,8 @@ public struct JSONFile: Sendable {
 
     /// The file with line and column, both from 1. A column is a character.
     private func position(of offset: Int) -> String {
-        let before = text.prefix(offset)
-        let line = before.count { $0 == 0x0A } + 1
-        let start = before.lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
-        // Bytes from 0x80 to 0xBF continue a character.
-        let column = before[start...].count { $0 & 0xC0 != 0x80 } + 1
-        return "\(name), line \(line), column \(column)"
+        let position = TextPosition(of: offset, in: text)
+        return "\(name), line \(position.line), column \(position.column)"
     }
 }
 

@@ -125,7 +125,7 @@ public struct ReconnectingWatch {
         let response = try client.send(ClientRequest(.get, path: "/status"))
         guard response.isSuccess, let document = JSONValue(response.body),
             let found = NodeStatus(document)?.clusterID
-        else { return clusterID == nil }
+        else { return clusterID == nil || response.isDenied }
         if let clusterID, clusterID != found, id != nil {
             onRestart(.otherCluster)
             // Before any event. If that is too old, the response names the first possible revision.

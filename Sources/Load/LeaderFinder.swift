@@ -15,9 +15,11 @@ struct ResolvedNode: Sendable, Equatable {
     /// The URL of the node that executes the writes, for reports.
     var leaderURL: String { forwardsTo ?? endpoint.description }
 
-    /// Resolves the host name, which may block. Nil if it has no address.
+    /// Resolves the host name, which may block. Nil if it has no address, or must not be used.
     init?(_ endpoint: Endpoint) {
-        guard let found = Resolver.lookUp(HostPort(host: endpoint.host, port: endpoint.port)).first else {
+        guard !endpoint.isDowngrade,
+            let found = Resolver.lookUp(HostPort(host: endpoint.host, port: endpoint.port)).first
+        else {
             return nil
         }
         (self.endpoint, address) = (endpoint, found)

@@ -1,5 +1,6 @@
 // A connection to a node, with its requests that have no response yet.
 internal import Network
+internal import TLS
 
 /// A request that has been sent, or waits for its connection.
 struct PendingRequest {
@@ -14,11 +15,13 @@ struct LoadConnection: ~Copyable {
     enum ConnectionState {
         /// Not connected. The next attempt follows at ``resumeAt``.
         case closed
+        /// Includes the TLS handshake.
         case connecting
         case open
     }
 
     var descriptor = Descriptor.none
+    var tls: TLSSession?
     var state = ConnectionState.closed
     /// Distinguishes events of this socket from late events of an earlier one.
     var generation: UInt32 = 0

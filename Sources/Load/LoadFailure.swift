@@ -6,6 +6,8 @@ internal import Network
 public enum LoadFailure: Error, Sendable, CustomStringConvertible {
     /// No node responded. Has a reason for each.
     case unreachable([String])
+    /// The scheme, the token or a certificate is wrong.
+    case denied(ClusterView.ClientDenial)
     /// Nodes responded, but none leads. Has the reason of one of them.
     case noLeader(NodeFailure?, timeoutNanoseconds: UInt64)
     /// Not all keys could be written. Has the most frequent error.
@@ -19,6 +21,7 @@ public enum LoadFailure: Error, Sendable, CustomStringConvertible {
     public var exitStatus: Int32 {
         switch self {
         case .unreachable, .noLeader: 3
+        case .denied(let denial): denial.exitStatus
         case .notPreloaded(_, _, .some(.refused(let status, _))): status == 503 || status == 504 ? 3 : 1
         case .notPreloaded: 3
         case .refusedBySystem: 1
@@ -30,6 +33,9 @@ public enum LoadFailure: Error, Sendable, CustomStringConvertible {
         case .unreachable(let reasons):
             return "no node answers (\(reasons.joined(separator: "; "))): start one, or name others with "
                 + "--endpoints or RAST_ENDPOINTS."
+        case .denied(let denial): return denial.text
+        case .notPreloaded(_, _, .some(.refused(403, "forbidden"))):
+            return "the token may not write these keys (403 forbidden): name a --prefix within its grants."
         case .noLeader(let reason?, let timeout):
             return ClientError.noLeader(reason, isWrite: false, timeoutNanoseconds: timeout).description
         case .noLeader(nil, let timeout):

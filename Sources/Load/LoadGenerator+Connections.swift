@@ -1,6 +1,7 @@
 // Opens, writes to and closes connections, and follows the leader.
-internal import Glibc
+internal import Client
 internal import Network
+internal import TLS
 
 extension LoadGenerator {
     // Connecting ------------------------------------------------------------------------------------------
@@ -35,6 +36,13 @@ extension LoadGenerator {
             let socket = try Descriptor.dial(destination.node.address, from: nil)
             let token = SlotToken(slot: UInt32(id), generation: connections[id].generation)
             try poller.add(socket, as: token, for: .changes)
+            let endpoint = destination.node.endpoint
+            if endpoint.isSecure {
+                guard let session = endpoint.credentials.session(on: socket.raw, host: endpoint.host) else {
+                    return close(id, .notConnected("TLS cannot be set up"), now)
+                }
+                connections[id].tls = session
+            }
             connections[id].descriptor = socket
             connections[id].state = .connecting
             connectingCount += 1
@@ -54,10 +62,15 @@ extension LoadGenerator {
         switch connections[id].state {
         case .closed: break
         case .connecting:
-            guard event.isWritable else { return }
+            guard event.isWritable || connections[id].tls != nil else { return }
             if let failure = connections[id].descriptor.connectFailure() {
                 close(id, .notConnected(failure.reason), now)
                 return
+            }
+            switch connections[id].tls?.handshake() {
+            case .wantsRead, .wantsWrite: return
+            case .failed(let reason): return close(id, .notConnected(reason), now)
+            case .done, nil: break
             }
             connectingCount -= 1
             connections[id].state = .open
@@ -90,6 +103,7 @@ extension LoadGenerator {
             if now >= measuredFrom { statistics.recordConnectionError(error) }
         }
         connections[id].state = .closed
+        connections[id].tls = nil
         connections[id].descriptor = .none
         connections[id].scanner = ResponseScanner()
         connections[id].unsent = []
@@ -194,17 +208,13 @@ extension LoadGenerator {
 
     /// Returns the number of bytes sent, or -1 if the connection is broken.
     private mutating func send(_ bytes: UnsafeRawBufferPointer, on id: Int) -> Int {
+        let stream = SocketStream(connections[id].descriptor.raw, tls: connections[id].tls)
         var done = 0
         while done < bytes.count {
-            let count = Glibc.send(
-                connections[id].descriptor.raw, bytes.baseAddress.map { $0 + done }, bytes.count - done,
-                Int32(MSG_NOSIGNAL))
-            if count > 0 {
-                done += count
-            } else if errno == EAGAIN {
-                return done
-            } else if errno != EINTR {
-                return -1
+            switch stream.write(UnsafeRawBufferPointer(rebasing: bytes[done...])) {
+            case .bytes(let count): done += count
+            case .blocked: return done
+            case .ended, .broken: return -1
             }
         }
         return done

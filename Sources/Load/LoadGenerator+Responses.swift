@@ -1,29 +1,28 @@
 // Reads and counts responses, handles errors, checks timeouts, and publishes progress.
 internal import Client
-internal import Glibc
 internal import Network
 internal import Synchronization
+internal import TLS
 
 extension LoadGenerator {
     // Responses --------------------------------------------------------------------------------------------
 
     /// Reads all responses that have arrived, and updates `now` to the time of reading.
     mutating func receive(_ id: Int, _ now: inout UInt64) {
+        let stream = SocketStream(connections[id].descriptor.raw, tls: connections[id].tls)
         while true {
-            let count = recv(
-                connections[id].descriptor.raw, receiveBuffer.baseAddress, receiveBuffer.count, 0)
-            if count < 0 && errno == EINTR { continue }
-            if count < 0 && errno == EAGAIN { return }
-            guard count > 0 else {
+            let transfer = stream.read(into: receiveBuffer)
+            guard case .bytes(let count) = transfer else {
+                if transfer == .blocked { return }
                 // A node may close an idle connection.
-                close(id, connections[id].written == 0 && count == 0 ? nil : .lost, now)
+                close(id, connections[id].written == 0 && transfer == .ended ? nil : .lost, now)
                 return
             }
             now = monotonicNanoseconds()
             guard takeResponses(UnsafeRawBufferPointer(rebasing: receiveBuffer[..<count]), id, now) else {
                 return
             }
-            if count < receiveBuffer.count { return }
+            guard connections[id].tls?.mayHaveMore ?? (count == receiveBuffer.count) else { return }
         }
     }
 

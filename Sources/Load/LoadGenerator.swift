@@ -115,7 +115,8 @@ struct LoadGenerator: ~Copyable {
         connectionsCount = clients * (plan.hasSeparateReadConnections ? 2 : 1)
         pending = [PendingRequest](repeating: PendingRequest(), count: connectionsCount * plan.pipeline)
         untriedCount = connectionsCount
-        let requestBytes = max(destinations[0].read.count, destinations[0].write.count) + 1_024
+        // A later leader's requests may have a longer host, and a longer token.
+        let requestBytes = max(destinations[0].read.count, destinations[0].write.count) + 8_192
         sendBuffer = .allocate(byteCount: max(Self.bufferBytes, requestBytes), alignment: 16)
         receiveBuffer = .allocate(byteCount: Self.bufferBytes, alignment: 16)
         for index in 0..<connectionsCount {

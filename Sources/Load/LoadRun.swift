@@ -86,6 +86,7 @@ public struct LoadRun {
                 readTargets = Self.readTargets(plan, view, endpoints: endpoints)
                 return
             }
+            if let denial = view.denial { throw .denied(denial) }
             guard monotonicNanoseconds() - start < plan.timeoutNanoseconds else {
                 if view.rows.contains(where: { $0.status != nil }) {
                     throw .noLeader(
@@ -113,7 +114,7 @@ public struct LoadRun {
         case .all:
             view.rows.compactMap { row in
                 guard row.id != nil else { return nil }
-                return (row.status == nil ? try? Endpoint(row.url) : row.endpoint).flatMap {
+                return (row.status == nil ? view.endpoint(of: row) : row.endpoint).flatMap {
                     ResolvedNode($0)
                 }
             }

@@ -37,6 +37,9 @@ struct RequestTemplate: Sendable {
         MessageWriter.appendRequestLine(
             method, target: (path + Array(query.utf8)).span, host: Array(endpoint.authority.utf8).span,
             to: &head)
+        if let token = endpoint.credentials.authorization() {
+            MessageWriter.appendField("Authorization", token.span, to: &head)
+        }
         if let valueBytes { MessageWriter.appendField("Content-Length", valueBytes, to: &head) }
         MessageWriter.appendEnd(to: &head)
         bytes = head

@@ -10,7 +10,10 @@ enum HostName: Hashable {
     init(_ host: String) {
         let bare = host.hasPrefix("[") && host.hasSuffix("]") ? String(host.dropFirst().dropLast()) : host
         var bytes = [UInt8](repeating: 0, count: 16)
-        if inet_pton(AF_INET, bare, &bytes) == 1 {
+        if host.utf8.contains(0) {
+            // C functions would see only the part before it.
+            self = .dns("")
+        } else if inet_pton(AF_INET, bare, &bytes) == 1 {
             self = .address(Array(bytes.prefix(4)))
         } else if inet_pton(AF_INET6, String(bare.prefix { $0 != "%" }), &bytes) == 1 {
             self = .address(bytes)
@@ -22,7 +25,7 @@ enum HostName: Hashable {
     /// Whether it names one host. OpenSSL checks nothing for "", and takes ".a" for every name below "a".
     var isSpecific: Bool {
         guard case .dns(let name) = self else { return true }
-        return !name.isEmpty && name.utf8.first != UInt8(ascii: ".") && !name.utf8.contains(0)
+        return !name.isEmpty && name.utf8.first != UInt8(ascii: ".")
     }
 
     var text: String {

@@ -33,7 +33,8 @@ struct KeyedChain {
         key = keyPath == path ? try file.key() : try PEMFile(path: keyPath).key()
         guard let own = chain.firstIndex(where: key.belongs) else {
             throw TLSError(
-                "\(keyPath): the key does not match the certificate in \(path); use the key that was created with it"
+                "\(keyPath): the key does not match the certificate in \(path); "
+                    + "use the key that was created with it"
             )
         }
         let order = "put '\(chain[own].name)' first, then its issuer, and the root last"
@@ -44,8 +45,8 @@ struct KeyedChain {
             $0.isSigned(by: issuer) || X509_cmp($0.raw, issuer.raw) == 0
         }) {
             throw TLSError(
-                "\(path): the chain is in the wrong order, as '\(issuer.name)' signed no certificate before it; "
-                    + order)
+                "\(path): the chain is in the wrong order, as '\(issuer.name)' signed no "
+                    + "certificate before it; \(order)")
         }
         // Later certificates may be expired, because verifiers can have another path to a root.
         if let problem = chain.prefix(2).compactMap(\.dateProblem).first {

@@ -96,7 +96,8 @@ struct PEMFile {
         let isArchive = path.hasSuffix(".p12") || path.hasSuffix(".pfx")
         let (format, command) = isArchive ? ("PKCS#12", "pkcs12 -noenc") : ("DER", "\(converter) -inform DER")
         return TLSError(
-            "\(path): the file is \(format), not PEM; convert it with `openssl \(command) -in \(path) -out NEW.pem`"
+            "\(path): the file is \(format), not PEM; "
+                + "convert it with `openssl \(command) -in \(path) -out NEW.pem`"
         )
     }
 

@@ -16,7 +16,7 @@ public final class TLSContext: @unchecked Sendable {
 
     /// Settings for accepted connections.
     ///
-    /// With `clientCAs`, the handshake asks for a certificate from the CAs in these files. It succeeds with any
+    /// With `clientCAs`, the handshake asks for a certificate from the CAs in these files. It accepts any
     /// certificate or none: only ``TLSSession/verifiedPeer(by:)`` decides about trust.
     public static func server(
         certificate: String, key: String, clientCAs: [String]

@@ -22,8 +22,8 @@ public enum TLSTransfer: Equatable, Sendable {
     case broken
 }
 
-/// Encrypts the traffic of a socket that it does not own. It may move between threads, but only one may use it
-/// at a time.
+/// Encrypts the traffic of a socket that it does not own. It may move between threads, but only one may use
+/// it at a time.
 public final class TLSSession: @unchecked Sendable {
     private let ssl: OpaquePointer
     private let socket: UnsafeMutablePointer<SocketBIO>
@@ -38,8 +38,10 @@ public final class TLSSession: @unchecked Sendable {
     public private(set) var failure: String?
     /// Whether TLS failed, and not the network. Another attempt with the same settings would fail too.
     public private(set) var isRejected = false
-    /// Whether to read again without waiting for epoll. It is true before the first read, because the handshake
-    /// may have received the first request.
+    /// Whether the other side ended the connection because our certificate is missing or invalid.
+    public private(set) var isOwnCertificateRefused = false
+    /// Whether to read again without waiting for epoll. It is true before the first read, because the
+    /// handshake may have received the first request.
     public private(set) var mayHaveMore = true
 
     /// Begins the server's side. A client that connects `asPeer` gets `peerContext`, if there is one.
@@ -88,6 +90,9 @@ public final class TLSSession: @unchecked Sendable {
     /// Whether the handshake used a session ticket.
     public var isResumed: Bool { SSL_session_reused(ssl) == 1 }
 
+    /// Whether the handshake failed because no trusted CA has signed the server's certificate.
+    public var isUntrusted: Bool { TrustStore.untrusted.contains(Int32(SSL_get_verify_result(ssl))) }
+
     /// Continues the handshake as far as the socket allows.
     public func handshake() -> HandshakeProgress {
         if let failure { return .failed(failure) }
@@ -110,7 +115,8 @@ public final class TLSSession: @unchecked Sendable {
     public func read(into buffer: UnsafeMutableRawBufferPointer) -> TLSTransfer {
         guard let start = buffer.baseAddress, !buffer.isEmpty else { return .bytes(0) }
         OpenSSL.clearErrors()
-        // Only a recv during this call proves that the socket is empty: the caller may have consumed an event.
+        // Only a recv during this call proves that the socket is empty: the caller may have consumed an
+        // event.
         socket.pointee.isDrained = false
         socket.pointee.controlMessages = 0
         var (total, hasMore) = (0, true)
@@ -128,7 +134,8 @@ public final class TLSSession: @unchecked Sendable {
         return total > 0 ? .bytes(total) : readEnd ?? .blocked
     }
 
-    /// Sends one record of at most 16 KiB. Only `.blocked` means that the socket is full, a short count does not.
+    /// Sends one record of at most 16 KiB. Only `.blocked` means that the socket is full, a short count does
+    /// not.
     ///
     /// After `.blocked`, the next call must begin with the same bytes. Their address may change.
     public func write(_ bytes: UnsafeRawBufferPointer) -> TLSTransfer {
@@ -206,7 +213,7 @@ public final class TLSSession: @unchecked Sendable {
             // A server reports its own temporary problems as an internal error.
             isRejected = ERR_GET_REASON(ERR_peek_error()) != SSL_R_TLSV1_ALERT_INTERNAL_ERROR
             let isVerification = ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_CERTIFICATE_VERIFY_FAILED
-            reason = (isVerification ? failure : nil) ?? Self.protocolFailure()
+            reason = (isVerification ? failure : nil) ?? protocolFailure()
         } else if socket.pointee.errorCode != 0 {
             reason = String(cString: strerror(socket.pointee.errorCode))
         } else if socket.pointee.isFlooded {
@@ -218,7 +225,7 @@ public final class TLSSession: @unchecked Sendable {
         return reason
     }
 
-    private static func protocolFailure() -> String {
+    private func protocolFailure() -> String {
         let code = ERR_GET_REASON(ERR_peek_error())
         let reason = OpenSSL.takeReason()
         switch code {
@@ -228,9 +235,12 @@ public final class TLSSession: @unchecked Sendable {
         case SSL_R_UNSUPPORTED_PROTOCOL, SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
             return "there is no common TLS version; enable TLS 1.2 or 1.3"
         case SSL_R_NO_SHARED_CIPHER: return "there is no common cipher; enable ECDHE with AES-GCM or ChaCha20"
-        case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED: return "the server requires a client certificate"
+        case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
+            isOwnCertificateRefused = true
+            return "the server requires a client certificate"
         case SSL_R_TLSV1_ALERT_UNKNOWN_CA, SSL_R_SSLV3_ALERT_BAD_CERTIFICATE,
             SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN, SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+            isOwnCertificateRefused = true
             return "the other side rejected our certificate (\(reason)); check its CA file and the host name"
         default: return "TLS failed (\(reason))"
         }

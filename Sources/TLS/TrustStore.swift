@@ -11,6 +11,13 @@ public final class TrustStore: @unchecked Sendable {
     /// OpenSSL's level for 112 bits of security: RSA keys from 2048 bits, and no SHA-1 signatures.
     static let securityLevel: Int32 = 2
 
+    /// The results of a verification that found no path to a trusted CA.
+    static let untrusted = [
+        X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
+        X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT, X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN,
+        X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE, X509_V_ERR_CERT_SIGNATURE_FAILURE,
+    ]
+
     /// Reads a PEM file in which at least one certificate is valid now.
     public init(file: String) throws(TLSError) {
         certificates = try Certificate.all(inFile: file)
@@ -74,15 +81,13 @@ public final class TrustStore: @unchecked Sendable {
             let hosts = leaf.hosts.prefix(8).joined(separator: ", ")
             return hosts.isEmpty
                 ? "the certificate '\(leaf.name)' has no subject alternative name; issue one for \(host)"
-                : "the certificate is for \(hosts), not for \(host); use such a host, or issue one for \(host)"
+                : "the certificate is for \(hosts), not for \(host); use such a host, or issue a new one"
         case X509_V_ERR_INVALID_PURPOSE:
             return purposeProblem(culprit, purpose: purpose)
-        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
-            X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT, X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN,
-            X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE, X509_V_ERR_CERT_SIGNATURE_FAILURE:
+        case _ where untrusted.contains(code):
             return "the certificate '\(leaf.name)' is not signed by a CA "
                 + (caFile.map { "in \($0)" } ?? "that this system trusts")
-                + "; use the CA file with '\(culprit.issuer)', or append missing intermediates to the certificate"
+                + "; use the CA file with '\(culprit.issuer)', or add missing intermediates to the chain"
         default:
             return "the certificate '\(culprit.name)' is invalid (\(reason)); issue a new one"
         }

@@ -10,18 +10,42 @@ final class AtomicFile {
     private let descriptor: Int32
 
     /// - Throws: `StartFailure` if it cannot be created. An existing file stays unchanged.
-    init(_ path: String) throws(StartFailure) {
+    init(_ path: String, waitsForLock: Bool = false) throws(StartFailure) {
         self.path = try Self.target(path)
         let temporaryPath = self.path + ".part"
         self.temporaryPath = temporaryPath
         descriptor = try TemporaryFileCleanup.begin(temporaryPath) { () throws(StartFailure) in
-            try Self.open(temporaryPath)
+            try Self.open(temporaryPath, waitsForLock: waitsForLock)
         }
         // Report `ulimit -f` as an error, like a full disk. By default SIGXFSZ kills the process.
         _ = signal(SIGXFSZ, SIG_IGN)
     }
 
     deinit { _ = close(descriptor) }
+
+    /// Writes a small file. A new one gets `mode`, and an existing one keeps its own.
+    static func replace(_ path: String, with text: String, mode: mode_t) throws(StartFailure) {
+        let file = try AtomicFile(path)
+        do throws(StartFailure) {
+            if fchmod(file.descriptor, mode) != 0 { throw failure("Cannot set the mode of \(path)", errno) }
+            try file.keepOwnerAndMode()
+            try file.write(Array(text.utf8)[...])
+            try file.commit()
+        } catch {
+            file.discard()
+            throw error
+        }
+    }
+
+    /// Copies owner and mode from the file to replace, if any, so that a service can still read it.
+    func keepOwnerAndMode() throws(StartFailure) {
+        var old = stat()
+        guard stat(path, &old) == 0 else { return }
+        guard fchown(descriptor, old.st_uid, old.st_gid) == 0, fchmod(descriptor, old.st_mode & 0o777) == 0
+        else {
+            throw Self.failure("Cannot keep the owner and mode of \(path)", errno)
+        }
+    }
 
     func write(_ bytes: ArraySlice<UInt8>) throws(StartFailure) {
         var rest = bytes
@@ -82,11 +106,11 @@ final class AtomicFile {
     }
 
     /// Creates the temporary file, and locks it against other processes.
-    private static func open(_ temporaryPath: String) throws(StartFailure) -> Int32 {
+    private static func open(_ temporaryPath: String, waitsForLock: Bool) throws(StartFailure) -> Int32 {
         while true {
             let raw = Glibc.open(temporaryPath, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o600)
             if raw < 0 { throw failure("Cannot write \(temporaryPath)", errno) }
-            if flock(raw, LOCK_EX | LOCK_NB) != 0 {
+            if flock(raw, waitsForLock ? LOCK_EX : LOCK_EX | LOCK_NB) != 0 {
                 let code = errno
                 _ = close(raw)
                 if code == EWOULDBLOCK {

@@ -83,7 +83,7 @@ struct BenchCommand: ParsableCommand {
 
     func run() throws {
         let plan = try checkedPlan()
-        let nodes = try ClientOptions.parseEndpoints(options.endpoints)
+        let nodes = try options.nodes()
         let wanted = plan.sockets + Self.otherFiles
         let limit = raiseOpenFilesLimit(to: wanted)
         guard limit >= wanted else {
@@ -136,7 +136,9 @@ struct BenchCommand: ParsableCommand {
                 isInterrupted: interruptions > 0)
             try writeLine(output == .json ? report.json : report.text)
         }
-        if !keep {
+        var hasKeys = true
+        if case .notPreloaded(0, _, .refused(403, _)) = failure { hasKeys = false }
+        if !keep, hasKeys {
             progress.show("removing the keys …")
             let errorText = removeKeys(plan)
             progress.clear()

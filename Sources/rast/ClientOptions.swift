@@ -14,23 +14,15 @@ struct ClientOptions: ParsableArguments {
     var endpoints: String?
     @Option(help: ArgumentHelp("The time limit, with all retries.", valueName: "time"))
     var timeout = "5s"
+    @OptionGroup var credentials: CredentialOptions
 
     static let endpointDefault = "http://127.0.0.1:8001"
 
     func client() throws(UsageError) -> ClusterClient {
-        ClusterClient(try Self.parseEndpoints(endpoints), timeoutNanoseconds: try Self.nanoseconds(timeout))
+        ClusterClient(try nodes(), timeoutNanoseconds: try Self.nanoseconds(timeout))
     }
 
-    /// The endpoints from the option, or else the environment, or else the default.
-    static func parseEndpoints(_ flag: String?) throws(UsageError) -> [Endpoint] {
-        let variable = getenv("RAST_ENDPOINTS").map { String(cString: $0) }
-        let text = flag ?? variable.flatMap { $0.isEmpty ? nil : $0 } ?? endpointDefault
-        do throws(Endpoint.InvalidURL) {
-            return try Endpoint.list(text)
-        } catch {
-            throw UsageError("\(flag != nil ? "--endpoints" : "RAST_ENDPOINTS") expects \(error).")
-        }
-    }
+    func nodes() throws(UsageError) -> [Endpoint] { try credentials.endpoints(endpoints) }
 
     /// The value of --timeout.
     static func nanoseconds(_ timeout: String) throws(UsageError) -> UInt64 {
@@ -143,6 +135,16 @@ func writeOutput(_ bytes: [UInt8]) throws {
 
 /// Writes a line to standard output.
 func writeLine(_ text: String) throws { try writeOutput(Array(text.utf8) + [0x0A]) }
+
+/// Writes rows of equal length as aligned columns, with - for an empty cell.
+func writeTable(_ rows: [[String]]) throws {
+    let rows = rows.map { $0.map { $0.isEmpty ? "-" : printable(Array($0.utf8)) } }
+    let widths = (rows.first ?? []).indices.map { column in rows.reduce(0) { max($0, $1[column].count) } }
+    for row in rows {
+        let padded = zip(row.dropLast(), widths).map { $0 + String(repeating: " ", count: $1 - $0.count) }
+        try writeLine((padded + row.suffix(1)).joined(separator: "  "))
+    }
+}
 
 /// All of standard input.
 func standardInput() throws(StartFailure) -> [UInt8] { try contents(of: 0, "Standard input") }

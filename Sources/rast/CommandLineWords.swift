@@ -1,4 +1,5 @@
 // Adapts the words of the command line for the parser: negative numbers, and names of commands.
+internal import Glibc
 internal import Server
 
 /// The words of a command line, as the parser gets them.
@@ -20,10 +21,29 @@ enum CommandLineWords {
             }
             throw UsageError("\(wrong): did you mean `rast \(likely)`? See `rast --help`.")
         }
+        let words = withCertificateKey(words)
         guard textCommands.contains(command) else { return words }
         let end = words.firstIndex(of: "--") ?? words.endIndex
         let marked = words[..<end].map { isNegativeNumber($0) ? "\(mark)\($0)" : $0 }
         return marked.flatMap { command == "delete" ? splitPrefix($0) : [$0] } + words[end...]
+    }
+
+    /// Renames curl's `--key` to `--cert-key` if there is a certificate.
+    ///
+    /// `rast watch` has its own `--key`. There, it is renamed only if it names a file and `--cert` is given.
+    private static func withCertificateKey(_ words: [String]) -> [String] {
+        let names = words.prefix { $0 != "--" }.map { $0.prefix { $0 != "=" } }
+        let isWatch = words.first == "watch"
+        guard !names.contains("--cert-key"),
+            names.contains("--cert") || !isWatch && environmentValue("RAST_CERT") != nil
+        else { return words }
+        var renamed = words
+        for index in names.indices where names[index] == "--key" {
+            let attached = words[index].dropFirst("--key".count)
+            let value = attached.isEmpty ? words.dropFirst(index + 1).first : String(attached.dropFirst())
+            if !isWatch || access(value ?? "", F_OK) == 0 { renamed[index] = "--cert-key\(attached)" }
+        }
+        return renamed
     }
 
     /// An argument as the user gave it.
@@ -43,6 +63,9 @@ enum CommandLineWords {
     /// The right command line for a frequent mistake that the parser reports; nil for other errors.
     static func correction(of error: String, _ words: [String]) -> String? {
         func isUnknown(_ option: String) -> Bool { error.contains("Unknown option '\(option)'") }
+        if words.first != "serve", isUnknown("--token") || error.contains("'--token=") {
+            return "Other users could see a token on the command line: use --token-file or RAST_TOKEN."
+        }
         switch words.first {
         case "lock" where !words.contains("--"):
             // Options before the command may have values, which look like the command.
@@ -59,6 +82,9 @@ enum CommandLineWords {
                 shellWord($0.hasPrefix(option) ? String($0.dropFirst(option.count)) : $0)
             }
             return "The prefix needs no option: rast \(rest.joined(separator: " "))"
+        case let command? where command != "serve" && isUnknown("--key"):
+            return "--key is the private key of a client certificate, and needs --cert; "
+                + "see `rast \(command) --help`."
         case "put" where isUnknown("--value"): return "The value needs no option: rast put KEY VALUE"
         default: return nil
         }
@@ -82,11 +108,11 @@ enum CommandLineWords {
     private static let synonyms = [
         "rm": "delete", "remove": "delete", "unset": "delete", "set": "put", "write": "put", "store": "put",
         "add": "put", "read": "get", "cat": "get", "show": "get", "ls": "list", "keys": "list",
-        "scan": "list", "start": "serve", "run": "serve", "server": "serve", "members": "status",
+        "scan": "list", "start": "serve", "run": "serve", "server": "serve", "nodes": "members",
         "info": "status", "ping": "health", "check": "health", "transaction": "txn", "subscribe": "watch",
         "follow": "watch", "dump": "backup", "export": "backup", "save": "backup", "import": "restore",
         "load": "bench", "benchmark": "bench", "leader": "transfer-leader", "simulator": "simulate",
-        "version": "--version",
+        "version": "--version", "tls": "cert", "certificate": "cert",
     ]
 
     /// The command that a wrong name probably means: a synonym, the only one that begins with it, or the

@@ -1,5 +1,6 @@
 // `rast dev`: runs a local cluster for development, with one process for each node.
 internal import ArgumentParser
+internal import Client
 internal import Glibc
 internal import Network
 internal import Server
@@ -15,6 +16,7 @@ struct DevCommand: ParsableCommand {
 
             EXAMPLES:
               rast dev
+              rast dev --secure
               rast dev --nodes 5 --port 9001 --data ./data
             """)
 
@@ -27,6 +29,8 @@ struct DevCommand: ParsableCommand {
     var data: String?
     @Option(help: ArgumentHelp("The log level of the nodes.", valueName: "level"))
     var logLevel = "warning"
+    @Flag(help: "Use TLS, an admin token and peers with certificates. All files are created.")
+    var secure = false
 
     func run() throws {
         guard (1...9).contains(nodes) else { throw UsageError("--nodes expects 1 to 9, not \(nodes).") }
@@ -34,11 +38,15 @@ struct DevCommand: ParsableCommand {
         let signals = try SignalInbox(withHangUp: true)
         let ports = try freePorts()
         let folder = try TemporaryFolder(keptAt: data)
-        var cluster = LocalCluster(ports: ports, folder: folder.path, logLevel: logLevel)
+        defer { folder.remove() }
+        let secrets = secure ? try DevSecrets(in: folder.path) : nil
+        let urls = ports.map { "\(secure ? "https" : "http")://127.0.0.1:\($0)" }
+        var cluster = LocalCluster(
+            try urls.map { try Endpoint($0, credentials: secrets?.credentials ?? .anonymous) },
+            folder: folder.path, options: ["--log-level", logLevel] + (secrets?.serveArguments ?? []))
         try cluster.start()
-        let hasSucceeded = cluster.supervise(until: signals) { introduce(ports, folder) }
+        let hasSucceeded = cluster.supervise(until: signals) { introduce(urls, folder, secrets) }
         cluster.stop()
-        folder.remove()
         if !hasSucceeded { throw ExitCode(1) }
     }
 
@@ -70,8 +78,11 @@ struct DevCommand: ParsableCommand {
         }
     }
 
-    private func introduce(_ ports: [UInt16], _ folder: borrowing TemporaryFolder) {
-        let urls = ports.map { "http://127.0.0.1:\($0)" }
+    private func introduce(_ urls: [String], _ folder: borrowing TemporaryFolder, _ secrets: DevSecrets?) {
+        let curl =
+            secrets.map { "curl --cacert \(shellWord($0.caFile)) -H @\(shellWord($0.headerFile))" } ?? "curl"
+        // With -L, curl drops the token when a follower redirects it to the leader.
+        let following = "\(curl) \(secure ? "--location-trusted" : "-L")"
         let last = urls[urls.count - 1]
         let location =
             folder.isKept ? "Its data is in \(folder.path)" : "Its data is temporary, in \(folder.path)"
@@ -81,14 +92,25 @@ struct DevCommand: ParsableCommand {
             \(location). Ctrl-C stops it.
             See it in a browser at \(urls[0])/ or try:
 
-              curl -L -X PUT --data-binary 'hello' \(urls[0])/kv/greeting
-              curl -L \(last)/kv/greeting
-              curl -L -X PUT --data-binary 'once' -H 'If-None-Match: *' \(urls[0])/kv/greeting
-              curl -L -X DELETE \(last)/kv/greeting
-              curl \(urls[0])/status
+              \(following) -X PUT --data-binary 'hello' \(urls[0])/kv/greeting
+              \(following) \(last)/kv/greeting
+              \(following) -X PUT --data-binary 'once' -H 'If-None-Match: *' \(urls[0])/kv/greeting
+              \(following) -X DELETE \(last)/kv/greeting
+              \(curl) \(urls[0])/status
 
             """)
-        if let variable = endpointsToExport(urls) {
+        if let secrets {
+            printLine(
+                """
+                A browser needs the CA and the admin token from the files below.
+                For `rast put` and the other commands, paste these lines into their terminal:
+
+                  export RAST_ENDPOINTS=\(urls.joined(separator: ","))
+                  export RAST_CACERT=\(shellWord(secrets.caFile))
+                  export RAST_TOKEN="$(cat \(shellWord(secrets.tokenFile)))"
+
+                """)
+        } else if let variable = endpointsToExport(urls) {
             printLine(
                 """
                 For `rast put` and the other commands, paste this line into their terminal:

@@ -30,6 +30,7 @@ struct HealthCommand: ParsableCommand {
     var ready = false
     @Option(help: ArgumentHelp("The time limit for the response.", valueName: "time"))
     var timeout = "2s"
+    @OptionGroup(title: "Security") var credentials: CredentialOptions
 
     func run() throws {
         let endpoint = try chosenEndpoint()
@@ -40,6 +41,8 @@ struct HealthCommand: ParsableCommand {
             try writeLine("\(endpoint) \(ready ? "is ready" : "is alive")")
         case .success(let response):
             throw failed("\(endpoint) is not \(ready ? "ready" : "healthy"): \(response.errorText)")
+        case .failure(let failure) where failure.cause == .rejected:
+            throw failed(ClientError.rejected(failure).description)
         case .failure(let failure):
             throw failed(
                 "\(endpoint) is not reached: \(failure.reason). Start that node, or give another URL.")
@@ -51,11 +54,12 @@ struct HealthCommand: ParsableCommand {
     private func chosenEndpoint() throws(UsageError) -> Endpoint {
         guard let url else {
             // Never empty: parsing rejects an empty list.
-            return try ClientOptions.parseEndpoints(endpoints)[0]
+            return try credentials.endpoints(endpoints)[0]
         }
         if endpoints != nil { throw UsageError("URL and --endpoints exclude each other.") }
+        let credentials = try credentials.load()
         do throws(Endpoint.InvalidURL) {
-            return try Endpoint(url)
+            return try Endpoint(url, credentials: credentials)
         } catch {
             throw UsageError("URL expects \(error).")
         }

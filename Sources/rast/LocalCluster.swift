@@ -1,4 +1,5 @@
 // Starts, supervises and stops the node processes of `rast dev`.
+internal import Client
 internal import Consensus
 internal import Glibc
 internal import Network
@@ -8,32 +9,32 @@ internal import Server
 struct LocalCluster {
     private struct LocalNode {
         let id: Int
-        let port: UInt16
+        let endpoint: Endpoint
         /// 0 if it is not running.
         var process: pid_t = 0
     }
     private var nodes: [LocalNode]
     private let folder: String
-    private let logLevel: String
+    /// Options of `rast serve` for all nodes.
+    private let options: [String]
 
-    init(ports: [UInt16], folder: String, logLevel: String) {
-        nodes = ports.enumerated().map { LocalNode(id: $0.offset + 1, port: $0.element) }
+    init(_ endpoints: [Endpoint], folder: String, options: [String]) {
+        nodes = endpoints.enumerated().map { LocalNode(id: $0.offset + 1, endpoint: $0.element) }
         self.folder = folder
-        self.logLevel = logLevel
+        self.options = options
     }
 
     mutating func start() throws {
-        let peers = nodes.map { "\($0.id)=http://127.0.0.1:\($0.port)" }.joined(separator: ",")
+        let peers = nodes.map { "\($0.id)=\($0.endpoint)" }.joined(separator: ",")
         let limit = try Self.storeLimit(ofEach: nodes.count)
         for index in nodes.indices {
             let node = nodes[index]
             do {
                 nodes[index].process = try Self.start(
                     [
-                        "rast", "serve", "--id", "\(node.id)", "--listen", "127.0.0.1:\(node.port)",
-                        "--peers", peers, "--data", "\(folder)/\(node.id)", "--log-level", logLevel,
-                        "--parent", "\(getpid())",
-                    ] + limit)
+                        "rast", "serve", "--id", "\(node.id)", "--listen", node.endpoint.authority,
+                        "--peers", peers, "--data", "\(folder)/\(node.id)", "--parent", "\(getpid())",
+                    ] + options + limit)
             } catch {
                 stop()
                 throw error
@@ -79,17 +80,23 @@ struct LocalCluster {
             }
             if nodes.allSatisfy({ $0.process == 0 }) { return false }
             if !isAnnounced {
-                isAnnounced = nodes.allSatisfy { ReadinessProbe.isReady(port: $0.port) }
+                isAnnounced = areReady()
                 if isAnnounced { announce() }
                 if !hasWarned && monotonicNanoseconds() - began > 15_000_000_000 {
                     hasWarned = true
                     printError(
-                        "not ready after 15 s; ask http://127.0.0.1:\(nodes[0].port)/readyz?verbose why."
+                        "not ready after 15 s; ask \(nodes[0].endpoint)/readyz?verbose why."
                     )
                 }
             }
             usleep(isAnnounced ? 100_000 : 20_000)
         }
+    }
+
+    private func areReady() -> Bool {
+        let request = ClientRequest(.get, path: "/readyz")
+        return ClusterClient.send(request, toEach: nodes.map(\.endpoint), timeoutNanoseconds: 1_000_000_000)
+            .allSatisfy { (try? $0.get())?.isSuccess == true }
     }
 
     /// The nodes that ended since the last call, with the reason.
@@ -126,37 +133,5 @@ struct LocalCluster {
             waitpid(nodes[index].process, nil, 0)
             nodes[index].process = 0
         }
-    }
-}
-
-/// Requests `/readyz` from a local node.
-enum ReadinessProbe {
-    static func isReady(port: UInt16) -> Bool {
-        guard let address = SocketAddress(ip: "127.0.0.1", port: port) else { return false }
-        do throws(SystemError) {
-            let socket = try Descriptor.dial(address, from: nil)
-            var poller = try Poller()
-            try poller.add(socket, as: SlotToken(slot: 0, generation: 1), for: .changes)
-            let deadline = monotonicNanoseconds() + 1_000_000_000
-            guard try poller.wait(until: deadline) > 0, socket.connectFailure() == nil else { return false }
-            var out = SendBuffer()
-            out.bytes.append(
-                contentsOf: "GET /readyz HTTP/1.1\r\nHost: 127.0.0.1:\(port)\r\nConnection: close\r\n\r\n"
-                    .utf8)
-            guard out.flush(to: socket) == .sent else { return false }
-            var pool = BufferPool()
-            var inbound = ReceiveBuffer()
-            while monotonicNanoseconds() < deadline {
-                switch inbound.receive(from: socket, pool: &pool) {
-                case .received: continue
-                case .nothing: _ = try poller.wait(until: deadline)
-                case .ended, .full: return inbound.bytes[inbound.unread].starts(with: "HTTP/1.1 200".utf8)
-                case .broken: return false
-                }
-            }
-        } catch {
-            return false
-        }
-        return false
     }
 }

@@ -60,12 +60,13 @@ struct LockCommand: ParsableCommand {
             }
             timeout = time.nanoseconds
         }
-        let client = try options.client()
         let lease = LeaseTerm(ttlMilliseconds: time.milliseconds)
         let signals = try SignalInbox(withHangUp: true, withChildren: true)
         if parent == nil, let status = LockSupervisor.run(signals, graceNanoseconds: lease.grace / 2) {
             throw ExitCode(status)
         }
+        // Only the holder reads the credentials, which may come from a pipe.
+        let client = try options.client()
         var holder = LockHolder(
             client, key: key, queue: Array("lock-queue/\(name)/".utf8), lease, signals: signals,
             parent: try parent.map { try ParentProcess($0) })
@@ -93,6 +94,10 @@ struct LockCommand: ParsableCommand {
 struct LockError: Error {
     let reason: String
     var status: Int32 = 3
+
+    static func refused(_ response: ClientResponse) -> LockError {
+        LockError(reason: "\(response.endpoint): \(response.errorText)", status: response.isDenied ? 1 : 3)
+    }
 
     static let leaseEnded = LockError(reason: "the lease has ended: the lock is lost.")
     static let noAnswer = LockError(reason: "the lock is lost: no node answered in time.")

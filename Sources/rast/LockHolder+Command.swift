@@ -9,7 +9,7 @@ extension LockHolder {
         do {
             // Do not start the command if the lease has ended meanwhile.
             try keepAlive()
-            if isEnding { throw LockError.noAnswer }
+            if isEnding { throw keepAliveError }
             let watchdog = try makeWatchdog()
             var processes = try start(command, revision)
             return try supervise(&processes, watchdog)
@@ -39,7 +39,7 @@ extension LockHolder {
             do {
                 if parent?.hasEnded == true { throw LockError.abandoned }
                 try keepAlive()
-                if isEnding { throw LockError.noAnswer }
+                if isEnding { throw keepAliveError }
                 watchdog.extend(to: leaseValidUntil)
             } catch {
                 end(&processes, watchdog)

@@ -38,6 +38,8 @@ struct LockHolder: ~Copyable {
     private(set) var leaseValidUntil: UInt64 = 0
     /// The revision at which this client created the lock's key.
     private var held: UInt64?
+    /// Why keepalives fail. A denied one is retried too, because the token's file may be about to change.
+    private(set) var keepAliveError = LockError.noAnswer
 
     init(
         _ client: ClusterClient, key: [UInt8], queue: [UInt8], _ term: LeaseTerm,
@@ -149,7 +151,7 @@ struct LockHolder: ~Copyable {
         request.addIdempotencyKey()
         let granted = try client.send(request)
         guard granted.isSuccess, let id = JSONValue(granted.body)?["id"]?.string else {
-            throw LockError(reason: "\(granted.endpoint): \(granted.errorText)")
+            throw LockError.refused(granted)
         }
         lease = id
         leaseValidUntil = sent + term.ttl
@@ -171,7 +173,7 @@ struct LockHolder: ~Copyable {
             return .leaseEnded
         }
         guard response.isSuccess, let revision = JSONValue(response.body)?["revision"]?.number else {
-            throw LockError(reason: "\(response.endpoint): \(response.errorText)")
+            throw LockError.refused(response)
         }
         return .done(revision: revision)
     }
@@ -189,7 +191,7 @@ struct LockHolder: ~Copyable {
             guard page.isSuccess, let document = JSONValue(page.body),
                 let revision = document["revision"]?.number
             else {
-                throw LockError(reason: "\(page.endpoint): \(page.errorText)")
+                throw LockError.refused(page)
             }
             for entry in document["entries"]?.elements ?? [] {
                 // Skip the queue of a lock whose name starts with this one and a slash: only lease ids follow
@@ -219,7 +221,7 @@ struct LockHolder: ~Copyable {
         if response.problem?.code == "key_not_found" { return nil }
         guard response.isSuccess, let seen = response.number("Rast-Revision"),
             let created = response.number("Rast-Created-Revision")
-        else { throw LockError(reason: "\(response.endpoint): \(response.errorText)") }
+        else { throw LockError.refused(response) }
         guard created == awaited.created ?? created else { return nil }
         return Predecessor(key: awaited.key, created: awaited.created, seen: max(seen, awaited.seen))
     }
@@ -249,6 +251,7 @@ struct LockHolder: ~Copyable {
             if bootNanoseconds() < end { return }
             throw error
         }
+        keepAliveError = kept.isDenied ? LockError(reason: "the lock is lost: \(kept.errorText)") : .noAnswer
         if kept.isSuccess {
             leaseValidUntil = now + term.ttl
             if let held { try checkKey(held, by: &quick) }

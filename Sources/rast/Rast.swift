@@ -2,6 +2,7 @@
 internal import ArgumentParser
 internal import Glibc
 internal import Server
+internal import TLS
 
 @main
 struct Rast: ParsableCommand {
@@ -15,6 +16,8 @@ struct Rast: ParsableCommand {
               rast put greeting hello           write a key; `rast get greeting` reads it
               rast lock nightly -- ./job        run a job on one machine at a time
               rast status --watch               show the leader and the progress of all members
+              rast members                      list the members; subcommands add, remove and replace them
+              rast cert create-ca DIR           begin to secure a cluster; `rast dev --secure` shows one
               rast backup FILE                  save the store; `rast restore` creates a new cluster from it
               rast bench                        measure throughput and latency
               rast log DIR | jq                 print the replicated log of a node
@@ -31,7 +34,7 @@ struct Rast: ParsableCommand {
             DevCommand.self, ServeCommand.self, GetCommand.self, PutCommand.self, DeleteCommand.self,
             ListCommand.self, WatchCommand.self, TxnCommand.self,
             LockCommand.self, StatusCommand.self, HealthCommand.self, TransferLeaderCommand.self,
-            BackupCommand.self, RestoreCommand.self, LogCommand.self,
+            MembersCommand.self, CertCommand.self, BackupCommand.self, RestoreCommand.self, LogCommand.self,
             BenchCommand.self, SimulateCommand.self,
         ])
 
@@ -52,6 +55,9 @@ struct Rast: ParsableCommand {
                 Glibc.exit(2)
             case let failure as StartFailure:
                 printError(failure.description)
+                Glibc.exit(1)
+            case let failure as TLSError:
+                printError("\(failure).")
                 Glibc.exit(1)
             case let exit as ExitCode:
                 Glibc.exit(exit.rawValue)

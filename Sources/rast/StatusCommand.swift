@@ -11,7 +11,8 @@ struct StatusCommand: ParsableCommand {
         discussion: """
             Asks the endpoints, and all members that they list. One node that this client can reach is \
             enough: it forwards the leader's report. Each node reports its own CONDITION. The leader reports \
-            HEALTHY, LAG (the entries that a member lacks) and RTT (in milliseconds); - means unknown.
+            HEALTHY, LAG (the entries that a member lacks) and RTT (in milliseconds); - means unknown. \
+            Warnings follow the table, each with the command that helps.
 
             On a terminal, or with COLUMNS set, the table fits its width: long URLs are shortened, then \
             columns left out. Colours appear on a terminal only, and not if NO_COLOR is set. Programs should \
@@ -22,7 +23,7 @@ struct StatusCommand: ParsableCommand {
               rast status --watch --endpoints http://10.0.0.1:8001,http://10.0.0.2:8001
               rast status --output json | jq -r 'select(.status) | .status.raft.appliedIndex'
 
-            EXIT STATUS: 0 done, 2 usage, 3 no leader or unreachable.
+            EXIT STATUS: 0 done, 1 access denied, 2 usage, 3 no leader or unreachable.
             """)
 
     private static let endpointDefault = ClientOptions.endpointDefault
@@ -38,9 +39,10 @@ struct StatusCommand: ParsableCommand {
     var endpoints: String?
     @Option(help: ArgumentHelp("The time limit for each node.", valueName: "time"))
     var timeout = "1s"
+    @OptionGroup(title: "Security") var credentials: CredentialOptions
 
     func run() throws {
-        let nodes = try ClientOptions.parseEndpoints(endpoints)
+        let nodes = try credentials.endpoints(endpoints)
         let time = try ClientOptions.nanoseconds(timeout)
         guard watch else {
             try once(ClusterView(of: nodes, timeoutNanoseconds: time), timeoutNanoseconds: time)
@@ -65,9 +67,13 @@ struct StatusCommand: ParsableCommand {
     private func once(_ view: ClusterView, timeoutNanoseconds: UInt64) throws {
         if output == .json {
             try writeOutput(lines(of: view))
-        } else {
+        } else if view.denial == nil {
             let table = StatusTable(view, isColoured: StatusTable.mayColour)
             try writeOutput(Array(table.lines(width: outputWidth()).map { $0 + "\n" }.joined().utf8))
+        }
+        if let denial = view.denial {
+            printError(denial.text)
+            throw ExitCode(denial.exitStatus)
         }
         guard view.leaderID == nil else { return }
         if view.rows.allSatisfy({ $0.status == nil }) {

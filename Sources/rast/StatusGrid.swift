@@ -81,7 +81,9 @@ struct StatusGrid {
         let width = max(Self.urlWidthMin, widths[place] - excess)
         for row in rows.indices {
             var text = rows[row][place].text
-            if text.hasPrefix("http://") { text.removeFirst(7) }
+            for scheme in ["http://", "https://"] where text.hasPrefix(scheme) {
+                text.removeFirst(scheme.count)
+            }
             if text.count > width {
                 let end = (width - 1) / 2
                 text = "\(text.prefix(width - 1 - end))…\(text.suffix(end))"

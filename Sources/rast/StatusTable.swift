@@ -39,7 +39,21 @@ struct StatusTable {
             members.isEmpty
             ? [] : grid.lines(separator: separator, width: width ?? .max, isColoured: isColoured)
         func cut(_ text: String) -> String { width.map { String(text.prefix($0)) } ?? text }
-        return [cut(summary)] + table + (view.rows.compactMap(note) + [cluster]).map(cut)
+        let advice = ([cluster] + warnings).flatMap { Self.wrap($0, width: width ?? .max) }
+        return [cut(summary)] + table + view.rows.compactMap(note).map(cut) + advice
+    }
+
+    /// Breaks a text at spaces where possible, because advice is useless without its end.
+    private static func wrap(_ text: String, width: Int) -> [String] {
+        var lines: [String] = []
+        var rest = text[...]
+        while rest.count > width {
+            let space = rest.prefix(width + 1).drop { $0 == " " }.lastIndex(of: " ")
+            let end = space ?? rest.index(rest.startIndex, offsetBy: width)
+            lines.append(String(rest[..<end]))
+            rest = rest[end...].drop { $0 == " " }
+        }
+        return lines + [String(rest)]
     }
 
     // Text around the table -------------------------------------------------------------------------------
@@ -51,6 +65,7 @@ struct StatusTable {
 
     private var summary: String {
         guard let latest else { return "No member answers." }
+        let members = members.filter { $0.status?.role != "removed" }
         let reports = members.compactMap { $0.member?.isHealthy }
         let health =
             reports.isEmpty
@@ -61,7 +76,16 @@ struct StatusTable {
             "\(health), \(leader), term \(latest.term), revision \(latest.revision), \(keyCount(latest.keys))"
     }
 
-    private var cluster: String { latest?.clusterID.map { "Cluster \(clean($0))" } ?? "No cluster yet" }
+    private var cluster: String {
+        guard let id = latest?.clusterID else { return "No cluster yet" }
+        return clean("Cluster \(id)" + (view.format.map { ", \($0)" } ?? ""))
+    }
+
+    private var warnings: [String] {
+        view.warnings.flatMap { warning in
+            ["Warning: \(clean(warning.message))"] + (warning.command.map { ["  \(clean($0))"] } ?? [])
+        }
+    }
 
     /// Why a member, or an endpoint that no member names, has not responded to this client.
     private func note(_ row: ClusterView.MemberRow) -> String? {

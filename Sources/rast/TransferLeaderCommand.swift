@@ -30,10 +30,7 @@ struct TransferLeaderCommand: ParsableCommand {
         request.sendsTimeout = true
         request.headers = [ClientRequest.Header("Content-Type", Array("application/json".utf8))]
         if let id {
-            guard let number = UInt64(id), number > 0, number < 1 << 53 else {
-                throw UsageError("ID expects a member's id, a positive integer, not \"\(id)\".")
-            }
-            request.body = Array("{\"id\":\(number)}".utf8)
+            request.body = Array("{\"id\":\(try memberID(id))}".utf8)
         } else {
             request.body = Array("{}".utf8)
         }

@@ -31,7 +31,8 @@ struct WatchCommand: ParsableCommand {
 
     @Argument(help: ArgumentHelp("Only keys with this prefix (default: all keys).", valueName: "prefix"))
     var prefix: String?
-    @Option(help: ArgumentHelp("Only this key.", valueName: "key"))
+    @Option(
+        help: ArgumentHelp("Only this key. With --cert, a file's path means --cert-key.", valueName: "key"))
     var key: String?
     @Option(
         help: ArgumentHelp(
@@ -67,7 +68,7 @@ struct WatchCommand: ParsableCommand {
             appendParameter("prefix", try argumentBytes(prefix ?? "", "PREFIX"), to: &query)
         }
         var watch = ReconnectingWatch(
-            try ClientOptions.parseEndpoints(options.endpoints), query: query,
+            try options.nodes(), query: query,
             after: since.map { Array($0.utf8) },
             timeoutNanoseconds: try ClientOptions.nanoseconds(options.timeout))
         watch.sendsCurrentKeys = initial

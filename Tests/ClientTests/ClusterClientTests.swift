@@ -81,7 +81,7 @@ struct ClusterClientTests {
 
     @Test(
         "returns a redirect to an unsupported location as the response",
-        arguments: ["https://127.0.0.1:1/kv/a", "//evil/kv/a", "http://a b/", "ftp://a/"])
+        arguments: ["https://u:p@127.0.0.1:1/kv/a", "//evil/kv/a", "http://a b/", "ftp://a/"])
     func unsupportedRedirect(location: String) throws {
         try withServer(ScriptedServer.answer("307 Temporary Redirect", "", "Location: \(location)")) {
             server in

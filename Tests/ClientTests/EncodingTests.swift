@@ -76,7 +76,10 @@ struct EncodingTests {
                 "http://a:1", "http://b:2",
             ])
         #expect(throws: Endpoint.InvalidURL.self) { try Endpoint.list("http://a:1,") }
-        #expect { try Endpoint("https://a") } throws: { "\($0)".contains("TLS") }
+        #expect(
+            try Endpoint.list("https://a,http://a:443").map(\.description) == [
+                "https://a:443", "http://a:443",
+            ])
     }
 
     @Test("escapes control characters, invalid UTF-8 and directional marks for terminals")

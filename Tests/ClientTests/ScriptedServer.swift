@@ -1,6 +1,8 @@
 // A test server with scripted responses: one thread, on a free loopback port.
+import Client
 import Glibc
 import Synchronization
+import TLS
 
 /// Sends the next reply of its script to each connection, and repeats the last one.
 final class ScriptedServer: Sendable {
@@ -21,10 +23,11 @@ final class ScriptedServer: Sendable {
 
     let port: UInt16
     private let listener: Int32
+    private let tls: TLSContext?
     private let script: Mutex<[Reply]>
     private let received = Mutex<[String]>([])
 
-    var url: String { "http://127.0.0.1:\(port)" }
+    var url: String { "\(tls == nil ? "http" : "https")://127.0.0.1:\(port)" }
     /// The requests received so far.
     var requests: [String] { received.withLock { $0 } }
 
@@ -41,7 +44,8 @@ final class ScriptedServer: Sendable {
         return .bytes("HTTP/1.1 \(status)\r\nContent-Length: \(body.utf8.count)\r\n\(lines)\r\n\(body)")
     }
 
-    init(_ script: [Reply] = []) throws {
+    init(_ script: [Reply] = [], tls: TLSContext? = nil) throws {
+        self.tls = tls
         self.script = Mutex(script)
         (listener, port) = try Self.listen()
         let me = Unmanaged.passRetained(self)
@@ -98,14 +102,17 @@ final class ScriptedServer: Sendable {
             let connection = accept(listener, nil, nil)
             if connection < 0 { break }
             let script = script.withLock { $0 }
-            if !script.isEmpty { play(script[min(index, script.count - 1)], on: connection) }
+            let session = tls.flatMap { TLSSession(accepting: connection, context: $0, peerContext: nil) }
+            if !script.isEmpty, session?.handshake() ?? .done == .done {
+                play(script[min(index, script.count - 1)], on: SocketStream(connection, tls: session))
+            }
             index += 1
             close(connection)
         }
         close(listener)
     }
 
-    private func play(_ answer: Reply, on connection: Int32) {
+    private func play(_ answer: Reply, on connection: SocketStream) {
         var request: [UInt8] = []
         guard let head = receiveHead(from: connection, into: &request) else { return }
         let text = String(decoding: request[..<head], as: UTF8.self).lowercased()
@@ -142,7 +149,7 @@ final class ScriptedServer: Sendable {
     }
 
     /// The length of the head; nil if the client disconnected.
-    private func receiveHead(from connection: Int32, into request: inout [UInt8]) -> Int? {
+    private func receiveHead(from connection: SocketStream, into request: inout [UInt8]) -> Int? {
         while true {
             for end in request.indices.dropFirst(3)
             where request[(end - 3)...end].elementsEqual("\r\n\r\n".utf8) {
@@ -152,24 +159,23 @@ final class ScriptedServer: Sendable {
         }
     }
 
-    private func receive(from connection: Int32, into request: inout [UInt8]) -> Bool {
+    private func receive(from connection: SocketStream, into request: inout [UInt8]) -> Bool {
         var buffer = [UInt8](repeating: 0, count: 65_536)
-        let count = recv(connection, &buffer, buffer.count, 0)
-        if count > 0 { request += buffer[..<count] }
-        return count > 0
+        guard case .bytes(let count) = buffer.withUnsafeMutableBytes(connection.read) else { return false }
+        request += buffer[..<count]
+        return true
     }
 
-    private func drain(_ connection: Int32) {
+    private func drain(_ connection: SocketStream) {
         var rest: [UInt8] = []
         while receive(from: connection, into: &rest) { rest.removeAll() }
     }
 
-    private func send(_ text: String, chunkBytes: Int, to connection: Int32) {
+    private func send(_ text: String, chunkBytes: Int, to connection: SocketStream) {
         var bytes = Array(text.utf8)[...]
         while !bytes.isEmpty {
             let next = Array(bytes.prefix(chunkBytes))
-            let count = Glibc.send(connection, next, next.count, Int32(MSG_NOSIGNAL))
-            if count <= 0 { return }
+            guard case .bytes(let count) = next.withUnsafeBytes(connection.write) else { return }
             bytes = bytes.dropFirst(count)
         }
     }

@@ -1,0 +1,51 @@
+// The parts of a node's status that call for action: warnings, and the format of the cluster.
+
+/// A risk for the cluster.
+public struct ClusterWarning: Sendable, Equatable {
+    public let code: String
+    public let message: String
+    /// The command that helps.
+    public let command: String?
+
+    init?(_ warning: JSONValue) {
+        guard let message = warning["message"]?.string else { return nil }
+        self.message = message
+        code = warning["code"]?.string ?? ""
+        command = warning["command"]?.string
+    }
+}
+
+/// The format version that the cluster writes, and the members that prevent a newer one.
+public struct FormatSummary: Sendable, CustomStringConvertible {
+    public let description: String
+
+    init?(_ format: JSONValue) {
+        guard let active = format["active"]?.number else { return nil }
+        let supported = format["supported"]?.number ?? active
+        let texts = ["old_version": "old version", "hold_format": "--hold-format"]
+        let members = (format["heldBackBy"]?.elements ?? []).compactMap { member -> String? in
+            let reason = member["reason"]?.string ?? "unknown"
+            return member["id"]?.number.map { "node \($0) (\(texts[reason] ?? reason))" }
+        }
+        let delay = members.isEmpty ? "not active yet" : "held back by \(members.joined(separator: ", "))"
+        description = "format \(active)" + (supported > active ? "; format \(supported) is \(delay)" : "")
+    }
+}
+
+extension ClusterView {
+    /// The leader's warnings, or else another member's, and those of removed nodes about themselves.
+    public var warnings: [ClusterWarning] {
+        let removed = rows.compactMap(\.status).filter { $0.role == "removed" }
+        return (mostInformed?.warnings ?? []) + removed.flatMap(\.warnings).filter { $0.code == "removed" }
+    }
+
+    /// Nil if only nodes of the first release responded.
+    public var format: FormatSummary? { mostInformed?.format }
+
+    /// During an upgrade, the leader may be too old to report formats and warnings.
+    private var mostInformed: NodeStatus? {
+        if leader?.format != nil { return leader }
+        return rows.compactMap(\.status).filter { $0.format != nil && $0.role != "removed" }
+            .max { $0.commitIndex < $1.commitIndex }
+    }
+}

@@ -1,0 +1,61 @@
+// `rast cert list`: shows the certificates in a folder, with their expiry dates.
+internal import Access
+internal import ArgumentParser
+internal import Client
+internal import Glibc
+internal import TLS
+
+struct CertListCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "List the certificates in a folder, with their expiry dates.")
+
+    @Argument(help: "The folder. Its .pem and .crt files count.", completion: .directory)
+    var dir: String
+    @Option(help: "text: a table; json: an object for each certificate.")
+    var output = OutputFormat.text
+
+    func run() throws {
+        let folder = try CertificateFolder(dir)
+        var found: [(file: String, certificate: Certificate)] = []
+        var problems: [TLSError] = []
+        for file in try folder.certificateFiles() {
+            do throws(TLSError) {
+                found += try Certificate.all(inFile: folder.file(file)).map { (file, $0) }
+            } catch {
+                problems.append(error)
+            }
+        }
+        if output == .json {
+            try writeOutput(found.flatMap(Self.object))
+        } else if !found.isEmpty {
+            try writeTable([["FILE", "KIND", "NAME", "EXPIRES", "STATE", "HOSTS"]] + found.map(Self.row))
+        } else if problems.isEmpty {
+            try writeLine("No certificates. Begin with `rast cert create-ca \(shellWord(dir))`.")
+        }
+        for problem in problems { printError("\(problem).") }
+        if !problems.isEmpty { throw ExitCode(1) }
+    }
+
+    private static func row(_ file: String, _ certificate: Certificate) -> [String] {
+        let now = Int64(time(nil))
+        let days = (certificate.expires - now) / 86_400
+        var state = days == 1 ? "1 day left" : "\(days) days left"
+        if certificate.starts > now { state = "NOT YET VALID" }
+        if certificate.expires <= now { state = "EXPIRED" }
+        return [
+            file, certificate.kind, certificate.name, Certificate.dateText(certificate.expires), state,
+            certificate.hosts.joined(separator: ","),
+        ]
+    }
+
+    private static func object(_ file: String, _ certificate: Certificate) -> [UInt8] {
+        let hosts = certificate.hosts.map(jsonString).joined(separator: ",".utf8)
+        return jsonObject([
+            "file": jsonString(file), "kind": jsonString(certificate.kind),
+            "name": jsonString(certificate.name),
+            "issuer": jsonString(certificate.issuer),
+            "expires": jsonString(Timestamp(seconds: Int(certificate.expires)).description),
+            "hosts": Array("[\(String(decoding: Array(hosts), as: UTF8.self))]".utf8),
+        ]) + [0x0A]
+    }
+}

@@ -1,0 +1,52 @@
+// The certificates and the token of `rast dev --secure`.
+internal import Access
+internal import Client
+internal import Glibc
+internal import TLS
+
+/// Absolute paths, so that printed commands work in any folder.
+struct DevSecrets {
+    let caFile: String
+    let tokenFile: String
+    /// The Authorization field for `curl -H @FILE`, which keeps the token off the command line.
+    let headerFile: String
+    /// The options of `rast serve` that use the files.
+    let serveArguments: [String]
+    let credentials: Credentials
+
+    /// Creates the files in `parent`. A later start keeps the CA's key and the tokens, so clients keep
+    /// working.
+    init(in parent: String) throws {
+        let current = parent.hasPrefix("/") ? nil : getcwd(nil, 0)
+        defer { free(current) }
+        let prefix = current.map { String(cString: $0) + "/" } ?? ""
+        let folder = try CertificateFolder("\(prefix)\(parent)/secrets", creating: true)
+        try folder.createAuthority(days: CertificateFolder.authorityDays, mayRenew: true)
+        try folder.issue(
+            .node(hosts: ["127.0.0.1", "localhost"]), name: "node", days: CertificateFolder.certificateDays,
+            .keepKey)
+        caFile = folder.authority
+        tokenFile = folder.file("admin.token")
+        headerFile = folder.file("admin.header")
+        let hashes = folder.file("tokens.json")
+        if !CertificateFolder.exists(hashes) || !CertificateFolder.exists(tokenFile) {
+            let secret = "rast_" + randomDigits(bytes: 32)
+            let token = AccessToken(
+                name: "admin", hash: Crypto.sha256(Array(secret.utf8)),
+                grants: [Grant(prefix: [], mayRead: true, mayWrite: true)], isAdmin: true, expires: nil)
+            try AtomicFile.replace(
+                hashes, with: String(decoding: TokenFile.text(of: [token]), as: UTF8.self), mode: 0o600)
+            try AtomicFile.replace(tokenFile, with: secret + "\n", mode: 0o600)
+        }
+        let (certificate, key) = (folder.certificate("node"), folder.key("node"))
+        serveArguments = [
+            "--tls-cert", certificate, "--tls-key", key, "--tokens", hashes,
+            "--peer-tls-cert", certificate, "--peer-tls-key", key, "--peer-tls-ca", caFile,
+        ]
+        credentials = try Credentials(ca: caFile)
+        guard let authorization = try Credentials(token: .file(tokenFile)).authorization() else { return }
+        try AtomicFile.replace(
+            headerFile, with: "Authorization: \(String(decoding: authorization, as: UTF8.self))\n",
+            mode: 0o600)
+    }
+}

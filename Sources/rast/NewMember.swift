@@ -1,0 +1,72 @@
+// The member that `rast members add` or `replace` describes, and the command that starts it.
+internal import ArgumentParser
+internal import Client
+internal import Server
+
+struct NewMemberOptions: ParsableArguments {
+    @Option(help: "The URL of the new member (required).")
+    var url: String?
+    @Option(help: ArgumentHelp("Its URL for peers, if that differs.", valueName: "url"))
+    var peerUrl: String?
+    @Option(
+        name: .customLong("id"), help: ArgumentHelp("Its id (default: the next free one).", valueName: "id"))
+    var newID: String?
+
+    /// `words`: an id and a URL that were given without their options.
+    func checked(with words: [String] = []) throws -> NewMember {
+        let ids = words.filter { $0.allSatisfy(\.isNumber) } + [newID].compactMap { $0 }
+        let urls = words.filter { !$0.allSatisfy(\.isNumber) } + [url].compactMap { $0 }
+        guard urls.count == 1, ids.count <= 1 else {
+            throw UsageError(
+                "The new member needs one --url, such as http://10.0.0.4:8001, and at most one id.")
+        }
+        func endpoint(_ text: String, _ option: String) throws(UsageError) -> Endpoint {
+            do throws(Endpoint.InvalidURL) {
+                return try Endpoint(text)
+            } catch {
+                throw UsageError("\(option) expects \(error).")
+            }
+        }
+        return NewMember(
+            id: try ids.first.map(memberID), endpoint: try endpoint(urls[0], "--url"),
+            peer: try peerUrl.map { try endpoint($0, "--peer-url") })
+    }
+}
+
+struct NewMember {
+    var id: UInt64?
+    let endpoint: Endpoint
+    let peer: Endpoint?
+
+    var url: String { endpoint.description }
+
+    func isAt(_ member: NodeStatus.MemberReport) -> Bool { (try? Endpoint(member.url)) == endpoint }
+
+    func body(role: String? = nil) -> [UInt8] {
+        jsonObject([
+            "id": id.map { Array("\($0)".utf8) }, "url": jsonString(url),
+            "peerUrl": peer.map { jsonString($0.description) }, "role": role.map(jsonString),
+        ])
+    }
+
+    /// The command that starts the node, with a healthy voter to join through.
+    func startAdvice(id: UInt64, joining members: [NodeStatus.MemberReport]) -> String {
+        let others = members.filter { $0.id != id }
+        let contact = others.first { $0.isVoter && $0.isHealthy != false } ?? others.first
+        var words = ["--join", printable(Array((contact?.peerURL ?? "URL").utf8)), "--id", "\(id)"]
+        words += ["--listen", endpoint.authority, "--advertise", url]
+        if let peer, peer != endpoint {
+            words += ["--peer-listen", peer.authority, "--advertise-peer", peer.description]
+        }
+        return "Start it, with the same security options as the other nodes:\n"
+            + "  rast serve \(words.map(shellWord).joined(separator: " ")) --data DIR"
+    }
+}
+
+/// The member id in an argument.
+func memberID(_ text: String) throws(UsageError) -> UInt64 {
+    guard let number = UInt64(text), number > 0, number < 1 << 53 else {
+        throw UsageError("ID expects a member's id, a positive integer, not \"\(text)\".")
+    }
+    return number
+}

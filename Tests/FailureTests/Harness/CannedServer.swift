@@ -1,0 +1,43 @@
+// A server with prepared responses, for situations that a real cluster has only by chance.
+import Foundation
+import Synchronization
+
+/// Answers each connection with the next response, and repeats the last one. Status 0 hangs up instead.
+final class CannedServer: Sendable {
+    let url: String
+    private let listener: Int32
+    private let received = Mutex<[String]>([])
+    private let isEnded = Atomic(false)
+
+    var requests: [String] { received.withLock { $0 } }
+
+    init(_ responses: [(status: Int, body: String)]) throws {
+        let port = try Ports.free(1)[0]
+        url = "http://127.0.0.1:\(port)"
+        listener = try Sockets.listen(port)
+        Thread.detachNewThread { [self] in
+            while !isEnded.load(ordering: .relaxed) {
+                var event = pollfd(fd: listener, events: Int16(POLLIN), revents: 0)
+                if poll(&event, 1, 50) == 1 { answer(responses[min(requests.count, responses.count - 1)]) }
+            }
+            close(listener)
+        }
+    }
+
+    func end() { isEnded.store(true, ordering: .relaxed) }
+
+    private func answer(_ response: (status: Int, body: String)) {
+        let socket = accept(listener, nil, nil)
+        guard socket >= 0 else { return }
+        defer { close(socket) }
+        // The client sends a small request with one call.
+        var bytes = [UInt8](repeating: 0, count: 4_096)
+        let count = max(0, recv(socket, &bytes, bytes.count, 0))
+        received.withLock { $0.append(String(decoding: bytes[..<count], as: UTF8.self)) }
+        let text =
+            "HTTP/1.1 \(response.status) X\r\nContent-Length: \(response.body.utf8.count)\r\n\r\n"
+            + response.body
+        if response.status != 0 { send(socket, text, text.utf8.count, Int32(MSG_NOSIGNAL)) }
+        shutdown(socket, Int32(SHUT_RDWR))
+    }
+}

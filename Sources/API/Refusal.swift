@@ -24,6 +24,7 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case requestTimeout = "request_timeout"
     case notCaughtUp = "not_caught_up"
     case changeInProgress = "change_in_progress"
+    case formatNotActive = "format_not_active"
     case wrongCluster = "wrong_cluster"
     case compacted
     case lengthRequired = "length_required"

@@ -22,6 +22,8 @@ public enum NoLeaderReason: String, Sendable, CaseIterable {
     case notLeading = "not_leading"
     /// The leader is known, but this node cannot reach it.
     case unreachable = "leader_unreachable"
+    /// This node is no longer a member.
+    case removed
 }
 
 /// The content of a `no_leader` error. The request was not applied.
@@ -133,6 +135,7 @@ extension ResponseWriter {
             case .otherCluster:
                 "Configured peers have the data of another cluster; nothing was applied. See /readyz."
             case .unreachable: "The leader cannot be reached from this node; nothing was applied."
+            case .removed: "This node was removed from the cluster: ask another one. Nothing was applied."
             case .notLeading: "This node does not lead; nothing was applied."
             }
         append(Refusal(503, .noLeader, detail), members: members.span, to: &out)

@@ -8,12 +8,14 @@ public enum PeerCall: String, CaseIterable, Sendable, Equatable {
     case heartbeat
     case timeoutNow = "timeout-now"
     case readIndex = "read-index"
-    case snapshot, propose
+    case snapshot, propose, announce
 
     /// Whether this version implements it.
     public var isImplemented: Bool {
         switch self {
-        case .hello, .append, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex, .snapshot, .propose: true
+        case .hello, .append, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex, .snapshot, .propose,
+            .announce:
+            true
         }
     }
 }
@@ -134,6 +136,7 @@ extension Route {
         if call.equals("append") { return .peer(.append) }
         if call.equals("heartbeat") { return .peer(.heartbeat) }
         if call.equals("hello") { return .peer(.hello) }
+        if call.equals("announce") { return .peer(.announce) }
         if call.equals("vote") { return .peer(.vote) }
         if call.equals("pre-vote") { return .peer(.preVote) }
         if call.equals("timeout-now") { return .peer(.timeoutNow) }

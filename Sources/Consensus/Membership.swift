@@ -10,14 +10,18 @@ public struct Membership: Hashable, Sendable {
     public let learners: [NodeID]
     /// Learners that the leader promotes automatically when they have caught up.
     public let rising: [NodeID]
+    /// The format and the addresses, which change by the same entries.
+    public var roster: Roster
 
     public init(
-        voters: [NodeID], outgoing: [NodeID] = [], learners: [NodeID] = [], rising: [NodeID] = []
+        voters: [NodeID], outgoing: [NodeID] = [], learners: [NodeID] = [], rising: [NodeID] = [],
+        roster: Roster = Roster()
     ) {
         self.voters = voters.sorted()
         self.outgoing = outgoing.sorted()
         self.learners = learners.sorted()
         self.rising = rising.sorted()
+        self.roster = roster
     }
 
     /// All members, each once, sorted by id.

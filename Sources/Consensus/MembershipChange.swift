@@ -1,11 +1,11 @@
 // Changes of the membership, and the configurations that result from them (§6; thesis §4).
 
-/// A change of the membership. Each changes the role of one node.
+/// A change of the membership.
 public enum MembershipChange: Hashable, Sendable {
     /// Adds a node that receives entries and does not vote. If it rises, the leader promotes it when it has
     /// caught up.
     case learner(NodeID, rises: Bool)
-    /// Makes a learner that has caught up a voter.
+    /// Makes a learner that has caught up a voter. A member that it replaces leaves in the same change.
     case promote(NodeID)
     /// Makes a voter a learner.
     case demote(NodeID, rises: Bool)
@@ -18,6 +18,9 @@ public enum MembershipChange: Hashable, Sendable {
     /// A node without data that the operator has named becomes a rising learner. Its earlier messages are
     /// void too, because it may have been a member before.
     case admit(NodeID, incarnation: Incarnation)
+    /// Changes to this membership, through joint consensus if its voters are others. Unless the change
+    /// is forced, a quorum must have answered recently.
+    indirect case become(Membership, isForced: Bool)
 }
 
 /// The reason why the membership stays unchanged.
@@ -40,30 +43,34 @@ public enum MembershipChangeRefusal: Error, Hashable, Sendable {
     case noChange
 }
 
-extension MembershipChange {
-    public var node: NodeID {
-        switch self {
-        case .learner(let id, _), .promote(let id), .demote(let id, _), .remove(let id), .readmit(let id, _),
-            .admit(let id, _):
-            id
-        }
-    }
-}
-
 extension Membership {
     /// The resulting membership. It is joint if the voters change (§6).
     ///
     /// - Throws: `.unknown`, `.noChange`, `.inProgress`, or `.atRisk` if no voter would be left.
-    func changed(by change: MembershipChange) throws(MembershipChangeRefusal) -> Membership {
+    public func changed(by change: MembershipChange) throws(MembershipChangeRefusal) -> Membership {
+        var next = try withRoles(changedBy: change)
+        var roster = roster
+        if case .become(let target, _) = change {
+            roster = target.roster
+            // Leaving voters must be reachable until joint consensus ends.
+            for id in next.outgoing where roster[id] == nil { roster[id] = self.roster[id] }
+        }
+        next.roster = roster.following(from: self, to: next)
+        return next
+    }
+
+    private func withRoles(changedBy change: MembershipChange) throws(MembershipChangeRefusal) -> Membership {
         guard outgoing.isEmpty else { throw .inProgress }
         switch change {
         case .learner(let id, let rises): return try withLearner(id, rises: rises)
         case .promote(let id):
             guard !voters.contains(id) else { throw .noChange }
             guard learners.contains(id) else { throw .unknown }
+            let old = roster[id]?.replaces
             return joint(
-                voters: voters + [id], learners: learners.filter { $0 != id },
-                rising: rising.filter { $0 != id })
+                voters: voters.filter { $0 != old } + [id],
+                learners: learners.filter { $0 != id && $0 != old },
+                rising: rising.filter { $0 != id && $0 != old })
         case .demote(let id, let rises):
             guard voters.contains(id) else { throw learners.contains(id) ? .noChange : .unknown }
             return try demoted(id, rises: rises)
@@ -79,6 +86,9 @@ extension Membership {
         case .admit(let id, _):
             guard !all.contains(id) else { throw .noChange }
             return try withLearner(id, rises: true)
+        case .become(let target, _):
+            guard !target.voters.isEmpty else { throw .atRisk }
+            return joint(voters: target.voters, learners: target.learners, rising: target.rising)
         }
     }
 
@@ -106,5 +116,9 @@ extension Membership {
     }
 
     /// The membership after joint consensus: the new voters decide alone.
-    var final: Membership { Membership(voters: voters, learners: learners, rising: rising) }
+    public var final: Membership {
+        var next = Membership(voters: voters, learners: learners, rising: rising)
+        next.roster = roster.following(from: self, to: next)
+        return next
+    }
 }

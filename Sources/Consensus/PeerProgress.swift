@@ -32,7 +32,7 @@ public struct PeerProgress: Hashable, Sendable {
     var hasSentRecoveryIndex = false
     public internal(set) var lastHeard: Instant
     /// The highest read round that the peer has answered.
-    var round: UInt64 = 0
+    public internal(set) var round: UInt64 = 0
     /// Whether the peer's disk is full, as last reported in this term.
     public internal(set) var isFull: Bool?
     var catchUp: CatchUpRound
@@ -91,6 +91,9 @@ public struct PeerProgress: Hashable, Sendable {
     /// ``match``, if the leader has learned it from this incarnation. A new leader does not know how far a
     /// silent peer is.
     public var knownMatch: LogIndex? { match > .zero || state == .snapshot ? match : nil }
+
+    /// The time at which the leader's log ended with an entry that the peer still lacks.
+    public var behindSince: Instant? { match < catchUp.goal ? catchUp.since : nil }
 
     /// Returns to one append at a time, starting at an index that is certain.
     mutating func probe(from next: LogIndex) {

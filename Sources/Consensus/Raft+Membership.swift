@@ -9,6 +9,12 @@ extension Raft {
         configurations.last { $0.index <= index } ?? configurations[0]
     }
 
+    /// Whether this node leads, and no earlier change or transfer prevents a change of the membership.
+    public var acceptsMembershipChange: Bool {
+        guard let leadership else { return false }
+        return leadership.transfer == nil && commit >= max(leadership.firstIndex, configurationIndex)
+    }
+
     mutating func changeMembership(_ change: MembershipChange, into out: inout [RaftOutput]) {
         do throws(MembershipChangeRefusal) {
             let next = try changed(by: change)
@@ -30,6 +36,7 @@ extension Raft {
         guard configurationIndex <= commit else { throw .inProgress }
         let next = try membership.changed(by: change)
         if case .promote(let id) = change, !isCaughtUp(id) { throw .notCaughtUp }
+        if case .become(_, isForced: true) = change { return next }
         var lost: NodeID?
         if case .readmit(let id, _) = change {
             guard id != self.id else { throw .noChange }
@@ -50,7 +57,7 @@ extension Raft {
 
     /// Whether the learner's last round was short, and its current one is not longer than an election timeout
     /// (thesis §4.2.1).
-    private func isCaughtUp(_ learner: NodeID) -> Bool {
+    public func isCaughtUp(_ learner: NodeID) -> Bool {
         for peer in leadership?.peers ?? [] where peer.id == learner {
             let isOnTime =
                 peer.match >= peer.catchUp.goal || now - peer.catchUp.since <= settings.electionTimeout

@@ -20,6 +20,9 @@ public struct LeaderState: Sendable {
         var isTimeoutNowSent = false
     }
 
+    /// The number of the last round of heartbeats that was sent.
+    public var lastRound: UInt64 { rounds.sent }
+
     func position(of peer: NodeID) -> Int? { peers.firstIndex { $0.id == peer } }
 }
 
@@ -39,7 +42,9 @@ extension Raft {
         announce(into: &out)
         if configurationIndex == .zero {
             // The first leader of a new log writes the initial membership into it.
-            appendConfiguration(membership, into: &out)
+            var initial = membership
+            initial.roster = initialRoster
+            appendConfiguration(initial, into: &out)
         } else {
             append(1, into: &out)
         }

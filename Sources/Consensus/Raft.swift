@@ -51,6 +51,8 @@ public struct Raft: Sendable {
     /// The configurations in the log, oldest first. Invariant: the first one is committed, so truncating the
     /// log always leaves one.
     public internal(set) var configurations: [ClusterConfiguration]
+    /// The roster that this node writes if it becomes the first leader of a new log.
+    public var initialRoster = Roster()
     public internal(set) var votingStatus: VotingStatus
     /// Whether the applied state matches the majority's, as far as this node knows (rule 25).
     public internal(set) var isStateTrusted = true

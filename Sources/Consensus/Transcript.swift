@@ -94,6 +94,7 @@ extension MembershipChange: CustomStringConvertible {
         case .demote(let id, let rises): rises ? "demote \(id) rising" : "demote \(id)"
         case .remove(let id): "remove \(id)"
         case .readmit(let id, let incarnation): "readmit \(id) incarnation \(incarnation)"
+        case .become(let target, let isForced): "become \(target)\(isForced ? " forced" : "")"
         case .admit(let id, let incarnation): "admit \(id) incarnation \(incarnation)"
         }
     }

@@ -10,6 +10,8 @@ struct DirectoryContents {
     /// All snapshots, valid or not, and drafts.
     private(set) var snapshots: [File] = []
     private(set) var cluster: ClusterID?
+    /// The format in `rast.json`.
+    private(set) var format = FormatVersion.first
     /// The cluster's id is in segment headers, but not in the file `rast.json`.
     private(set) var mustStoreIdentity = false
     /// The highest incarnation in a segment header.
@@ -57,6 +59,7 @@ struct DirectoryContents {
             throw .node(found: identity.node, expected: node, .identity)
         }
         cluster = identity.cluster
+        format = identity.format
     }
 
     private mutating func readSegments(_ storage: some Storage, node: NodeID) throws(RecoveryError) {

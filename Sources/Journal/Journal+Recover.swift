@@ -124,8 +124,8 @@ extension Journal {
                 + log.corrupted.map { .segment($0) },
             segment: segment, keepsLog: keepsLog)
         let journal = Journal(
-            settings: settings, node: node, incarnation: incarnation, cluster: directory.cluster, plan: plan,
-            vote: vote,
+            settings: settings, node: node, incarnation: incarnation, cluster: directory.cluster,
+            format: directory.format, plan: plan, vote: vote,
             files: LogFiles(map: log.map, segments: segments),
             batches: BatchState(
                 sequence: sequence, durable: sequence, recordedDurable: sequence, lastWithEntries: sequence,

@@ -1,5 +1,5 @@
 // The first writes of a start, which must be durable before the first message to a peer (rules 1, 2, 10).
-internal import Consensus
+public import Consensus
 internal import Wire
 
 extension Journal {
@@ -12,9 +12,13 @@ extension Journal {
     ///
     /// A log whose snapshot is lost gets no new segment yet, because its header would make all older batches
     /// invalid.
-    public mutating func start(into operations: inout [DiskOperation]) {
+    ///
+    /// `format` is that of the recovered log, in case `rast.json` is lost and must be written again.
+    public mutating func start(format: FormatVersion = .first, into operations: inout [DiskOperation]) {
         guard let plan else { return }
         self.plan = nil
+        let mustStoreIdentity = plan.mustStoreIdentity || format > self.format
+        self.format = max(format, self.format)
         enqueue(.syncFolder(.root), to: &operations)
         enqueue(.syncFolder(.log), to: &operations)
         // Remove old drafts before new ones can get the same names.
@@ -26,7 +30,7 @@ extension Journal {
         keepCorrupted(plan.corrupted.filter { $0.folder == .root }, into: &operations)
         writeVote(.intermediate, into: &operations)
         if let corruption = plan.corruption { writeCorruption(corruption, .intermediate, into: &operations) }
-        if plan.mustStoreIdentity, let cluster { writeIdentity(cluster, .intermediate, into: &operations) }
+        if mustStoreIdentity, let cluster { writeIdentity(cluster, .intermediate, into: &operations) }
         // Move other corrupted files only after the corruption is recorded.
         keepCorrupted(plan.corrupted.filter { $0.folder != .root }, into: &operations)
         for number in plan.staleSpares { enqueue(.remove(.spare(number)), to: &operations) }

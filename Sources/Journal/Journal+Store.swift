@@ -27,6 +27,14 @@ extension Journal {
         enqueue(.syncFolder(.log), reaching: .storedIdentity, to: &operations)
     }
 
+    /// Marks the directory for a newer format. The mark is durable before any later operation begins.
+    public mutating func store(format: FormatVersion, into operations: inout [DiskOperation]) {
+        precondition(plan == nil, "a journal is started first")
+        guard failure == nil, format > self.format else { return }
+        self.format = format
+        if let cluster { writeIdentity(cluster, .intermediate, into: &operations) }
+    }
+
     /// Records durably that the log is corrupted. Reported as `.storedCorruption`.
     public mutating func store(corruption: Corruption, into operations: inout [DiskOperation]) {
         precondition(plan == nil, "a journal is started first")
@@ -81,7 +89,7 @@ extension Journal {
         _ cluster: ClusterID, _ milestone: Milestone, into operations: inout [DiskOperation]
     ) {
         var page: [UInt8] = []
-        Identity(cluster: cluster, node: node).encode(into: &page)
+        Identity(cluster: cluster, node: node, format: format).encode(into: &page)
         replace(.identity, .identityDraft, page, milestone, into: &operations)
     }
 

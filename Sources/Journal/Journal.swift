@@ -12,6 +12,8 @@ public struct Journal: Sendable {
     public let node: NodeID
     public let incarnation: Incarnation
     public internal(set) var cluster: ClusterID?
+    /// The format for which the directory is marked. It never decreases.
+    public internal(set) var format: FormatVersion
 
     /// The writes that `start` has to make; nil after `start`.
     var plan: StartPlan?

@@ -39,6 +39,23 @@ extension Command {
         out.append(UInt8(ascii: "}"))
     }
 
+    /// Appends a command of format 2 that revokes a lease only if each of its keys begins with one of the
+    /// prefixes: `{"at":123456,"revokeWithin":{"lease":"7","prefixes":["app/"]}}`.
+    public static func appendRevoke(
+        _ lease: UInt64, within prefixes: [[UInt8]], idempotencyKey: IdempotencyKey? = nil, at: ClusterTime,
+        to out: inout [UInt8]
+    ) {
+        append(at: at, idempotencyKey, to: &out)
+        out.append(literal: ",\"revokeWithin\":{\"lease\":")
+        append(lease: lease, to: &out)
+        out.append(literal: ",\"prefixes\":[")
+        for (index, prefix) in prefixes.enumerated() {
+            if index > 0 { out.append(UInt8(ascii: ",")) }
+            append(bytes: prefix, to: &out)
+        }
+        out.append(literal: "]}}")
+    }
+
     /// Appends a command that ends these leases, which have expired by the leader's clock, and deletes all
     /// keys whose TTL is over: `{"at":123456,"expire":["7","9"]}`.
     public static func appendExpire(_ leases: [UInt64], at: ClusterTime, to out: inout [UInt8]) {

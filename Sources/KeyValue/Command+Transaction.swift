@@ -128,7 +128,7 @@ extension Command {
     }
 
     /// A string, or an object with base64 where the bytes are not UTF-8.
-    private static func append(bytes: [UInt8], to out: inout [UInt8]) {
+    static func append(bytes: [UInt8], to out: inout [UInt8]) {
         if isUTF8(bytes.span) {
             append(string: bytes.span, to: &out)
         } else {

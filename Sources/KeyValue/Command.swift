@@ -11,6 +11,7 @@ internal import JSON
 /// {"at":123456,"txn":{"if":[…],"then":[…],"else":[…]}}
 /// {"at":123456,"grant":{"ttl":30000}}
 /// {"at":123456,"revoke":"7"}
+/// {"at":123456,"revokeWithin":{"lease":"7","prefixes":["app/"]}}
 /// {"at":123456,"expire":["7","9"]}
 /// {"at":123456,"once":{"key":"K","request":"32 hex"},"put":{"key":"a","value":"x","ttl":60000}}
 /// {"at":123456,"settings":{"historyEvents":100000,"historyBytes":67108864}}
@@ -20,13 +21,13 @@ internal import JSON
 /// `at` is the leader's cluster time. A tag list is `"*"` or an array of revisions. `members` is the
 /// cluster's membership: consensus reads it, and the store ignores it.
 ///
-/// A command whose meaning changes will have a `"version"` (rule 20). This version treats such a command as
-/// malformed.
+/// A command whose meaning changes gets a new name, in a new format (rules 20, 29).
 public enum Command {
     /// The kinds of commands. Tests build stores from commands of every kind, and compare copies of them. Add
     /// each new kind there too.
     public enum Kind: CaseIterable, Sendable {
-        case none, members, put, delete, deleteRange, transaction, grant, revoke, expire, settings
+        case none, members, put, delete, deleteRange, transaction, grant, revoke, revokeWithin, expire,
+            settings
     }
 
     /// The maximum length of a key in bytes.

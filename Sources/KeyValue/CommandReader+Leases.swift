@@ -19,6 +19,26 @@ extension CommandReader {
         return .grant(id: id, ttlMilliseconds: time)
     }
 
+    mutating func readRestrictedRevoke(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedOperation {
+        var id: UInt64?
+        var prefixes: [[UInt8]]?
+        try expectObject(bytes)
+        while let name = try nextName(bytes) {
+            if name.equals("lease", in: bytes), id == nil {
+                id = try leaseID(bytes)
+            } else if name.equals("prefixes", in: bytes), prefixes == nil, try next(bytes) == .arrayStart {
+                prefixes = []
+                while case let token = try next(bytes), token != .arrayEnd {
+                    prefixes?.append(try blob(from: token, bytes))
+                }
+            } else {
+                throw MalformedCommand()
+            }
+        }
+        guard let id, let prefixes else { throw MalformedCommand() }
+        return .revoke(id, within: prefixes)
+    }
+
     mutating func readLeases(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt64] {
         guard try next(bytes) == .arrayStart else { throw MalformedCommand() }
         var leases: [UInt64] = []

@@ -236,8 +236,12 @@ extension CommandReader {
 
     /// Reads a string, or an object with base64.
     private mutating func blob(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8] {
+        try blob(from: try next(bytes), bytes)
+    }
+
+    mutating func blob(from token: JSONToken, _ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8] {
         var blob: [UInt8] = []
-        switch try next(bytes) {
+        switch token {
         case .string(let text): text.append(from: bytes, to: &blob)
         case .objectStart:
             guard let name = try nextName(bytes), name.equals("base64", in: bytes),

@@ -13,7 +13,8 @@ enum ParsedOperation {
     case transaction(ParsedTransaction)
     /// Grants a lease. Without an id, the store chooses one, beginning with the entry's index.
     case grant(id: UInt64?, ttlMilliseconds: UInt64)
-    case revoke(UInt64)
+    /// With prefixes, only if each key of the lease begins with one of them.
+    case revoke(UInt64, within: [[UInt8]]?)
     /// Ends these leases, which have expired, and deletes all keys whose TTL is over.
     case expire([UInt64])
     case settings(Store.Settings)
@@ -114,6 +115,7 @@ struct CommandReader {
         if name.equals("deleteRange", in: bytes) { return .deleteRange }
         if name.equals("grant", in: bytes) { return .grant }
         if name.equals("revoke", in: bytes) { return .revoke }
+        if name.equals("revokeWithin", in: bytes) { return .revokeWithin }
         if name.equals("expire", in: bytes) { return .expire }
         if name.equals("settings", in: bytes) { return .settings }
         if name.equals("none", in: bytes) { return .none }
@@ -130,7 +132,8 @@ struct CommandReader {
         case .transaction: return .transaction(try readTransaction(bytes))
         case .deleteRange: return .deleteRange(try readRange(bytes))
         case .grant: return try readGrant(bytes)
-        case .revoke: return .revoke(try leaseID(bytes))
+        case .revoke: return .revoke(try leaseID(bytes), within: nil)
+        case .revokeWithin: return try readRestrictedRevoke(bytes)
         case .expire: return .expire(try readLeases(bytes))
         case .settings: return .settings(try readSettings(bytes))
         case .none:

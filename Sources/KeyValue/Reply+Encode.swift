@@ -50,7 +50,8 @@ extension Reply {
             out.append("\",\"count\":", UInt64(deleted))
             out.append(",\"revision\":", revision.rawValue)
             out.append(literal: "}}")
-        case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .none, .malformed:
+        case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
+            .none, .malformed:
             preconditionFailure("a reply that is never stored")
         }
     }

@@ -50,7 +50,7 @@ extension Store {
             return apply(branches, command, at, hasResults: hasResults, answerBytesMax: answerBytesMax)
         case .settings(let settings): return apply(settings, at)
         case .grant(let id, let ttl): return grant(id, ttlMilliseconds: ttl, at)
-        case .revoke(let id): return revoke(id, at)
+        case .revoke(let id, let prefixes): return revoke(id, within: prefixes, at)
         case .expire(let leases): return expire(leases, at)
         }
     }

@@ -46,7 +46,8 @@ extension Reply {
         case .written, .deleted, .conditionFailed, .transacted, .granted, .leaseExists, .leaseNotFound,
             .revoked:
             true
-        case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .none, .malformed:
+        case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
+            .none, .malformed:
             false
         }
     }

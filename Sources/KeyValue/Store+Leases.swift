@@ -18,10 +18,15 @@ extension Store {
     }
 
     /// Revokes a lease, and deletes its keys at one revision.
-    mutating func revoke(_ id: UInt64, _ at: ClusterTime) -> Reply {
+    mutating func revoke(_ id: UInt64, within prefixes: [[UInt8]]?, _ at: ClusterTime) -> Reply {
         guard revision < .largest else { return malformed() }
         advance(to: at)
         guard leases.lease(id) != nil else { return finish(.refused, .leaseNotFound(at: nil)) }
+        if let prefixes,
+            !leases.keys(of: id).allSatisfy({ key in prefixes.contains { key.starts(with: $0) } })
+        {
+            return finish(.refused, .leaseForbidden)
+        }
         var changeSet = ChangeSet(revision: revision.next, now: clusterTime)
         exchangeTrees(with: &changeSet)
         let keys = changeSet.leases.keys(of: id)

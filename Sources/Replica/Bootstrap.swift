@@ -7,8 +7,9 @@ internal import Wire
 /// No node votes before all named nodes durably hold the cluster's id. So an empty node that finds a peer
 /// with a history has lost its data, or is new. It may have voted before, so it must not vote.
 struct Bootstrap: Sendable {
-    /// The other named nodes, sorted by id, and the last `Hello` of each in this incarnation.
-    let peers: [NodeID]
+    /// The other nodes, sorted by id, and the last `Hello` of each in this incarnation. During the first
+    /// start of a cluster, these are the named ones.
+    private(set) var peers: [NodeID]
     private(set) var hellos: [Hello?]
     /// The cluster's id, if this node has the lowest node id and therefore chooses it.
     let newClusterID: ClusterID
@@ -33,6 +34,12 @@ struct Bootstrap: Sendable {
         self.newClusterID = newClusterID
         hellos = Array(repeating: nil, count: peers.count)
         isComplete = cluster != nil && !hasLostData && (hasHistory || peers.isEmpty)
+    }
+
+    mutating func setPeers(_ new: [NodeID]) {
+        guard new != peers else { return }
+        hellos = new.map { peers.firstIndex(of: $0).flatMap { hellos[$0] } }
+        peers = new
     }
 
     /// Peers that this node still waits for.
@@ -184,6 +191,7 @@ extension Replica {
             effects.append(.storeDataLoss)
             effects.append(.storeIdentity(cluster))
         } else {
+            if settings.isJoining { effects.append(.storeDataLoss) }
             begin()
         }
     }

@@ -61,6 +61,8 @@ public enum Unavailability: Hashable, Sendable {
     case diskFailed
     /// This node is shutting down.
     case closing
+    /// This node is no longer a member.
+    case removed
 }
 
 /// The reason why a request failed. Except for `timedOut(.unknown)`, a write was certainly not applied.
@@ -81,6 +83,8 @@ public enum RequestFailure: Error, Hashable, Sendable {
     case idempotencyFull
     /// The snapshot could not be written.
     case snapshotFailed
+    /// The request needs a format that is not active yet (rule 29).
+    case formatNotActive(FormatVersion)
 }
 
 /// The reason why a peer's request gets an HTTP error instead of a protocol response.
@@ -100,6 +104,8 @@ public enum Effect: Sendable {
     /// iteration.
     case readable(Ticket)
     case failed(Ticket, RequestFailure)
+    /// A change of the members is committed, or was refused.
+    indirect case changedMembers(Ticket, Result<MemberOutcome, MemberRefusal>)
     /// A request to a peer. The shell reports the response by `receivedResponse(from:route:body:)`,
     /// and a broken connection by `connectionLost(_:_:)`.
     case send(PeerRequest)
@@ -110,6 +116,8 @@ public enum Effect: Sendable {
     case persist(WriteID, [ByteSlice], first: LogIndex, last: EntryID)
     case storeVote(HardState)
     case storeIdentity(ClusterID)
+    /// Marks the data directory for a newer format, before all later writes.
+    case storeFormat(FormatVersion)
     /// Records durably that this node lost its data, before it is readmitted. A restart must not forget this.
     case storeDataLoss
     case clearCorruption
@@ -202,5 +210,13 @@ public enum OperatorEvent: Hashable, Sendable {
     case admitted
     /// This node durably holds the entry that readmitted it.
     case rejoined
-    case membership(Membership, isCommitted: Bool)
+    indirect case membership(Membership, isCommitted: Bool)
+    case members(MemberEvent)
+}
+
+/// An event about the cluster's format, or this node's place in the cluster.
+public enum MemberEvent: Hashable, Sendable {
+    case formatActive(FormatVersion)
+    /// This node has learned that it was removed.
+    case removed
 }

@@ -61,9 +61,10 @@ extension Replica {
 
     private var currentClusterIdentity: ClusterIdentity {
         guard let mine = bootstrap.cluster else { return .consistent }
-        let named = settings.peers.count
+        let peers = namedPeers
+        let named = peers.count
         var (foreign, silent, own): ([NodeID], [NodeID], Int) = ([], [], 1)
-        for peer in settings.peers where peer != settings.node {
+        for peer in peers where peer != settings.node {
             guard let data = peerIdentities.first(where: { $0.node == peer }) else {
                 silent.append(peer)
                 continue
@@ -72,11 +73,13 @@ extension Replica {
         }
         let mayAsk = !silent.isEmpty && (identityCheckEnds.map { now < $0 } ?? true)
         if !foreign.isEmpty, 2 * own <= named { return mayAsk ? .checking(silent) : .conflicting(foreign) }
-        let members = raft.membership.voters.count { settings.peers.contains($0) }
+        let members = raft.membership.voters.count { peers.contains($0) }
         guard 2 * members <= named else { return .consistent }
         // A peer gets the cluster's id after the entry that admits it. If this log lacks that entry, the disk
         // is an older one, and the peer's leader will contact this node.
-        let unknown = peerIdentities.filter { $0.cluster == mine && !raft.membership.contains($0.node) }
+        let unknown = peerIdentities.filter {
+            $0.cluster == mine && peers.contains($0.node) && !raft.membership.contains($0.node)
+        }
         if !unknown.isEmpty { return .checking(unknown.map(\.node)) }
         return mayAsk ? .checking(silent) : .consistent
     }

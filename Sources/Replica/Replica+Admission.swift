@@ -24,7 +24,7 @@ extension Replica {
         // cluster can grow. While the named nodes belong to several clusters, an empty node must not decide
         // between them.
         guard isRunning, raft.role == .leader, clusterIdentity == .consistent,
-            isMember || settings.peers.contains(node)
+            isMember || namedPeers.contains(node)
         else {
             return .zero
         }
@@ -60,7 +60,7 @@ extension Replica {
         let (node, incarnation): (NodeID, Incarnation)
         switch change {
         case .readmit(let id, let told), .admit(let id, let told): (node, incarnation) = (id, told)
-        case .learner, .promote, .demote, .remove: return
+        case .learner, .promote, .demote, .remove, .become: return
         }
         if rolledBackPeers.contains(where: { $0.node == node && $0.incarnation == incarnation }) {
             rolledBackPeers.removeAll { $0.node == node }

@@ -79,15 +79,27 @@ extension Replica {
     }
 
     /// Ends a lease and deletes its keys at one revision. Answered by `.replied` or `.failed`.
+    ///
+    /// With `prefixes`, the reply is `.leaseForbidden` unless each key begins with one of them.
     public mutating func revoke(
-        _ lease: UInt64, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket, until deadline: Instant
+        _ lease: UInt64, within prefixes: [[UInt8]]? = nil, idempotencyKey: IdempotencyKey? = nil,
+        for ticket: Ticket, until deadline: Instant
     ) {
+        if prefixes != nil, knownLeader != nil, usableFormat < .restrictedRevoke {
+            return effects.append(.failed(ticket, .formatNotActive(.restrictedRevoke)))
+        }
         guard
             let place = propose(
                 StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline)
         else { return }
         proposedLeaseEnds.addRevocation(of: lease, at: place.index)
-        append(at: place) { Command.appendRevoke(lease, idempotencyKey: idempotencyKey, at: $0, to: &$1) }
+        append(at: place) {
+            if let prefixes {
+                Command.appendRevoke(lease, within: prefixes, idempotencyKey: idempotencyKey, at: $0, to: &$1)
+            } else {
+                Command.appendRevoke(lease, idempotencyKey: idempotencyKey, at: $0, to: &$1)
+            }
+        }
     }
 
     /// Starts a linearizable read. `.readable` follows when the store may be read for it.
@@ -220,6 +232,7 @@ extension Replica {
 
     var unavailability: Unavailability {
         if hasDiskFailed { return .diskFailed }
+        if isRemoved, !isClosing { return .removed }
         if bootstrap.hasLostData, !bootstrap.isComplete { return .lostData }
         if isClosing { return .closing }
         guard isRunning else { return .starting(waitingFor: bootstrap.missingPeers) }

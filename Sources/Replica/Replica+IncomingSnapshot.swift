@@ -170,6 +170,7 @@ extension Replica {
         bytesSinceSnapshot = 0
         clusterClock.follow(store.clusterTime, at: now, leads: false)
         waiting.skip(through: id.index) { effects.append(.failed($0, .timedOut(.unknown))) }
+        markDirectory(for: opened.head.configuration)
         effects.append(.installSnapshot(id, discardsLog: discardsLog, write))
     }
 

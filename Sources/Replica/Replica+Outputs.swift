@@ -78,7 +78,13 @@ extension Replica {
     }
 
     private mutating func configurationChanged(_ configuration: ClusterConfiguration, _ isCommitted: Bool) {
-        if isCommitted { admit(under: configuration) }
+        markDirectory(for: configuration)
+        if isCommitted {
+            admit(under: configuration)
+            finishMemberRequest(under: configuration)
+        }
+        updateContacts()
+        reportActiveFormat()
         updateClusterIdentity()
         // The quorum has changed, so the leader compares the state hashes again.
         hashRound = nil
@@ -146,7 +152,11 @@ extension Replica {
         head.reserveCapacity(192)
         var hashExchange: StateHashExchange?
         if case .heartbeat = message.body { hashExchange = hashRequest(for: message.to) }
-        let envelope = Envelope(cluster: cluster, message: message, hashExchange: hashExchange)
+        var envelope = Envelope(cluster: cluster, message: message, hashExchange: hashExchange)
+        envelope.format = logFormat
+        if case .heartbeat = message.body, raft.log.term(at: raft.commit) == raft.term {
+            envelope.leaderCommit = raft.commit
+        }
         envelope.encode(into: &head)
         var body = given
         if case .append(let append) = message.body, append.count > 0 {
@@ -187,6 +197,7 @@ extension Replica {
     private mutating func became(_ role: Role, _ term: Term, _ leader: NodeID?) {
         leaderlessSince = leader == nil ? leaderlessSince ?? now : nil
         lastLeader = leader ?? lastLeader
+        formats.ofLeader = .first
         if role == .leader {
             clusterClock.begin(at: now, from: store.clusterTime)
         } else {
@@ -195,6 +206,7 @@ extension Replica {
             loadedBlocks.removeAll()
             outgoingSnapshots.removeAll()
             admissions.removeAll()
+            failMemberRequests()
             divergedPeers.removeAll()
             hashRound = nil
             hasNoStateMajority = false

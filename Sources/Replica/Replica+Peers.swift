@@ -8,10 +8,9 @@ extension Replica {
     /// later.
     public mutating func receivedRequest(_ route: PeerRoute, body: Span<UInt8>, exchange: Exchange) {
         do throws(WireError) {
-            if route == .hello {
-                try receivedHelloRequest(Hello(body), exchange)
-                return
-            }
+            if route == .hello { return try receivedHelloRequest(Hello(body), exchange) }
+            if route == .announce { return try receivedAnnouncement(NodeReport(body), exchange) }
+            if route == .join { return try receivedJoin(JoinRequest(body), exchange) }
             guard isRunning, !hasDiskFailed, let cluster = bootstrap.cluster else {
                 effects.append(.refuse(exchange, .notReady("this node does not take part in consensus yet")))
                 return
@@ -21,6 +20,9 @@ extension Replica {
                 return
             }
             let (envelope, rest) = try Envelope.request(route, body)
+            guard envelope.format <= settings.newestFormat else {
+                throw WireError(offset: 0, problem: .format)
+            }
             if let refusal = refusal(of: envelope, in: cluster) {
                 effects.append(.refuse(exchange, .wrongCluster(refusal)))
                 return
@@ -41,15 +43,17 @@ extension Replica {
             incoming = nil
             incomingChunk = nil
             requestedHash = nil
-            if let hashExchange = envelope.hashExchange, message.term == raft.term,
-                raft.leader == message.from
-            {
-                learnMajorityHash(hashExchange)
-            }
+            if message.term == raft.term, raft.leader == message.from { learn(fromLeader: envelope) }
         } catch {
             effects.append(.refuse(exchange, .malformed(error.description)))
             effects.append(.report(.refusedPeer(nil, error.description)))
         }
+    }
+
+    private mutating func learn(fromLeader envelope: Envelope) {
+        formats.ofLeader = max(formats.ofLeader, envelope.format)
+        if let commit = envelope.leaderCommit { freshness.heard(commit: commit, applied: applied, at: now) }
+        if let hashExchange = envelope.hashExchange { learnMajorityHash(hashExchange) }
     }
 
     /// Processes a peer's response with status 200 to a request of this incarnation.
@@ -59,12 +63,15 @@ extension Replica {
                 try receivedHelloResponse(by: peer, Hello(body))
                 return
             }
+            if route == .announce { return try receivedReport(NodeReport(body), from: peer) }
             guard isRunning, let cluster = bootstrap.cluster else { return }
             let envelope = try Envelope.answer(route, body)
             guard envelope.message.from == peer, refusal(of: envelope, in: cluster) == nil else {
                 effects.append(.report(.refusedPeer(peer, "a response for another node or cluster")))
                 return
             }
+            // `announce` may wait behind a vote for a slow disk, although the address is right.
+            if route != .append, let at = contacts.position(of: peer) { contacts.all[at].answered() }
             step(.received(envelope.message, exchange: Exchange(0)))
             if case .heard = envelope.message.body, raft.role == .leader, envelope.message.term == raft.term {
                 receivedHash(envelope.hashExchange ?? .nothing, from: peer, in: envelope.message.incarnation)
@@ -74,7 +81,7 @@ extension Replica {
             switch route {
             case .append: connectionLost(peer, .appends)
             case .snapshot: connectionLost(peer, .snapshots)
-            case .hello, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex: return
+            case .hello, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex, .announce, .join: return
             }
         }
     }
@@ -98,7 +105,10 @@ extension Replica {
             return "this is node \(settings.node), the message is for node \(message.to)"
         }
         // The leader may belong to a later configuration than the last one in this node's log (thesis §4.1).
-        let isKnown = raft.membership.contains(message.from) || settings.peers.contains(message.from)
+        // From format 2 on, `--peers` need not name it either.
+        let isKnown =
+            envelope.format >= .memberRecords || message.body.isAnswer
+            || raft.membership.contains(message.from) || settings.peers.contains(message.from)
         if message.from == settings.node || !isKnown {
             return "node \(message.from) is not a peer of node \(settings.node)"
         }

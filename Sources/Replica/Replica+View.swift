@@ -64,11 +64,11 @@ extension Replica {
             isRunning: isRunning,
             hasLostData: bootstrap.hasLostData, hasDiskFailed: hasDiskFailed,
             diskSpace: raft.diskSpace, lacksDiskSpace: raft.lacksDiskSpace,
-            members: raft.membership.all.map { member($0, asLeader: leads) })
+            members: latestMembership.all.map { member($0, asLeader: leads) })
     }
 
     private func member(_ id: NodeID, asLeader leads: Bool) -> MemberView {
-        let isVoter = raft.membership.isVoter(id)
+        let isVoter = latestMembership.isVoter(id)
         let isOwnDiskFull = id == settings.node ? raft.diskSpace != .plenty : nil
         guard leads else {
             return MemberView(id: id, isVoter: isVoter, match: nil, isHealthy: nil, isFull: isOwnDiskFull)
@@ -78,7 +78,8 @@ extension Replica {
                 id: id, isVoter: isVoter, match: raft.durable, isHealthy: true, isFull: isOwnDiskFull)
         }
         for peer in raft.leadership?.peers ?? [] where peer.id == id {
-            let isHealthy = now - peer.lastHeard <= settings.electionTimeout
+            let hasStarted = peer.incarnation != nil || raft.membership.roster[id]?.hasStarted != false
+            let isHealthy = now - peer.lastHeard <= settings.electionTimeout && hasStarted
             return MemberView(
                 id: id, isVoter: isVoter, match: peer.knownMatch, isHealthy: isHealthy, isFull: peer.isFull)
         }
@@ -93,7 +94,7 @@ extension Replica {
 
     /// Whether clients are waiting. Then `tick` must be called every 10 ms, otherwise every half heartbeat
     /// interval.
-    public var hasWaiting: Bool { !waiting.isEmpty }
+    public var hasWaiting: Bool { !waiting.isEmpty || !memberRequests.isEmpty }
 
     /// Checks the invariants between consensus, store and journal after an iteration. The simulator calls it.
     public func checkInvariants() {

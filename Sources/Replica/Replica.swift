@@ -15,6 +15,18 @@ public struct Replica: Sendable {
         public var peers: [NodeID]
         /// The URL at which clients reach this node. Peers redirect clients to it.
         public var url: [UInt8]
+        /// The URL at which peers reach this node, if it is not `url`.
+        public var peerURL: String?
+        /// The URLs in `--peers`.
+        public var namedURLs: [(id: NodeID, url: String)] = []
+        /// This node belongs to an existing cluster, and never starts a new one.
+        public var isJoining = false
+        /// The members in the response to this node's `join`.
+        public var joinedMembers: ReportedMembers?
+        /// The newest format that this node reads. The simulator lowers it for nodes of older versions.
+        public var newestFormat = FormatVersion.newest
+        /// No newer format is activated while this node is a member.
+        public var heldFormat: FormatVersion?
         public var heartbeat = Raft.Settings.defaultHeartbeat
         /// The minimum election timeout. The actual one is random, up to twice as long.
         public var electionTimeout = Raft.Settings.defaultElectionTimeout
@@ -49,6 +61,15 @@ public struct Replica: Sendable {
             self.peers = peers.sorted()
             self.url = url
         }
+
+        var allowedFormat: FormatVersion { min(newestFormat, heldFormat ?? newestFormat) }
+
+        var urls: MemberURLs {
+            let client = String(decoding: url, as: UTF8.self)
+            return MemberURLs(client: client, peer: peerURL ?? client)
+        }
+
+        func namedURL(of id: NodeID) -> String? { namedURLs.first { $0.id == id }?.url }
     }
 
     /// The state that recovery found on disk.
@@ -144,6 +165,11 @@ public struct Replica: Sendable {
     var admissions: [Admission] = []
     /// The membership change that is being proposed.
     var proposedChange: MembershipChange?
+    /// On the leader: requests to change the members. At most one of them is proposed.
+    var memberRequests: [PendingMemberRequest] = []
+    public internal(set) var contacts = ContactList()
+    var formats = FormatProgress()
+    var freshness = Freshness()
     /// The state hashes of this member, and whether its state matches the majority's.
     var checkpoints: StateHashCheckpoints
     public internal(set) var stateIntegrity = StateIntegrity.trusted
@@ -221,8 +247,11 @@ public struct Replica: Sendable {
             hardState.term > .zero || log.lastIndex > .zero || recovered.isCorrupted || recovered.hasLostData
         bootstrap = Bootstrap(
             peers: settings.peers.filter { $0 != settings.node }, cluster: recovered.cluster,
-            hasHistory: hasHistory, hasLostData: recovered.hasLostData,
+            hasHistory: hasHistory, hasLostData: recovered.hasLostData || settings.isJoining && !hasHistory,
             newClusterID: ClusterID(high: random.next(), low: random.next()))
+        contacts.reported = settings.joinedMembers
+        formats = FormatProgress(stored: logFormat, logged: activeFormat)
+        updateContacts()
     }
 
     private static func votingStatus(_ recovered: RecoveredState) -> Raft.VotingStatus {
@@ -250,7 +279,10 @@ public struct Replica: Sendable {
     /// start of each iteration.
     public mutating func tick(_ now: Instant) {
         self.now = max(now, self.now)
-        if isStarted { sendHellos() }
+        if isStarted {
+            sendHellos()
+            announce()
+        }
         if case .checking = clusterIdentity { updateClusterIdentity() }
         if isRunning {
             step(.tick(now: self.now))
@@ -287,6 +319,7 @@ public struct Replica: Sendable {
     public mutating func iterationEnded() {
         if isRunning {
             proposeSettingsIfDue()
+            if !memberRequests.isEmpty { continueMemberRequests() }
             step(.iterationEnded)
             sendToDivergedPeers()
             continueSnapshots()

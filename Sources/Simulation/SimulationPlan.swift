@@ -9,6 +9,8 @@ public struct SimulationPlan: Hashable, Sendable {
     public var milliseconds: UInt64 = 60_000
     /// The kinds of faults to inject.
     public var faults = FaultSet.all
+    /// Whether the members are changed whatever the seed. Otherwise they are in every eighth run.
+    public var changesMembers = false
     /// A deliberate bug in the simulator, to test its checks.
     public var sabotage: Sabotage?
 
@@ -27,10 +29,18 @@ public struct SimulationPlan: Hashable, Sendable {
         return SimulationPlan(seed: seed, nodes: counts[Int(seed % UInt64(counts.count))])
     }
 
+    /// The plan of a seed in a series that changes the members of one to seven nodes.
+    public static func changingMembers(seed: UInt64) -> SimulationPlan {
+        var plan = SimulationPlan(seed: seed, nodes: 1 + Int(seed % 7))
+        plan.changesMembers = true
+        return plan
+    }
+
     /// The command that repeats this run.
     public var command: String {
         var words = ["rast simulate --seed \(seed) --nodes \(nodes)"]
         if milliseconds != 60_000 { words.append("--minutes \(Double(milliseconds) / 60_000)") }
+        if changesMembers { words.append("--members") }
         if faults != .all {
             words += Fault.injected.filter { faults.contains($0) }.map { "--fault \($0)" }
             if faults == .none { words.append("--fault none") }

@@ -1,4 +1,5 @@
 // Encodes a store as a backup: gzip with a snapshot's lines (Interface §8).
+internal import Consensus
 public import KeyValue
 public import Wire
 
@@ -15,6 +16,12 @@ public struct BackupEncoder: ~Copyable, Sendable {
     ///   - metadata: cluster, last entry and members.
     ///   - store: a copy of the store.
     public init(_ metadata: SnapshotMetadata, of store: Store) {
+        // A restore ignores the members. Without their roster, the first release reads the backup too.
+        var members = metadata.configuration.membership
+        members.roster = Roster()
+        let metadata = SnapshotMetadata(
+            cluster: metadata.cluster, last: metadata.last,
+            configuration: ClusterConfiguration(index: metadata.configuration.index, membership: members))
         encoder = SnapshotEncoder(metadata, of: store.forNewCluster(), hasBlocks: false)
     }
 

@@ -14,10 +14,11 @@ extension CanonicalReader {
     }
 
     /// Reads the number of a format; throws if a newer version wrote it.
-    mutating func checkFormat(_ format: UInt64, in bytes: Span<UInt8>) throws(WireError) {
+    @discardableResult
+    mutating func checkFormat(_ format: UInt64, in bytes: Span<UInt8>) throws(WireError) -> UInt64 {
         let offset = position
-        guard try number(from: 1, in: bytes) <= format else {
-            throw WireError(offset: offset, problem: .format)
-        }
+        let found = try number(from: 1, in: bytes)
+        guard found <= format else { throw WireError(offset: offset, problem: .format) }
+        return found
     }
 }

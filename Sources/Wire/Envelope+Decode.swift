@@ -7,7 +7,7 @@ extension Envelope {
     /// - Returns: the message, and the range of the bytes after its header. An append is followed by its
     ///   entries, for ``EntryBlock/init(_:in:after:runs:)``, and a snapshot chunk by its bytes. The range is
     ///   empty for all other requests.
-    /// - Throws: `WireError`; always for `hello`, which ``Hello`` reads.
+    /// - Throws: `WireError`; always for a route without envelopes.
     public static func request(
         _ route: PeerRoute, _ bytes: Span<UInt8>
     ) throws(WireError) -> (envelope: Envelope, rest: Range<Int>) {
@@ -16,7 +16,7 @@ extension Envelope {
         let body: Message.Body
         var hashExchange: StateHashExchange?
         switch route {
-        case .hello:
+        case .hello, .announce, .join:
             throw WireError(offset: 0, problem: .syntax)
         case .append:
             body = .append(try append(&reader, term: head.term, in: bytes))
@@ -39,9 +39,14 @@ extension Envelope {
         case .snapshot:
             body = .chunk(try chunk(&reader, in: bytes))
         }
+        var envelope = head.envelope(body, hashExchange)
+        envelope.format = try reader.optionalFormat(in: bytes)
+        if envelope.format > .first, route == .heartbeat, reader.accept(",\"leaderCommit\":", in: bytes) {
+            envelope.leaderCommit = LogIndex(try reader.number(in: bytes))
+        }
         try reader.expect("}", in: bytes)
         try endHead(of: body, &reader, in: bytes)
-        return (head.envelope(body, hashExchange), reader.position..<bytes.count)
+        return (envelope, reader.position..<bytes.count)
     }
 
     /// Reads the end of the header, and checks the number of bytes after it. Two requests in one body are an
@@ -81,14 +86,14 @@ extension Envelope {
 
     /// Reads the response to a request of this route.
     ///
-    /// - Throws: `WireError`; always for `hello`, which ``Hello`` reads.
+    /// - Throws: `WireError`; always for a route without envelopes.
     public static func answer(_ route: PeerRoute, _ bytes: Span<UInt8>) throws(WireError) -> Envelope {
         var reader = CanonicalReader(0..<bytes.count)
         let head = try MessageHeader(&reader, in: bytes)
         let body: Message.Body
         var hashExchange: StateHashExchange?
         switch route {
-        case .hello:
+        case .hello, .announce, .join:
             throw WireError(offset: 0, problem: .syntax)
         case .append:
             if reader.accept(",\"match\":", in: bytes) {

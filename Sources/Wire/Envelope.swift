@@ -8,6 +8,11 @@ public struct Envelope: Hashable, Sendable {
     public let message: Message
     /// In a heartbeat and its response: the state hash that members compare.
     public let hashExchange: StateHashExchange?
+    /// In a request: the format of the sender's log. Older versions refuse the request, and so never receive
+    /// entries that they would skip (rule 29).
+    public var format = FormatVersion.first
+    /// In a heartbeat from format 2 on: the leader's own commit index, once it knows that (rule 31).
+    public var leaderCommit: LogIndex?
 
     /// The maximum number of entries in an append.
     public static let entriesMax: UInt64 = 1_000_000
@@ -52,6 +57,10 @@ public struct Envelope: Hashable, Sendable {
         switch message.body {
         case .heartbeat, .heard: hashExchange?.encode(into: &out)
         default: break
+        }
+        if format > .first {
+            out.append(",\"format\":", format.rawValue)
+            if let leaderCommit { out.append(",\"leaderCommit\":", leaderCommit.rawValue) }
         }
         out.append(literal: "}\n")
     }

@@ -96,7 +96,7 @@ public struct Hello: Hashable, Sendable {
         out.append(literal: "]}\n")
     }
 
-    private static func clusterOrNull(
+    static func clusterOrNull(
         _ reader: inout CanonicalReader, in bytes: Span<UInt8>
     ) throws(WireError) -> ClusterID? {
         if reader.accept("null", in: bytes) { return nil }
@@ -106,7 +106,7 @@ public struct Hello: Hashable, Sendable {
         return id
     }
 
-    private static func append(_ cluster: ClusterID?, to out: inout [UInt8]) {
+    static func append(_ cluster: ClusterID?, to out: inout [UInt8]) {
         guard let cluster else { return out.append(literal: "null") }
         out.append(0x22)
         out.append(cluster: cluster)

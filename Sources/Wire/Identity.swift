@@ -9,8 +9,11 @@ internal import JSON
 public struct Identity: Hashable, Sendable {
     public let cluster: ClusterID
     public let node: NodeID
+    /// The newest format that the directory may contain.
+    public let format: FormatVersion
 
-    public init(cluster: ClusterID, node: NodeID) {
+    public init(cluster: ClusterID, node: NodeID, format: FormatVersion = .first) {
+        self.format = format
         self.cluster = cluster
         self.node = node
     }
@@ -19,7 +22,7 @@ public struct Identity: Hashable, Sendable {
         let start = out.count
         let digits = out.beginSealed()
         out.append(literal: ",\"format\":")
-        out.append(decimal: SegmentHead.format)
+        out.append(decimal: format.rawValue)
         out.append(literal: ",\"cluster\":\"")
         out.append(cluster: cluster)
         out.append(literal: "\",\"node\":")
@@ -37,7 +40,7 @@ public struct Identity: Hashable, Sendable {
         var page = try SealedPage("{\"sum\":\"", bytes, at: 0)
         guard bytes.count == pageBytes else { throw WireError(offset: pageBytes, problem: .syntax) }
         try page.expect(",\"format\":", in: bytes)
-        try page.checkFormat(SegmentHead.format, in: bytes)
+        format = FormatVersion(try page.reader.checkFormat(FormatVersion.newest.rawValue, in: bytes))
         cluster = try page.clusterID(",\"cluster\":\"", in: bytes)
         node = NodeID(try page.number("\",\"node\":", from: 1, in: bytes))
         try page.end("}", in: bytes)

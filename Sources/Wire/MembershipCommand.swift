@@ -44,10 +44,11 @@ public enum MembershipCommand {
         append(membership.learners, to: &out)
         out.append(literal: ",\"rising\":")
         append(membership.rising, to: &out)
+        out.append(roster: membership.roster)
         out.append(0x7D)
     }
 
-    private static func append(_ nodes: [NodeID], to out: inout [UInt8]) {
+    static func append(_ nodes: [NodeID], to out: inout [UInt8]) {
         out.append(0x5B)
         for index in nodes.indices {
             if index > 0 { out.append(0x2C) }
@@ -73,11 +74,13 @@ extension CanonicalReader {
         try expect(",\"rising\":", in: bytes)
         let rising = try nodes(in: bytes)
         guard rising.allSatisfy(learners.contains) else { throw error(.order) }
+        var members = Membership(voters: voters, outgoing: outgoing, learners: learners, rising: rising)
+        members.roster = try roster(of: members, in: bytes)
         try expect("}", in: bytes)
-        return Membership(voters: voters, outgoing: outgoing, learners: learners, rising: rising)
+        return members
     }
 
-    private mutating func nodes(in bytes: Span<UInt8>) throws(WireError) -> [NodeID] {
+    mutating func nodes(in bytes: Span<UInt8>) throws(WireError) -> [NodeID] {
         try expect("[", in: bytes)
         var nodes: [NodeID] = []
         while !accept("]", in: bytes) {

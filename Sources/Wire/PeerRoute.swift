@@ -10,6 +10,11 @@ public enum PeerRoute: String, CaseIterable, Hashable, Sendable {
     case timeoutNow = "timeout-now"
     case readIndex = "read-index"
     case snapshot
+    case announce
+    case join
+
+    /// Whether its messages are those of consensus, in an ``Envelope``.
+    public var hasEnvelope: Bool { self != .hello && self != .announce && self != .join }
 
     /// The path, such as `/raft/append`.
     public var path: StaticString {
@@ -22,6 +27,8 @@ public enum PeerRoute: String, CaseIterable, Hashable, Sendable {
         case .timeoutNow: "/raft/timeout-now"
         case .readIndex: "/raft/read-index"
         case .snapshot: "/raft/snapshot"
+        case .announce: "/raft/announce"
+        case .join: "/raft/join"
         }
     }
 
@@ -29,7 +36,8 @@ public enum PeerRoute: String, CaseIterable, Hashable, Sendable {
     public var contentType: StaticString {
         switch self {
         case .append, .snapshot: "application/x-ndjson"
-        case .hello, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex: "application/json"
+        case .hello, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex, .announce, .join:
+            "application/json"
         }
     }
 

@@ -52,10 +52,8 @@ public struct SnapshotHead: Hashable, Sendable {
         }
     }
 
-    /// The current version of the format.
-    public static let format: UInt64 = 1
     /// The maximum length of the line. The largest membership fits.
-    public static let lineBytesMax = 96 << 10
+    public static let lineBytesMax = 1 << 20
 
     public init(
         cluster: ClusterID, last: EntryID, configuration: ClusterConfiguration, revision: UInt64,
@@ -80,7 +78,7 @@ public struct SnapshotHead: Hashable, Sendable {
         out.append(literal: "{\"snapshot\":")
         let digits = out.beginSealed()
         out.append(literal: ",\"format\":")
-        out.append(decimal: Self.format)
+        out.append(decimal: configuration.membership.roster.format.rawValue)
         out.append(literal: ",\"cluster\":\"")
         out.append(cluster: cluster)
         out.append(literal: "\",\"last\":")
@@ -124,7 +122,7 @@ public struct SnapshotHead: Hashable, Sendable {
         var reader = CanonicalReader(0..<line.count)
         try reader.expectSealed("{\"snapshot\":{\"sum\":\"", in: line)
         try reader.expect(",\"format\":", in: line)
-        try reader.checkFormat(Self.format, in: line)
+        let format = try reader.checkFormat(FormatVersion.newest.rawValue, in: line)
         try reader.expect(",\"cluster\":\"", in: line)
         cluster = try reader.clusterID(in: line)
         try reader.expect("\",\"last\":", in: line)
@@ -134,6 +132,7 @@ public struct SnapshotHead: Hashable, Sendable {
         guard last.term > .zero, last.index > .zero, index <= last.index else { throw reader.error(.order) }
         try reader.expect(",\"members\":", in: line)
         configuration = ClusterConfiguration(index: index, membership: try reader.membership(in: line))
+        guard configuration.membership.roster.format.rawValue == format else { throw reader.error(.order) }
         try reader.expect("},\"revision\":", in: line)
         revision = try reader.number(from: 1, in: line)
         try reader.expect(",\"clusterTime\":", in: line)

@@ -40,6 +40,9 @@ struct SimulateCommand: ParsableCommand {
             valueName: "name"))
     var fault: [String] = []
 
+    @Flag(help: "Change the members in every run, with 1 to 7 nodes (default: in every eighth run).")
+    var members = false
+
     @Flag(help: "Find a shorter run with the same failure.")
     var shrink = false
 
@@ -98,7 +101,7 @@ struct SimulateCommand: ParsableCommand {
     }
 
     private func plan(_ seed: UInt64) -> SimulationPlan {
-        var plan = SimulationPlan.mixed(seed: seed)
+        var plan = members ? SimulationPlan.changingMembers(seed: seed) : .mixed(seed: seed)
         if let nodes { plan.nodes = nodes }
         plan.milliseconds = UInt64((minutes * 60_000).rounded())
         plan.sabotage = sabotage.flatMap { Sabotage(rawValue: $0) }

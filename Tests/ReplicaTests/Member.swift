@@ -69,7 +69,7 @@ struct Member {
             case .installSnapshot(_, _, let write): replica.persisted(write)
             case .replied, .readable, .failed, .send, .answer, .refuse, .learnURL, .load, .report,
                 .takeSnapshot, .snapshotted, .compact, .loadChunk, .receiveChunk, .openSnapshot, .release,
-                .rejoined, .storeDataLoss, .setDataAside:
+                .rejoined, .storeDataLoss, .setDataAside, .storeFormat, .changedMembers:
                 continue
             }
             isMore = true

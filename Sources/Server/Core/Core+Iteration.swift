@@ -11,7 +11,7 @@ internal import Wire
 extension Core {
     /// Opens the log.
     mutating func start() {
-        journal.start(into: &buffers.operations)
+        journal.start(format: replica.logFormat, into: &buffers.operations)
         disk.carryOut(&buffers.operations)
     }
 
@@ -91,6 +91,8 @@ extension Core {
             self.reply(.written(reply, revision: revision), to: SlotToken(rawValue: ticket.rawValue))
         case .readable(let ticket): readable(ticket)
         case .failed(let ticket, let failure): failed(ticket, failure)
+        case .changedMembers(let ticket, _):
+            reply(.members(status.members), to: SlotToken(rawValue: ticket.rawValue))
         case .send(let request): peers.send(request)
         case .answer(let exchange, let body): respond(to: exchange, body)
         case .refuse(let exchange, let refusal): refuse(exchange, refusal)
@@ -99,6 +101,7 @@ extension Core {
             if replica.raft.role == .leader { meters.noteProposed(through: last.index, at: now) }
         case .storeVote(let hardState): journal.store(hardState, into: &buffers.operations)
         case .storeIdentity(let cluster): journal.store(identity: cluster, into: &buffers.operations)
+        case .storeFormat(let format): journal.store(format: format, into: &buffers.operations)
         case .storeDataLoss: journal.storeDataLoss(into: &buffers.operations)
         case .clearCorruption: journal.clearCorruption(into: &buffers.operations)
         case .load(let after, let through, let peer): load(after: after, through: through, for: peer)
@@ -150,7 +153,8 @@ extension Core {
             .storeNearsLimit,
             .storeFull, .storeBelowLimit, .snapshotTaken, .sendsSnapshot, .receivesSnapshot,
             .installedSnapshot,
-            .invalidSnapshot, .admits, .admitted, .rejoined, .membership, .divergedState, .stateRepaired,
+            .invalidSnapshot, .admits, .admitted, .rejoined, .membership, .members, .divergedState,
+            .stateRepaired,
             .divergedPeer,
             .noStateMajority:
             break

@@ -84,6 +84,8 @@ extension Core {
             reply(
                 .leaderResponse(isSmall ? ByteSlice(Array(bytes[range])) : ByteSlice(bytes, range)),
                 to: ticket)
+        case .replica(.announce) where status == 404:
+            replica.announcementNotUnderstood(by: peers.links[link].peer)
         case .replica(let route):
             guard status == 200 else {
                 log.debug("node \(peers.links[link].peer) answered \(status) to \(route.rawValue)")
@@ -245,6 +247,7 @@ extension PeerRoute {
         case .timeoutNow: self = .timeoutNow
         case .readIndex: self = .readIndex
         case .snapshot: self = .snapshot
+        case .announce: self = .announce
         case .propose: return nil
         }
     }

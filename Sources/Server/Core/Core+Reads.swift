@@ -104,7 +104,8 @@ extension Core {
             replica.read(
                 atLeast: id.revision, for: ticket, until: min(deadline, time + configuration.electionTimeout))
         case .timedOut: replica.read(for: ticket, until: deadline, onFollower: true)
-        case .noLeader, .overloaded, .diskFull, .storeFull, .idempotencyFull, .snapshotFailed:
+        case .noLeader, .overloaded, .diskFull, .storeFull, .idempotencyFull, .snapshotFailed,
+            .formatNotActive:
             return false
         }
         return true

@@ -114,6 +114,8 @@ extension Core {
         case .diskFull: return .refused(.diskFull)
         case .storeFull(let bytes, let bytesMax): return .storeFull(bytes: bytes, bytesMax: bytesMax)
         case .idempotencyFull: return .refused(.keysFull)
+        case .formatNotActive(let format):
+            return .refused(API.Refusal(409, .formatNotActive, replica.explanation(ofInactive: format)))
         case .snapshotFailed:
             let detail = "The snapshot could not be written; this node's log says why."
             return .refused(API.Refusal(507, .diskFull, detail))
@@ -156,6 +158,7 @@ extension NoLeaderReason {
         case .noStateMajority: self = .statesDiffer
         case .otherCluster: self = .otherCluster
         case .diskFailed: self = .diskFailed
+        case .removed: self = .removed
         }
     }
 }

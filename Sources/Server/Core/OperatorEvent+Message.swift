@@ -11,10 +11,13 @@ extension OperatorEvent {
             .receivesSnapshot,
             .installedSnapshot, .membership, .stateRepaired, .clustersMatch:
             .info
-        case .waitingFor, .admits, .admitted, .rejoined, .majorityDiskFull(false), .storeBelowLimit,
+        case .waitingFor, .members(.formatActive), .admits, .admitted, .rejoined, .majorityDiskFull(false),
+            .storeBelowLimit,
             .lostData:
             .notice
-        case .refusedPeer, .diskStalls, .divergedPeer, .readmitsRolledBack, .storeNearsLimit: .warning
+        case .refusedPeer, .diskStalls, .members(.removed), .divergedPeer, .readmitsRolledBack,
+            .storeNearsLimit:
+            .warning
         case .majorityDiskFull(true), .otherCluster, .conflictingClusters, .setsDataAside,
             .corruptedEntry,
             .invalidSnapshot, .storeFull, .divergedState,
@@ -75,6 +78,7 @@ extension OperatorEvent {
             "this node follows as a learner: it votes again once it has caught up and was promoted"
         case .rejoined: "this node has all entries up to the one that readmitted it"
         case .divergedState, .stateRepaired, .divergedPeer, .noStateMajority: stateMessage
+        case .members(let event): event.message
         case .membership(let membership, let isCommitted): membership.message(isCommitted: isCommitted)
         }
     }
@@ -156,6 +160,16 @@ extension OperatorEvent {
             no node knows which state is right. Take a backup of each node, compare them, and restore one
             """
         default: "this node's state is the majority's again"
+        }
+    }
+}
+
+extension MemberEvent {
+    fileprivate var message: String {
+        switch self {
+        case .formatActive(let format):
+            "format \(format) is active: versions of rast that do not read it refuse this data directory"
+        case .removed: "this node was removed from the cluster: stop it, and delete its data directory"
         }
     }
 }

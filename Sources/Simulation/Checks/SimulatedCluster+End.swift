@@ -76,6 +76,9 @@ extension SimulatedCluster {
             }
         }
         guard leaders > 0 else { return "there is no leader" }
+        guard admin.committed?.membership.roster.format == .newest || expected.count < nodes.count else {
+            return "the newest format is not active"
+        }
         guard now >= runEnd else { return nil }
         for client in clients where client.call != nil || client.callsSinceFaults < 2 {
             return "client \(client.index) has no response"

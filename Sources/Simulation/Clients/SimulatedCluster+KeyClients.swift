@@ -283,7 +283,7 @@ extension SimulatedCluster {
         case .conditionFailed(let current): .conditionFailed(current: current, at: revision)
         case .replayed(let first, let then): outcome(of: first, then)
         case .transacted, .tooManyKeys, .answerTooLarge, .granted, .leaseExists, .leaseNotFound, .leaseFull,
-            .revoked, .keyReused, .keysFull, .none, .malformed:
+            .revoked, .keyReused, .keysFull, .leaseForbidden, .none, .malformed:
             nil
         }
     }
@@ -291,7 +291,8 @@ extension SimulatedCluster {
     private func failed(_ client: KeyClient, _ failure: RequestFailure) {
         switch failure {
         case .notLeader(let leader): retry(client, at: Int(leader.rawValue) - 1)
-        case .noLeader, .overloaded, .diskFull, .storeFull, .idempotencyFull, .snapshotFailed:
+        case .noLeader, .overloaded, .diskFull, .storeFull, .idempotencyFull, .snapshotFailed,
+            .formatNotActive:
             retry(client, at: anyNode(&client.random))
         case .timedOut(.unknown):
             if sabotage == .claimApplied { return claimApplied(client) }

@@ -99,8 +99,10 @@ extension SimulatedCluster {
                 until: deadline
             )
         case .revoke:
+            // Every other client uses the command of format 2, with the prefix of all leased keys.
             process.replica.revoke(
-                client.lease ?? 1, idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
+                client.lease ?? 1, within: client.index % 2 == 1 ? [[UInt8(ascii: "~")]] : nil,
+                idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
         case .keepAlive, .readAccounts: process.replica.read(for: ticket, until: deadline)
         case .localRead(_, let revision):
             process.replica.read(atLeast: revision, for: ticket, until: deadline)

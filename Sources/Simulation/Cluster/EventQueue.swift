@@ -46,6 +46,8 @@ enum SimulationEvent {
     case grow
     /// The next phase of a scripted fault may begin.
     case outlivedLeader
+    /// The operator changes members or versions.
+    case operatorStep
 }
 
 /// A request to a peer in transit.

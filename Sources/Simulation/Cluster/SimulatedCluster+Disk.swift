@@ -32,6 +32,7 @@ extension SimulatedCluster {
         guard isAwake(node, generation: generation, else: event), node.isDiskBusy else { return }
         node.isDiskBusy = false
         let operation = node.operations.removeFirst()
+        if !node.hasDiskFailed { try checkMark(before: operation.action, on: node) }
         let failure = node.hasDiskFailed ? Self.failure(.failed) : drawFailure(node, operation)
         if let failure {
             fail(operation, by: failure, node)

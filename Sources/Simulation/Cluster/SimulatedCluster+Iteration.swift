@@ -65,6 +65,10 @@ extension SimulatedCluster {
             if case .persist(_, let slices, let first, _) = effect {
                 try recordNewEntries(node, slices, first)
             }
+            if case .report(.membership(let members, _)) = effect {
+                try checkFormat(of: members, on: node)
+                try checkMembers(committedBy: node)
+            }
             if case .installSnapshot(let id, let discardsLog, _) = effect {
                 try installed(id, on: node, discardsLog: discardsLog)
             }
@@ -99,6 +103,9 @@ extension SimulatedCluster {
             try checkReply(reply, revision, to: ticket, by: node)
             send(response: .replied(reply, revision), to: ticket)
         case .readable(let ticket): try answerRead(node, ticket)
+        case .changedMembers(let ticket, let result): try answered(ticket, try? result.get())
+        case .failed(let ticket, _) where ticket.rawValue >= SimulatedOperator.firstTicket:
+            try answered(ticket, nil)
         case .failed(let ticket, let failure):
             if failure == .timedOut(.notApplied) { try checkNotApplied(ticket, by: node) }
             send(response: .failed(failure), to: ticket)
@@ -113,6 +120,7 @@ extension SimulatedCluster {
             if sabotage == .voteBeforeSync { node.process?.replica.stored(hardState) }
         case .storeIdentity(let cluster):
             node.process?.journal.store(identity: cluster, into: &node.operations)
+        case .storeFormat(let format): node.process?.journal.store(format: format, into: &node.operations)
         case .storeDataLoss: node.process?.journal.storeDataLoss(into: &node.operations)
         case .clearCorruption:
             node.knowsCorruption = false
@@ -187,7 +195,7 @@ extension SimulatedCluster {
         case .storeBelowLimit: trace.text("has capacity in its store again")
         case .corruptedEntry(let index): trace.text("has read a corrupted entry ", index.rawValue)
         case .snapshotTaken, .sendsSnapshot, .receivesSnapshot, .installedSnapshot, .invalidSnapshot, .admits,
-            .admitted, .rejoined, .membership, .divergedState, .stateRepaired, .divergedPeer,
+            .admitted, .rejoined, .membership, .members, .divergedState, .stateRepaired, .divergedPeer,
             .noStateMajority:
             noteProgress(operatorEvent, node)
         }

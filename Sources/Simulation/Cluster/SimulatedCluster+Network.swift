@@ -29,9 +29,9 @@ extension SimulatedCluster {
         trace.begin(now)
         trace.ends(node.index, "send→", to)
         var term = Term.zero
-        if peerRequest.route == .hello {
+        if !peerRequest.route.hasEnvelope {
             if let hello = try? Hello(bytes.span) { try check(hello, leaving: node) }
-            trace.text("hello")
+            trace.text(peerRequest.route.rawValue)
         } else {
             do throws(WireError) {
                 let (envelope, _) = try Envelope.request(peerRequest.route, bytes.span)
@@ -68,7 +68,8 @@ extension SimulatedCluster {
     private func launch(
         _ bytes: [UInt8], _ peerRequest: PeerRequest, in term: Term, from node: SimulatedNode, to: Int
     ) {
-        if isLost(node.index, to) {
+        let isMisaddressed = changesMembers && node.process?.peerURL(of: peerRequest.to) != nodes[to].url
+        if isMisaddressed || isLost(node.index, to) {
             if random.happens(500_000), plan.faults.contains(.laneLost) {
                 counts.count(.laneLost)
                 let time = random.draw(Self.millisecond...600 * Self.millisecond)
@@ -79,7 +80,7 @@ extension SimulatedCluster {
             }
             return
         }
-        let flipped = peerRequest.route == .hello ? nil : corrupted(bytes)
+        let flipped = peerRequest.route.hasEnvelope ? corrupted(bytes) : nil
         exchanges.append(
             PeerExchange(
                 from: node.index, generation: node.generation, to: to, channel: peerRequest.channel,
@@ -146,6 +147,11 @@ extension SimulatedCluster {
         }
         guard isAwake(node, generation: node.generation, else: event) else { return }
         updateClock(of: node)
+        if row.route == .announce, node.installation.format == .first {
+            // An empty body stands for the `404` of the first release.
+            try answer(delivery.exchange, [], from: node)
+            return try endIterationSoon(node)
+        }
         exchanges[delivery.exchange].arrived = node.process?.replica.raft.now
         node.process?.replica.receivedRequest(
             delivery.route, body: delivery.body.span, exchange: Exchange(UInt64(delivery.exchange)))
@@ -164,9 +170,9 @@ extension SimulatedCluster {
         }
         trace.begin(now)
         trace.ends(node.index, "answer→", row.from)
-        if row.route == .hello {
+        if !row.route.hasEnvelope {
             if let hello = try? Hello(body.span) { try check(hello, leaving: node) }
-            trace.text("hello")
+            trace.text(row.route.rawValue)
         } else {
             do throws(WireError) {
                 let envelope = try Envelope.answer(row.route, body.span)
@@ -179,7 +185,7 @@ extension SimulatedCluster {
         }
         trace.end()
         guard !isLost(node.index, row.from) else { return }
-        let flipped = row.route == .hello ? nil : corrupted(body)
+        let flipped = row.route.hasEnvelope ? corrupted(body) : nil
         if let flipped, let read = try? Envelope.answer(row.route, flipped.span), read.cluster == clusterID {
             throw Violation("wire: a corrupted response is accepted: \(read.message)")
         }
@@ -204,7 +210,11 @@ extension SimulatedCluster {
         let node = nodes[row.from]
         guard isAwake(node, generation: generation, else: event) else { return }
         updateClock(of: node)
-        node.process?.replica.receivedResponse(from: nodes[row.to].id, route: row.route, body: body.span)
+        if body.isEmpty {
+            node.process?.replica.announcementNotUnderstood(by: nodes[row.to].id)
+        } else {
+            node.process?.replica.receivedResponse(from: nodes[row.to].id, route: row.route, body: body.span)
+        }
         // A changed bit in the cluster's id makes the message one of another cluster.
         if row.route != .hello, let envelope = try? Envelope.answer(row.route, body.span),
             envelope.cluster == clusterID

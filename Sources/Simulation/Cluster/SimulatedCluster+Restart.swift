@@ -107,6 +107,7 @@ extension SimulatedCluster {
             trace.text("does not start: \(error)")
             return trace.end()
         }
+        if read.recovered.cluster == nil, try awaitsJoin(node) { return }
         try checkRecovered(node, read)
         // Rule 2: each start has a higher incarnation number than any earlier start that sent a message.
         guard
@@ -131,7 +132,8 @@ extension SimulatedCluster {
         if read.recovered.corruption != nil { trace.text(" with a corrupted log") }
         if read.recovered.hasLostData { trace.text(" without its data") }
         trace.end()
-        node.process?.journal.start(into: &node.operations)
+        try checkFormat(of: replica.raft.membership, on: node)
+        node.process?.journal.start(format: replica.logFormat, into: &node.operations)
         startDisk(node)
         tickSoon(node, within: 10 * Self.millisecond)
     }
@@ -147,9 +149,17 @@ extension SimulatedCluster {
     }
 
     private func replicaSettings(_ node: SimulatedNode) -> Replica.Settings {
+        let isJoining = node.installation.isJoining
+        if node.installation.namedURLs.isEmpty || node.health != .healthy {
+            node.installation.namedURLs = nodes.map { ($0.id, $0.url) }
+        }
         var settings = Replica.Settings(
-            node: node.id, peers: isGrown ? nodes.map(\.id) : [node.id],
-            url: Array("http://node-\(node.id)".utf8))
+            node: node.id, peers: isGrown && !isJoining ? nodes.map(\.id) : [node.id],
+            url: Array(node.url.utf8))
+        settings.namedURLs = isJoining ? [] : node.installation.namedURLs
+        settings.isJoining = isJoining
+        settings.joinedMembers = node.installation.joined.take()
+        settings.newestFormat = startingFormat(of: node)
         settings.cacheBytesMax = 1 << Int(node.random.draw(10...17))
         settings.appendBytesMax = 1 << Int(node.random.draw(9...16))
         settings.appendsInFlightMax = 1 + node.random.index(8)

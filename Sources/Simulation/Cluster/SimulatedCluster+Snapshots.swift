@@ -168,6 +168,8 @@ extension SimulatedCluster {
         case .divergedPeer(let peer): trace.text("learns of a diverged state from ", peer.rawValue)
         case .noStateMajority(let index):
             trace.text("finds no majority with equal states at ", index.rawValue)
+        case .members(.formatActive(let format)): trace.text("activates format ", format.rawValue)
+        case .members(.removed): trace.text("knows that it was removed")
         case .membership(let membership, let isCommitted):
             trace.text(isCommitted ? "commits " : "has ")
             trace.text("voters \(membership.voters) \(membership.outgoing) \(membership.learners)")

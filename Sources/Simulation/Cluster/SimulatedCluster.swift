@@ -67,6 +67,7 @@ public final class SimulatedCluster {
     var availability = AvailabilityRecord()
     var clusterID: ClusterID?
     var outlivedLeader: OutlivedLeader?
+    var admin = SimulatedOperator()
     /// Whether all nodes know each other. Before that, the first node is a cluster of its own (``grow()``).
     var isGrown: Bool
     let startsWithOneNode: Bool
@@ -98,7 +99,7 @@ public final class SimulatedCluster {
         var nodes: [SimulatedNode] = []
         for index in 0..<plan.nodes { nodes.append(SimulatedNode(index: index, random: random.fork())) }
         self.nodes = nodes
-        startsWithOneNode = plan.nodes >= 3 && plan.seed % 8 == 2
+        startsWithOneNode = plan.nodes >= 3 && plan.seed % 8 == 2 && !plan.changesMembers
         isGrown = !startsWithOneNode
         cutLinks = Array(repeating: false, count: plan.nodes * plan.nodes)
         lastArrival = Array(repeating: 0, count: plan.nodes * plan.nodes * PeerChannel.allCases.count)
@@ -146,6 +147,8 @@ public final class SimulatedCluster {
     }
 
     private func begin() throws(Violation) {
+        if mixesVersions { for node in nodes { node.installation.format = .first } }
+        if mixesVersions || changesMembers { queue.add(.operatorStep, at: 1_000 * Self.millisecond) }
         if isGrown {
             for node in nodes { queue.add(.restart(node.index), at: random.draw(0...500 * Self.millisecond)) }
         } else {
@@ -202,6 +205,7 @@ public final class SimulatedCluster {
         case .watcherStep(let index): try take(watchers[index])
         case .outlivedLeader: continueOutlivedLeader()
         case .grow: grow()
+        case .operatorStep: try operatorStep()
         }
     }
 

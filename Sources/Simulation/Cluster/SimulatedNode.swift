@@ -11,6 +11,7 @@ final class SimulatedNode {
     let index: Int
     let id: NodeID
     var disk = SimulatedDisk()
+    var installation = Installation()
     var random: Random
 
     /// The running process; nil while the node is down.
@@ -141,6 +142,8 @@ final class SimulatedNode {
                 )
             }
         }
+        func peerURL(of id: NodeID) -> String? { read(&replica) { $0.contacts[id]?.peerURL } }
+
         func checkInvariants() { read(&replica) { $0.checkInvariants() } }
         func updateDiskSpace() { replica.diskSpaceLeft(read(&journal) { $0.remainingCapacity }) }
 

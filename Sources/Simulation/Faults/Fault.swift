@@ -43,6 +43,12 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     /// A crash while a snapshot is written or installed.
     case crashedInSnapshot
     case clientMessageLost
+    /// A request to add, promote, demote, remove or replace a member succeeds.
+    case membersChanged
+    /// A member restarts at a new address.
+    case memberMoved
+    /// A node is upgraded or downgraded.
+    case versionChanged
     /// Not faults, but counted too, to show that runs contain them.
     case snapshotTaken, snapshotInstalled
     /// A client received the stored reply of its idempotency key.

@@ -15,7 +15,7 @@ enum LastingFault: Int, CaseIterable {
 
     static func drawn(for plan: SimulationPlan, from random: inout Random) -> LastingFault? {
         let kind = random.index(allCases.count)
-        guard plan.nodes >= 3, plan.seed % 4 == 1 else { return nil }
+        guard plan.nodes >= 3, plan.seed % 4 == 1, !plan.changesMembers else { return nil }
         return LastingFault(rawValue: kind)
     }
 }

@@ -51,7 +51,7 @@ extension SimulatedCluster {
         case .messageDropped, .messageDuplicated, .messageDelayed, .messageReordered, .messageCorrupted,
             .laneLost, .crashedInOperation, .sectorLost, .sectorTorn, .nameLost, .syncFailed, .syncSlow,
             .readFailed, .diskFull, .clientMessageLost, .snapshotTaken, .writeReplayed, .crashedInSnapshot,
-            .snapshotInstalled:
+            .snapshotInstalled, .membersChanged, .memberMoved, .versionChanged:
             return
         }
     }
@@ -121,7 +121,8 @@ extension SimulatedCluster {
             case .disk, .endIteration, .load, .work, .loadChunk, .open: isKept = true
             case .tick, .request, .answer, .lost, .crash, .restart, .pause, .wake, .heal, .nodeFault,
                 .stepLastingFault, .startCalls, .repeatCall, .clientRequest, .clientResponse, .clientTimeout,
-                .workloadStep, .workloadRequest, .workloadResponse, .watcherStep, .outlivedLeader, .grow:
+                .workloadStep, .workloadRequest, .workloadResponse, .watcherStep, .outlivedLeader, .grow,
+                .operatorStep:
                 break
             }
             if isKept { queue.add(event, at: after(node.random.next(below: Self.millisecond))) }
@@ -196,7 +197,7 @@ extension SimulatedCluster {
     /// Whether the node's data may be corrupted. The other healthy nodes must still form a majority that has
     /// all committed entries and a correct state.
     func mayCorrupt(_ node: SimulatedNode) -> Bool {
-        guard node.isHealthy, !table.committed.isEmpty else { return false }
+        guard node.isHealthy, !table.committed.isEmpty, !hasMemberRequests else { return false }
         let ill = nodes.reduce(0) { $0 + ($1.isHealthy ? 0 : 1) }
         guard ill + 1 <= (nodes.count - 1) / 2 else { return false }
         // With learners or during a membership change, fewer nodes may form a majority. A node that is a
@@ -252,7 +253,7 @@ extension SimulatedCluster {
         queue.add(.restart(node.index), at: after(readFaults.pause()))
     }
 
-    private func becomeEmpty(_ node: SimulatedNode) {
+    func becomeEmpty(_ node: SimulatedNode) {
         node.disk.eraseData()
         node.health = .lostData
         node.committedAtLoss = table.committed.count
@@ -273,7 +274,7 @@ extension SimulatedCluster {
     /// Its keys stay correct: the node may lead until the difference is detected, and its replies are
     /// checked.
     private func changeState(_ node: SimulatedNode) {
-        guard nodes.count % 2 == 1, nodes.count > 1, !stateWasChanged,
+        guard nodes.count % 2 == 1, nodes.count > 1, !stateWasChanged, !changesMembers,
             nodes.allSatisfy({ $0.isUp && $0.health == .healthy })
         else { return }
         counts.count(.stateChanged)

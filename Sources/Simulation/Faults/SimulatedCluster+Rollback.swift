@@ -13,9 +13,10 @@ extension SimulatedCluster {
     /// After a crash, copies the disk. A later fault may restore the copy.
     ///
     /// Not before the cluster has grown: if no other node answered later, the node could not know that there
-    /// are others.
+    /// are others. The same applies to runs that change the members.
     func copyDisk(of node: SimulatedNode) {
-        guard profile.mayRollBack, node.health == .healthy, node.isStarted, node.durable.term > 0,
+        guard profile.mayRollBack, !changesMembers, node.health == .healthy, node.isStarted,
+            node.durable.term > 0,
             node.memberships.allSatisfy({ 2 * $0.voters.count > nodes.count }),
             node.diskCopy == nil || node.random.happens(250_000)
         else { return }

@@ -1,0 +1,80 @@
+// The part of a membership that no quorum depends on: format, addresses, removed members (rules 29, 30).
+
+/// The URLs of a member: visible ASCII without quotes and backslashes.
+public struct MemberURLs: Hashable, Sendable {
+    public var client: String
+    public var peer: String
+
+    /// The maximum length of each. The longest host name fits.
+    public static let bytesMax = 300
+
+    public init(client: String, peer: String) {
+        self.client = client
+        self.peer = peer
+    }
+}
+
+/// The log's record of one member.
+public struct MemberRecord: Hashable, Sendable {
+    public let id: NodeID
+    public var urls: MemberURLs
+    /// A request or a move has set the address, so `--peers` may be outdated. Otherwise a different entry in
+    /// `--peers` is taken for another route to the same address, such as a proxy.
+    public var overridesPeers: Bool
+    /// False from the request that adds the member until the leader first hears from it.
+    public var hasStarted: Bool
+    /// The member that leaves in the same change in which this rising learner becomes a voter.
+    public var replaces: NodeID?
+
+    public init(
+        id: NodeID, urls: MemberURLs, overridesPeers: Bool = false, hasStarted: Bool = true,
+        replaces: NodeID? = nil
+    ) {
+        self.id = id
+        self.urls = urls
+        self.overridesPeers = overridesPeers
+        self.hasStarted = hasStarted
+        self.replaces = replaces
+    }
+}
+
+/// The format of a cluster, and its records of present and former members. In format 1, there are none.
+public struct Roster: Hashable, Sendable {
+    /// The format of this entry, and of all later ones. It never decreases along a log.
+    public var format: FormatVersion
+    /// Sorted by id. A member that `--peers` added has no record until it has announced its address.
+    public private(set) var records: [MemberRecord]
+    /// Former members, sorted. Only a request adds them again, not `--peers`.
+    public private(set) var removed: [NodeID]
+
+    /// Beyond this number of removed members, the lowest ids are forgotten.
+    public static let removedMax = 1_000
+
+    public init(format: FormatVersion = .first, records: [MemberRecord] = [], removed: [NodeID] = []) {
+        self.format = format
+        self.records = records.sorted { $0.id < $1.id }
+        self.removed = removed.sorted()
+    }
+
+    public subscript(id: NodeID) -> MemberRecord? {
+        get { records.first { $0.id == id } }
+        set {
+            records.removeAll { $0.id == id }
+            guard let newValue else { return }
+            records.insert(newValue, at: records.firstIndex { $0.id > id } ?? records.count)
+        }
+    }
+
+    /// The roster after the members have changed from `before` to `after`.
+    func following(from before: Membership, to after: Membership) -> Roster {
+        guard format >= .memberRecords else { return self }
+        var kept = records.filter { after.contains($0.id) }
+        for at in kept.indices {
+            guard let old = kept[at].replaces else { continue }
+            let isRising = after.rising.contains(kept[at].id) || after.voters.contains(kept[at].id)
+            if !after.contains(old) || !isRising { kept[at].replaces = nil }
+        }
+        let former = (removed + before.all.filter { !removed.contains($0) }).filter { !after.contains($0) }
+        return Roster(format: format, records: kept, removed: Array(former.sorted().suffix(Self.removedMax)))
+    }
+}

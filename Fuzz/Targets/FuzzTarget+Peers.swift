@@ -7,11 +7,17 @@ import Wire
 /// The result of decoding a body.
 private enum DecodedBody {
     case hello(Hello)
+    /// An announcement or a join, encoded again.
+    case other([UInt8])
     case message(Envelope, entries: Range<Int>, EntryBlock?)
 
     init(_ route: PeerRoute, isAnswer: Bool, _ body: [UInt8]) throws(WireError) {
         if route == .hello {
             self = .hello(try Hello(body.span))
+        } else if route == .announce {
+            self = .other(try NodeReport(body.span).encoded)
+        } else if route == .join {
+            self = .other(isAnswer ? try JoinResponse(body.span).encoded : try JoinRequest(body.span).encoded)
         } else if isAnswer {
             self = .message(try Envelope.answer(route, body.span), entries: body.count..<body.count, nil)
         } else {
@@ -43,6 +49,7 @@ extension FuzzTarget {
         }
         var again: [UInt8] = []
         switch decoded {
+        case .other(let bytes): again = bytes
         case .hello(let hello): hello.encode(into: &again)
         case .message(let envelope, let entries, let block):
             envelope.encode(into: &again)

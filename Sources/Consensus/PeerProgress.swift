@@ -92,9 +92,6 @@ public struct PeerProgress: Hashable, Sendable {
     /// silent peer is.
     public var knownMatch: LogIndex? { match > .zero || state == .snapshot ? match : nil }
 
-    /// The time at which the leader's log ended with an entry that the peer still lacks.
-    public var behindSince: Instant? { match < catchUp.goal ? catchUp.since : nil }
-
     /// Returns to one append at a time, starting at an index that is certain.
     mutating func probe(from next: LogIndex) {
         state = .probe

@@ -12,6 +12,18 @@ extension Journal {
         return found.sorted { ($0.index, $0.term) > ($1.index, $1.term) }
     }
 
+    /// The node that a data directory belongs to; nil if it has never belonged to a cluster.
+    public static func owner(of storage: some Storage) throws(RecoveryError) -> NodeID? {
+        do throws(RecoveryError) {
+            // No node has this id, so the first valid file names its owner.
+            _ = try DirectoryContents(storage, node: NodeID(0))
+            return nil
+        } catch {
+            guard case .node(let found, _, _) = error else { throw error }
+            return found
+        }
+    }
+
     /// Reads a data directory, which may be empty. Changes nothing.
     ///
     /// If the log contains the last entry of the snapshot, recovery keeps the entries after it. Otherwise it

@@ -25,6 +25,8 @@ public struct Contact: Sendable {
     private var switchedAt = Instant(nanoseconds: 0)
     private var isClaimTried = false
     var nextAskAt = Instant(nanoseconds: 0)
+    /// On the leader: the end of its log at an earlier time, until the peer has reached it.
+    var lag: (goal: LogIndex, since: Instant)?
 
     init(_ id: NodeID, named: String?) {
         self.id = id

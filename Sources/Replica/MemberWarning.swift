@@ -73,8 +73,8 @@ extension Replica {
                 "member_down", id, "\(role) \(id) does not answer. Start it, or \(action) it.",
                 command: "rast members \(action) \(id)" + (members.isVoter(id) ? " --url URL" : ""))
         }
-        guard !members.isVoter(id), let peer = raft.leadership?.peers.first(where: { $0.id == id }),
-            let since = peer.behindSince, now - since > Self.catchUpTimeMax
+        guard !members.isVoter(id), raft.leadership != nil,
+            let since = contacts[id]?.lag?.since, now - since > Self.catchUpTimeMax
         else { return nil }
         return MemberWarning(
             "learner_behind", id,

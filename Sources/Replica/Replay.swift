@@ -1,5 +1,5 @@
 // Recovery of the applied state: the snapshot's store, and then every committed entry after it (rule 11).
-internal import Consensus
+public import Consensus
 public import KeyValue
 public import Wire
 
@@ -7,7 +7,7 @@ public import Wire
 public struct Replay: Sendable {
     public private(set) var store: Store
     /// The memberships in the applied entries, in order.
-    private(set) var configurations: [ClusterConfiguration] = []
+    public private(set) var configurations: [ClusterConfiguration] = []
     /// The bytes of the applied entries' lines.
     private(set) var bytes = 0
     private(set) var checkpoints: StateHashCheckpoints

@@ -64,6 +64,10 @@ extension Replica {
             let record = latest.roster[id] ?? raft.membership.roster[id] ?? known.membership.roster[id]
             contact.update(record, at: now, isSecure: isSecure)
             contact.chooseAddress(at: now, timeout: settings.electionTimeout, isSecure: isSecure)
+            let match = raft.leadership?.peers.first { $0.id == id }?.match
+            if match.map({ $0 >= contact.lag?.goal ?? .zero }) ?? true {
+                contact.lag = (raft.log.lastIndex, now)
+            }
             all.append(contact)
         }
         contacts.all = all

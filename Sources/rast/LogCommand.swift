@@ -28,7 +28,7 @@ struct LogCommand: ParsableCommand {
         var printer = Printer()
         let recovered: RecoveryReport
         do throws(RecoveryError) {
-            let node = try Self.owner(of: directory)
+            let node = try Journal.owner(of: directory) ?? NodeID(1)
             recovered = try Journal.read(node: node, from: directory) {
                 bytes, line throws(RecoveryError) in
                 printer.put(bytes.extracting(line.line))
@@ -49,18 +49,6 @@ struct LogCommand: ParsableCommand {
             printError("\(folder): \(corruption).")
             throw ExitCode(1)
         }
-    }
-
-    /// The owner of the directory. Any id is fine if the node has not joined a cluster yet.
-    private static func owner(of directory: DataDirectory) throws(RecoveryError) -> NodeID {
-        let bytes: [UInt8]?
-        do throws(DiskFailure) {
-            bytes = try directory.read(.identity, offset: 0, count: 4_096)
-        } catch {
-            throw .disk(error)
-        }
-        guard let bytes, let identity = try? Identity(bytes.span) else { return NodeID(1) }
-        return identity.node
     }
 }
 

@@ -70,7 +70,7 @@ struct RestoreCommand: ParsableCommand {
         var bar = ProgressBar("writing")
         var done: UInt64 = 0
         defer { bar.clear() }
-        try restoring.write(backup, cluster: cluster, node: node, revision: revision) { count in
+        try restoring.write(backup.store, cluster: cluster, node: node, revision: revision) { count in
             done += UInt64(count)
             bar.show(min(1, Double(done) / Double(backup.bytes)), bytes: done)
         }
@@ -108,7 +108,7 @@ struct RestoreCommand: ParsableCommand {
         return Revision(backup.rawValue + (bump ?? Self.automaticBump(after: backup, most: half)))
     }
 
-    private static func automaticBump(after backup: Revision, most: UInt64) -> UInt64 {
+    static func automaticBump(after backup: Revision, most: UInt64) -> UInt64 {
         var time = timespec()
         clock_gettime(CLOCK_REALTIME, &time)
         return RestoredRevision.bump(

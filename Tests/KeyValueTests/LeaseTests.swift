@@ -38,6 +38,31 @@ extension Store {
 
 @Suite("Leases and TTLs")
 struct LeaseTests {
+    @Test(
+        "a restricted revoke changes nothing while a key is outside its prefixes, and is replayed afterwards")
+    func restrictedRevoke() {
+        var store = Store()
+        _ = store.grant(7)
+        for key in ["a/1", "é"] { store.put(key, .lease(7)) }
+        let once = IdempotencyKey(key: [UInt8]("K"), request: .init(high: 1, low: 1))
+        func revoke(_ prefixes: [[UInt8]]) -> Reply {
+            store.apply(
+                command {
+                    Command.appendRevoke(7, within: prefixes, idempotencyKey: once, at: .zero, to: &$0)
+                })
+        }
+        for prefixes in [[], [[UInt8]("a/")], [[UInt8]("a/12"), [0xC3]]] as [[[UInt8]]] {
+            #expect(revoke(prefixes) == .leaseForbidden)
+        }
+        for rest in [#""lease":"7""#, #""prefixes":[""]"#, #""lease":"7","prefixes":[1]"#] {
+            #expect(store.apply(Array(#"{"at":0,"revokeWithin":{\#(rest)}}"#.utf8)) == .malformed)
+        }
+        #expect(store.keys() == ["a/1", "é"])
+        let done = Reply.revoked(lease: 7, deleted: 2, revision: Revision(4))
+        #expect(revoke([[UInt8]("a/"), [0xC3]]) == done)
+        #expect(revoke([]) == .replayed(done, revision: Revision(4)))
+    }
+
     @Test("commands are JSON, and are decoded unchanged")
     func encoding() {
         let idempotencyKey = IdempotencyKey(

@@ -10,6 +10,8 @@ import Wire
 struct TestNetwork {
     var members: [Member]
     var isDown: Set<Int> = []
+    /// The results of requests to change the members.
+    var memberResults: [Result<MemberOutcome, MemberRefusal>] = []
     /// Members whose disks have no space for a snapshot.
     var isFull: Set<Int> = []
     /// Members whose disks do not return entries, and the requested entries.
@@ -56,6 +58,7 @@ struct TestNetwork {
     private mutating func deliver(from: Int) {
         let effects = members[from].takeEffects()
         for effect in effects { work(effect, at: from) }
+        for case .changedMembers(_, let result) in effects { memberResults.append(result) }
         for case .send(let peerRequest) in effects {
             let to = Int(peerRequest.to.rawValue) - 1
             guard !isDown.contains(to) else { continue }

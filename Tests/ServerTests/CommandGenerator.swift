@@ -76,6 +76,10 @@ struct CommandGenerator: RandomNumberGenerator {
                 idempotencyKey: idempotencyKey,
                 at: at, to: &out)
         case .revoke: Command.appendRevoke(lease(store), idempotencyKey: idempotencyKey, at: at, to: &out)
+        case .revokeWithin:
+            let prefixes: [[UInt8]] = below(2) == 0 ? [[0xFF]] : [[0xFF], []]
+            Command.appendRevoke(
+                lease(store), within: prefixes, idempotencyKey: idempotencyKey, at: at, to: &out)
         case .expire:
             Command.appendExpire((0..<below(3)).map { _ in lease(store) }, at: at, to: &out)
         case .settings:
@@ -83,7 +87,7 @@ struct CommandGenerator: RandomNumberGenerator {
             Command.append(limits, at: at, to: &out)
         }
         switch kind {
-        case .put, .delete, .deleteRange, .transaction, .grant, .revoke:
+        case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin:
             if idempotencyKey != nil { named.append(out) }
         case .none, .members, .expire, .settings: break
         }

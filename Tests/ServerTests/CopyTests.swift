@@ -185,7 +185,7 @@ struct CopyTests {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString)
         defer { try? FileManager.default.removeItem(at: folder) }
         try RestoredDirectory(at: folder.path).write(
-            try decoder.finish(), cluster: cluster, node: NodeID(1), revision: revision
+            try decoder.finish().store, cluster: cluster, node: NodeID(1), revision: revision
         ) { _ in }
         let directory = try DataDirectory.open(folder.path)
         let ids = try Journal.snapshots(in: directory)

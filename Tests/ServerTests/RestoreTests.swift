@@ -73,7 +73,7 @@ private final class Place {
 
     private func restore(_ keys: Int, at path: String) throws {
         try RestoredDirectory(at: path).write(
-            try whole(keys), cluster: newCluster, node: NodeID(4), revision: Revision(1_000_000)
+            try whole(keys).store, cluster: newCluster, node: NodeID(4), revision: Revision(1_000_000)
         ) { _ in }
     }
 
@@ -186,7 +186,9 @@ private final class Place {
         let first = try RestoredDirectory(at: other.data)
         #expect(throws: StartFailure.self) { try RestoredDirectory(at: other.data) }
         #expect(throws: StartFailure.self) { try DataDirectory.open(other.data) }
-        try first.write(try whole(2), cluster: newCluster, node: NodeID(4), revision: Revision(1_000_000)) {
+        try first.write(
+            try whole(2).store, cluster: newCluster, node: NodeID(4), revision: Revision(1_000_000)
+        ) {
             _ in
         }
     }

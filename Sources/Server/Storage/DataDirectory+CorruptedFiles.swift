@@ -99,7 +99,7 @@ extension DataDirectory {
     }
 
     /// Makes a hard link, or a copy if the file system has no links.
-    private func link(_ file: File, to other: String, in folder: borrowing Descriptor) throws(DiskFailure) {
+    func link(_ file: File, to other: String, in folder: borrowing Descriptor) throws(DiskFailure) {
         let (source, name) = file.location
         if linkat(raw(of: source), name, folder.raw, other, 0) == 0 { return }
         let raw = calls.open(other, in: folder.raw, O_WRONLY | O_CREAT | O_EXCL, mode: access.file)

@@ -99,7 +99,8 @@ public final class DataDirectory: Sendable {
         if !allowsInterruptedRestore, names.contains(restoringName) {
             throw StartFailure(
                 """
-                \(path) holds a restore that was interrupted: run `rast restore` with it again, or empty it.
+                \(path) holds a restore that was interrupted: \
+                run `rast restore` with it again, or empty it. If it was `rast recover`, run that again.
                 """)
         }
         for folder in ["log", "snapshot"] where !names.contains(folder) {

@@ -5,7 +5,7 @@ internal import Glibc
 internal import Journal
 public import KeyValue
 internal import Network
-public import Snapshot
+internal import Snapshot
 public import Wire
 
 /// A directory for a restored node.
@@ -63,19 +63,41 @@ public final class RestoredDirectory {
         }
     }
 
+    /// Claims a locked directory, and removes these files of a node, of which the caller has a copy. The mark
+    /// stays after a failure, so that no node starts with an empty directory.
+    init(replacing files: [File], in directory: DataDirectory) throws(StartFailure) {
+        ignoreFileSizeSignal()
+        hasCreatedFolder = false
+        self.directory = directory
+        disk = PosixDisk(directory)
+        let name = DataDirectory.restoringName
+        let raw = directory.calls.open(
+            name, in: directory.root.raw, O_WRONLY | O_CREAT, mode: directory.access.file)
+        if raw < 0 { throw DataDirectory.failure("write \(directory.path)/\(name)", -raw) }
+        draft = Descriptor(owning: raw)
+        do throws(DiskFailure) {
+            try disk.carryOut(.syncFolder(.root))
+            for file in files { try disk.carryOut(.remove(file)) }
+            for folder in [Folder.log, .snapshot, .root] { try disk.carryOut(.syncFolder(folder)) }
+            try check(ftruncate(draft.raw, 0), "empty")
+        } catch {
+            throw StartFailure("Cannot recover: \(error.message).")
+        }
+    }
+
     deinit { if isClaimed && !isComplete { abandon() } }
 
     /// Writes all files of the node, the snapshot last.
     ///
     /// - Parameters:
-    ///   - backup: the decoded backup.
+    ///   - store: the state of the backup.
     ///   - cluster: the new cluster's id.
     ///   - node: the node that the directory is for. It is the only voter at first.
     ///   - revision: the new store's revision, at least the backup's.
     ///   - onChunk: is called with the size of each written chunk.
     /// - Throws: `StartFailure` if the disk fails or is full. The files are removed then.
     public func write(
-        _ backup: SnapshotDecoder.Decoded, cluster: ClusterID, node: NodeID, revision: Revision,
+        _ store: Store, cluster: ClusterID, node: NodeID, revision: Revision,
         onChunk: (Int) -> Void
     ) throws(StartFailure) {
         do throws(DiskFailure) {
@@ -83,7 +105,7 @@ public final class RestoredDirectory {
             let metadata = SnapshotMetadata(
                 cluster: cluster, last: Self.id,
                 configuration: .init(index: .zero, membership: Membership(voters: [node])))
-            var encoder = SnapshotEncoder(metadata, of: backup.store.forNewCluster(at: revision))
+            var encoder = SnapshotEncoder(metadata, of: store.forNewCluster(at: revision))
             while let chunk = encoder.next() {
                 try write(chunk)
                 onChunk(chunk.count)

@@ -53,7 +53,10 @@ extension TestNetwork {
 
 @Suite("Requests to change the members")
 struct MemberRequestTests {
-    private let (one, two, three, four) = (NodeID(1), NodeID(2), NodeID(3), NodeID(4))
+    private let one = NodeID(1)
+    private let two = NodeID(2)
+    private let three = NodeID(3)
+    private let four = NodeID(4)
 
     @Test("a learner stays one, also after it lost its disk, until it is promoted")
     func learner() throws {

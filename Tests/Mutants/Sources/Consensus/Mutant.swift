@@ -130,6 +130,18 @@ public enum Mutant: String, CaseIterable, Sendable {
     /// A restart keeps the previous incarnation number (rule 2).
     case incarnationNotRaised
 
+    // Formats and members.
+    /// A leader activates its newest format without the reports of the other members (rule 29).
+    case formatActivatedEarly
+    /// A leader proposes a command of a format that is not active (rule 29).
+    case commandBeforeActivation
+    /// Entries of a newer format are written to a directory that older versions accept (rule 29).
+    case directoryNotMarked
+    /// A leader admits a removed node because `--peers` names it (rule 30).
+    case removedNodeReadmitted
+    /// A change of the members is acknowledged before it is committed (rule 30).
+    case changeAcknowledgedEarly
+
     // The disk.
 
     /// The checksum of an entry is not verified (rule 4).

@@ -25,6 +25,9 @@ info:
     - **Common headers**: all responses have `Date`, `Rast-Node` and `Cache-Control`.
     - **Origins**: requests with an `Origin` or a `Host` that this node does not accept get `403` `cross_origin`. Pages
       of accepted origins can read all responses and headers (CORS), and every path answers their preflights.
+    - **Access**: a node with `--tokens` responds with `401` `unauthorized` to a request without a valid token, and with
+      `403` `forbidden` to one outside its grants. A node with `--tls-client-ca` responds with `403`
+      `client_certificate_required` to a client without a certificate, except on the probes.
     - **Reserved paths** (tag *reserved*) are part of the contract, but this version does not implement them: `501`
       `not_implemented`.
 servers:
@@ -32,6 +35,11 @@ servers:
     description: The node that served this document.
   - url: http://localhost:8001
     description: Node 1 of `rast dev`.
+security:
+  - { bearer: [] }
+  - { basic: [] }
+  - { clientCertificate: [] }
+  - {}
 tags:
   - { name: keys, description: Keys and values. }
   - { name: leases, description: 'Leases, which delete their keys when they expire.' }
@@ -459,6 +467,7 @@ paths:
 
   /livez:
     get:
+      security: []
       tags: [node]
       operationId: livez
       summary: Check that the process responds
@@ -475,6 +484,7 @@ paths:
       responses: { '200': { description: As for `GET`. }, default: { description: 'As for `GET`, without a body.' } }
   /healthz:
     get:
+      security: []
       tags: [node]
       operationId: healthz
       summary: The same as /livez
@@ -482,6 +492,7 @@ paths:
     head: *headOfText
   /readyz:
     get:
+      security: []
       tags: [node]
       operationId: readyz
       summary: Check that this node can serve requests
@@ -537,6 +548,32 @@ paths:
                   - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: false, full: false, matchIndex: 260, lag: 945, rttMs: 0.319 }
         default: { $ref: '#/components/responses/Problem' }
     head: *headOfText
+  /token:
+    get:
+      tags: [node]
+      operationId: getToken
+      summary: Show the rights of the caller's token
+      responses:
+        '200':
+          description: The token. On a node without `--tokens`, every caller is an admin without a name.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [grants, admin]
+                properties:
+                  name: { type: string }
+                  admin: { type: boolean }
+                  expires: { type: string, format: date-time }
+                  grants:
+                    type: array
+                    items:
+                      type: object
+                      required: [prefix, read, write]
+                      properties: { prefix: { type: string }, read: { type: boolean }, write: { type: boolean } }
+              example: { grants: [], admin: true }
+        default: { $ref: '#/components/responses/Problem' }
+    head: *headOfText
   /metrics:
     get:
       tags: [node]
@@ -563,6 +600,7 @@ paths:
     head: *headOfText
   /openapi.yaml:
     get:
+      security: []
       tags: [node]
       operationId: openapi
       summary: This document
@@ -576,6 +614,7 @@ paths:
     head: *headOfText
   /:
     get:
+      security: []
       tags: [node]
       operationId: dashboard
       summary: The dashboard page
@@ -1096,6 +1135,10 @@ paths:
         default: { $ref: '#/components/responses/Problem' }
 
 components:
+  securitySchemes:
+    bearer: { type: http, scheme: bearer, description: 'A token of `rast token create`, for nodes with `--tokens`.' }
+    basic: { type: http, scheme: basic, description: The same token as the password. The user name is ignored. }
+    clientCertificate: { type: mutualTLS, description: 'For nodes with `--tls-client-ca`. It does not replace a token.' }
   links:
     Read:
       operationId: getKey
@@ -1471,6 +1514,7 @@ components:
         ttl: { type: number, minimum: 1, maximum: 86400, description: The time in seconds after which the lease expires without a keepalive. }
         remaining: { type: integer, minimum: 0, maximum: 86400, description: 'The remaining seconds, rounded up.' }
         keys: { type: array, maxItems: 10000, items: { type: string } }
+        hiddenKeys: { type: integer, minimum: 1, description: The number of further keys outside the grants of the token. }
     EventID:
       description: A revision, or the id of an event that is not the last of its revision.
       type: string
@@ -1767,6 +1811,7 @@ components:
             - unknown_parameter
             - duplicate_key
             - answer_too_large
+            - tls_required
             - unauthorized
             - forbidden
             - cross_origin

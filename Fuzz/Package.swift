@@ -36,10 +36,12 @@ let package = Package(
                 .product(name: "HeapModule", package: "swift-collections"),
             ]),
         target("API", ["HTTP", "JSON", "KeyValue"]),
+        target("Access", ["API", "HTTP", "JSON", "KeyValue"]),
         .target(
             name: "FuzzTargets",
             dependencies: [
-                "API", "Consensus", "HTTP", "JSON", "Journal", "KeyValue", "Replica", "Snapshot", "Wire",
+                "API", "Access", "Consensus", "HTTP", "JSON", "Journal", "KeyValue", "Replica", "Snapshot",
+                "Wire",
             ],
             path: "Targets", swiftSettings: common),
         .executableTarget(

@@ -25,6 +25,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case member
     /// Client requests that another member forwards.
     case proposals
+    /// Tokens, the proofs of peers, and audit records.
+    case access
 
     public func feed(_ bytes: [UInt8]) throws(Contradiction) {
         switch self {
@@ -38,6 +40,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
         case .peers: try feedPeers(bytes)
         case .member: try feedMember(bytes)
         case .proposals: try feedProposals(bytes)
+        case .access: try feedAccess(bytes)
         }
     }
 }

@@ -75,6 +75,8 @@ public struct Metrics: Sendable {
     public var logBytes: UInt64 = 0
     public var connections: UInt64 = 0
     public var connectionBytes: UInt64 = 0
+    /// The end of the first certificate of this node, in seconds since 1970.
+    public var certificateExpiry: UInt64 = 0
     public var process = ProcessMetrics()
 
     public init(version: String, requests: RequestCounts) {
@@ -193,6 +195,9 @@ public struct Metrics: Sendable {
             "rast_disk_reserve_bytes", "Free space reserved for a snapshot; with less, writes are refused.",
             reserveBytes)
         text.gauge("rast_disk_log_bytes", "Size of the log on disk.", logBytes)
+        text.gauge(
+            "rast_certificate_expiry_timestamp_seconds",
+            "Time at which a certificate of this node expires; 0 without one.", certificateExpiry)
         text.gauge("rast_http_connections", "Number of open connections.", connections)
         text.gauge(
             "rast_http_connection_bytes", "Memory of large request bodies and unsent responses.",

@@ -34,7 +34,8 @@ struct Rast: ParsableCommand {
             DevCommand.self, ServeCommand.self, GetCommand.self, PutCommand.self, DeleteCommand.self,
             ListCommand.self, WatchCommand.self, TxnCommand.self,
             LockCommand.self, StatusCommand.self, HealthCommand.self, TransferLeaderCommand.self,
-            MembersCommand.self, CertCommand.self, BackupCommand.self, RestoreCommand.self, LogCommand.self,
+            MembersCommand.self, CertCommand.self, TokenCommand.self, BackupCommand.self, RestoreCommand.self,
+            LogCommand.self,
             BenchCommand.self, SimulateCommand.self,
         ])
 

@@ -118,8 +118,7 @@ struct ServeCommand: ParsableCommand {
             "How long to serve requests after SIGTERM, while /readyz sends load balancers elsewhere.",
             valueName: "time"))
     var drainTime = Self.text(ProcessSettings().drainTime)
-    @Flag(help: "Allow peers on other machines, without authentication.")
-    var insecurePeers = false
+    @OptionGroup(title: "Security") var security: ServeSecurityOptions
     @Option(
         help: ArgumentHelp("The log level: trace, debug, info, notice, warning or error.", valueName: "level")
     )
@@ -159,17 +158,23 @@ struct ServeCommand: ParsableCommand {
         return try command.checked()
     }
 
-    private func checked() throws(UsageError) -> Server.NodeConfiguration {
+    static func listenAddress(_ listen: String, for option: String) throws(UsageError) -> HostPort {
         // As in other programs, `:8001` means all addresses.
         guard let address = HostPort(listen.hasPrefix(":") ? "*\(listen)" : listen) else {
-            throw UsageError("--listen expects HOST:PORT such as 127.0.0.1:8001, not \"\(listen)\".")
+            throw UsageError("\(option) expects HOST:PORT such as 127.0.0.1:8001, not \"\(listen)\".")
         }
+        return address
+    }
+
+    private func checked() throws(UsageError) -> Server.NodeConfiguration {
+        let address = try Self.listenAddress(listen, for: "--listen")
         var url: BaseURL?
         if let advertise { url = try BaseURL(advertise, for: "--advertise") }
         var configuration = try Server.NodeConfiguration(
             node: try Server.NodeConfiguration.nodeID(id == "hostname" ? try hostNumber() : id, for: "--id"),
             listen: address, advertise: url,
-            peers: try peers.map(Server.NodeConfiguration.peers) ?? [], data: data)
+            peers: try peers.map(Server.NodeConfiguration.peers) ?? [], data: data,
+            security: try security.settings())
         configuration.heartbeat = try time(heartbeat, for: "--heartbeat")
         configuration.electionTimeout = try time(electionTimeout, for: "--election-timeout")
         configuration.headTime = try time(headTime, for: "--head-time")
@@ -192,7 +197,6 @@ struct ServeCommand: ParsableCommand {
         }
         configuration.mayRedirect = redirect == "yes"
         configuration.slowRequest = try time(slowRequest, for: "--slow-request")
-        configuration.isInsecurePeersAllowed = insecurePeers
         guard let level = Logger.Level(rawValue: logLevel) else {
             throw UsageError(
                 "--log-level expects trace, debug, info, notice, warning or error, not \"\(logLevel)\".")

@@ -11,9 +11,11 @@ enum ServeOptions {
         "segment-size", "snapshot-bytes", "snapshot-entries", "log-tail", "disk-reserve", "history-events",
         "history-bytes", "max-store-bytes", "max-connections",
         "max-connection-memory", "head-time", "idle-time", "allow-origin", "allow-host", "redirect",
-        "slow-request", "log-level", "log-format", "drain-time",
+        "slow-request", "log-level", "log-format", "drain-time", "tls-cert", "tls-key", "tls-client-ca",
+        "tokens", "audit-log", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-secret-file",
+        "peer-listen",
     ]
-    static let flags = ["insecure-peers"]
+    static let flags = ["insecure-peers", "allow-plain-http", "open-metrics"]
 
     /// Completes the arguments of `serve`. The command line overrides the environment, which overrides the
     /// file.
@@ -61,7 +63,8 @@ enum ServeOptions {
 
     /// Reads the options from a JSON object of strings, numbers and booleans.
     private static func file(_ path: String) throws(UsageError) -> [(name: String, value: String)] {
-        let file = JSONFile(try read(path), name: "--config \(path)")
+        let file = JSONFile(
+            try contents(of: path, for: "--config", bytesMax: 64 << 10), name: "--config \(path)")
         if let error = file.syntaxError { throw UsageError(error) }
         guard let document = JSONValue(file.text), case .object(let members) = document.variant else {
             throw UsageError("--config \(path) expects a JSON object of options.")
@@ -88,27 +91,5 @@ enum ServeOptions {
     /// The value as on the command line; nil for other types.
     private static func text(_ value: JSONValue) -> String? {
         value.string ?? value.digits ?? value.boolean.map { $0 ? "true" : "false" }
-    }
-
-    private static func read(_ path: String) throws(UsageError) -> [UInt8] {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else {
-            throw UsageError("--config \(path) cannot be read: \(String(cString: strerror(errno))).")
-        }
-        defer { close(descriptor) }
-        var bytes = [UInt8](repeating: 0, count: 64 << 10)
-        var count = 0
-        while count < bytes.count {
-            let got = bytes.withUnsafeMutableBytes {
-                Glibc.read(descriptor, $0.baseAddress.map { $0 + count }, $0.count - count)
-            }
-            if got < 0 && errno == EINTR { continue }
-            if got < 0 {
-                throw UsageError("--config \(path) cannot be read: \(String(cString: strerror(errno))).")
-            }
-            if got == 0 { return Array(bytes[..<count]) }
-            count += got
-        }
-        throw UsageError("--config \(path) is larger than 64 KiB.")
     }
 }

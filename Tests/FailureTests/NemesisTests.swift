@@ -9,6 +9,7 @@ extension Failures {
         private func run(nodes: Int, seconds: Double, seed: UInt64, kinds: [NemesisFault]) throws {
             try withCluster(of: nodes, isStarted: false, hasNetworkFaults: true) { cluster in
                 cluster.options = TestCluster.frequentSnapshots
+                if EnvironmentSetting.isSet("NEMESIS_SECURE") { try cluster.secure() }
                 try cluster.mountDisks()
                 defer {
                     cluster.kill(cluster.ids)

@@ -35,7 +35,7 @@ import Testing
     private static let routes: [Route] = [
         .key, .list, .transaction, .watch, .leases, .lease, .keepalive, .livez, .healthz, .readyz, .status,
         .metrics, .openapi, .dashboard, .members, .member, .promote, .demote, .leader, .snapshot, .backup,
-        .peer(.propose),
+        .token, .peer(.propose),
     ]
 
     @Test("every route is documented with its methods, and every documented path is a route")

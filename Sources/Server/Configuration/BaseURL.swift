@@ -7,22 +7,24 @@ public struct UsageError: Error, Hashable, Sendable, CustomStringConvertible {
     public init(_ description: String) { self.description = description }
 }
 
-/// The URL of a node: `http://host:port`, without a path.
+/// The URL of a node: `http://host:port` or `https://host:port`, without a path.
 public struct BaseURL: Hashable, Sendable, CustomStringConvertible {
     public let place: HostPort
+    public let isSecure: Bool
 
-    public init(_ place: HostPort) { self.place = place }
+    public init(_ place: HostPort, isSecure: Bool = false) {
+        self.place = place
+        self.isSecure = isSecure
+    }
 
     /// - Throws: ``UsageError`` that names `option` and what it expects.
     public init(_ text: String, for option: String) throws(UsageError) {
         let expected = "\(option) expects a URL such as http://10.0.0.1:8001, not \"\(text)\""
-        guard text.hasPrefix("http://") else {
-            throw UsageError(
-                text.hasPrefix("https://") ? "\(expected): TLS is not built yet." : "\(expected).")
-        }
-        var rest = text.dropFirst(7)
+        let isSecure = text.hasPrefix("https://")
+        guard isSecure || text.hasPrefix("http://") else { throw UsageError("\(expected).") }
+        var rest = text.dropFirst(isSecure ? 8 : 7)
         if rest.hasSuffix("/") { rest = rest.dropLast() }
-        guard let place = HostPort(String(rest)) ?? HostPort("\(rest):80") else {
+        guard let place = HostPort(String(rest)) ?? HostPort("\(rest):\(isSecure ? 443 : 80)") else {
             throw UsageError("\(expected).")
         }
         // Peers and clients get it unchanged, so nothing in it may end a line or a string.
@@ -39,8 +41,10 @@ public struct BaseURL: Hashable, Sendable, CustomStringConvertible {
                 --listen only.
                 """)
         }
-        self.place = place
+        self.init(place, isSecure: isSecure)
     }
+
+    var isLoopback: Bool { place.host == "localhost" || place.literal?.isLoopback == true }
 
     /// Whether both name the same host and port. Host names are not case-sensitive.
     func isSameAddress(as other: BaseURL) -> Bool {
@@ -61,5 +65,5 @@ public struct BaseURL: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    public var description: String { "http://\(place)" }
+    public var description: String { "\(isSecure ? "https" : "http")://\(place)" }
 }

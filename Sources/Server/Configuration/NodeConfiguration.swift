@@ -45,8 +45,9 @@ public struct NodeConfiguration: Sendable {
     public var mayRedirect = true
     /// Requests that take at least this long are logged.
     public var slowRequest = Defaults.slowRequest
-    /// Whether peers may be on other machines, though nothing proves their identity.
-    public var isInsecurePeersAllowed = false
+    public var security: SecuritySettings
+    /// The most TLS handshakes that may be unfinished.
+    var handshakesMax = 1_024
     public var process = ProcessSettings()
 
     /// The defaults of `rast serve`.
@@ -79,13 +80,22 @@ public struct NodeConfiguration: Sendable {
 
     /// - Throws: ``UsageError`` if the parts do not fit together.
     public init(
-        node: NodeID, listen: HostPort, advertise: BaseURL?, peers: [Peer], data: String
+        node: NodeID, listen: HostPort, advertise: BaseURL?, peers: [Peer], data: String,
+        security: SecuritySettings = SecuritySettings()
     ) throws(UsageError) {
         self.node = node
         self.listen = listen
         self.data = data
         let own = peers.first { $0.id == node }
-        self.advertise = advertise ?? own?.url ?? BaseURL(listen.locallyReachable)
+        self.security = security
+        var url = own?.url ?? BaseURL(listen.locallyReachable)
+        if security.peerListen != nil {
+            // `--peers` names the address for peers then.
+            url = BaseURL(
+                listen == listen.locallyReachable ? listen : HostPort(host: url.place.host, port: listen.port)
+            )
+        }
+        self.advertise = advertise ?? security.clientURL(from: url)
         if !peers.isEmpty && own == nil {
             let ids = peers.map(\.id.description).joined(separator: ", ")
             throw UsageError("--peers names \(ids) but not this node, \(node): it expects all members.")
@@ -169,16 +179,11 @@ public struct NodeConfiguration: Sendable {
         for host in allowedHosts where !OriginPolicy.isHost(host) {
             throw UsageError("--allow-host expects names such as kv.example.com, not \"\(host)\".")
         }
-        for peer in peers where peer.id != node && !isInsecurePeersAllowed {
-            let host = peer.url.place.host
-            if host == "localhost" || peer.url.place.literal?.isLoopback == true { continue }
-            throw UsageError(
-                """
-                Node \(peer.id) at \(peer.url) is on another machine, and its identity cannot be verified: \
-                anyone who reaches this node's port could join the cluster. If the network is trusted, give \
-                --insecure-peers.
-                """)
+        try security.check()
+        if let port = security.peerListen?.port, port == 0 || port == listen.port {
+            throw UsageError("--peer-listen expects a port of its own, neither 0 nor that of --listen.")
         }
+        for peer in peers where peer.id != node { try security.check(peer: "Node \(peer.id)", at: peer.url) }
     }
 
     /// The origins and hosts that requests may name. Peers and redirected clients use the node's own URLs, so

@@ -59,6 +59,19 @@ extension NodeConfiguration {
         Flag("--max-store-bytes", \.storeBytesMax),
         Flag("--max-connections", \.connectionsMax),
         Flag("--max-connection-memory", \.connectionBytesMax),
+        Flag("--tls-cert", \.security.clientTLS.certificate),
+        Flag("--tls-key", \.security.clientTLS.key),
+        Flag("--tls-client-ca", \.security.clientTLS.authority),
+        Flag("--allow-plain-http", \.security.allowsPlainHTTP),
+        Flag("--tokens", \.security.tokensFile),
+        Flag("--open-metrics", \.security.areMetricsOpen),
+        Flag("--audit-log", \.security.auditFile),
+        Flag("--peer-tls-cert", \.security.peerTLS.certificate),
+        Flag("--peer-tls-key", \.security.peerTLS.key),
+        Flag("--peer-tls-ca", \.security.peerTLS.authority),
+        Flag("--peer-secret-file", \.security.peerSecretFile),
+        Flag("--peer-listen", \.security.peerListen),
+        Flag("--insecure-peers", \.security.allowsInsecurePeers),
     ]
 
     /// The flags with another value in `new`: those that a running node takes over, and those that need a

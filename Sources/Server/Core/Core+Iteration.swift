@@ -64,6 +64,7 @@ extension Core {
         state.isLeader = replica.raft.role == .leader
         state.otherLeader = state.isLeader ? nil : recentLeader
         state.lacksDiskSpace = replica.lacksDiskSpace
+        state.format = replica.usableFormat
         state.revision = replica.store.revision
         state.historyFloor = replica.store.history.floor
         // The entries that were just applied may be stamped by another clock, with a later time.

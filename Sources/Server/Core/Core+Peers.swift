@@ -19,7 +19,7 @@ extension Core {
                 peers.connectionFailed(link, failure.reason)
                 return
             }
-            peers.connected(link)
+            peers.secure(link)
         }
         guard peers.links[link].isOpen else { return }
         if readiness.isWritable { peers.touch(link) }
@@ -28,6 +28,12 @@ extension Core {
             if readiness.isEnding { peers.links[link].isEnding = true }
             readResponses(link)
         }
+    }
+
+    /// Continues the links whose handshakes have ended.
+    mutating func takeHandshakes() {
+        // Their events were ignored meanwhile, so the end of a connection shows only in a read.
+        for link in peers.finishHandshakes() { readResponses(link) }
     }
 
     private mutating func readResponses(_ link: Int) {
@@ -54,6 +60,12 @@ extension Core {
         while !peers.links[link].inbound.isEmpty {
             do throws(MessageError) {
                 guard let response = try peers.links[link].nextResponse(peers.limits) else { return true }
+                guard peers.links[link].hasValidProof(response.head, response.body) else {
+                    log.warning(
+                        "node \(peers.links[link].peer) sent status \(response.head.status) without a valid proof"
+                    )
+                    return false
+                }
                 guard let flight = peers.links[link].takeFlight(at: now) else { return false }
                 if !peers.links[link].isIdentified { peers.identify(link, headBytes: response.head.count) }
                 take(response.head.status, response.body, to: flight.owner, link)

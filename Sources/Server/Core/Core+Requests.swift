@@ -35,9 +35,10 @@ extension Core {
                 lease.id, ttlMilliseconds: lease.ttlMilliseconds, idempotencyKey: idempotencyKey,
                 for: Ticket(request.ticket),
                 until: deadline)
-        case .revoke(let lease, let idempotencyKey):
+        case .revoke(let lease, let prefixes, let idempotencyKey):
             replica.revoke(
-                lease, idempotencyKey: idempotencyKey, for: Ticket(request.ticket), until: deadline)
+                lease, within: prefixes, idempotencyKey: idempotencyKey, for: Ticket(request.ticket),
+                until: deadline)
         case .offer(let key, let valueBytes):
             if let failure = refusal(ofValue: valueBytes, for: key) {
                 fail(request.ticket, failure)
@@ -61,7 +62,10 @@ extension Core {
         case .forward(let bytes, let leader, let timeout):
             forward(bytes, to: leader, timeout: timeout, for: request.ticket)
         case .cancelForwarding(let leader): cancelForwarding(to: leader, for: request.ticket)
-        case .peer(let call, let body, let number):
+        case .peer(let call, let body, let number, let certificate):
+            if let refusal = refusal(ofSender: certificate, body) {
+                return reply(.peerRefusal(refusal, number: number), to: request.ticket)
+            }
             takePeerRequest(call, body, Exchange(request.ticket, number: number))
         }
     }

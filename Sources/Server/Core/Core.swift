@@ -64,7 +64,7 @@ struct Core: ~Copyable {
     /// Starts the threads of the core.
     init(
         _ configuration: NodeConfiguration, in directory: DataDirectory, _ recovered: RecoveredNode,
-        _ disk: DiskThread, _ wake: LoopWaker, _ log: Logger
+        _ disk: DiskThread, _ credentials: CredentialWatcher, _ wake: LoopWaker, _ log: Logger
     ) throws(SystemError) {
         let results = Mailbox<BackgroundResult>()
         try disk.start(on: directory)
@@ -74,7 +74,8 @@ struct Core: ~Copyable {
             results.put(.addresses(ofPeerAt: Int(place), addresses))
             wake.notify()
         }
-        peers = PeerLinks(configuration, resolver, log)
+        peers = PeerLinks(
+            configuration, resolver, LinkHandshakes(configuration.security, credentials, wake: wake), log)
         replica = Replica(
             settings: Self.replicaSettings(configuration), recovered: recovered.origin,
             seed: .random(in: 0 ... .max))

@@ -35,6 +35,8 @@ struct PeerLink: ~Copyable {
         /// The peer's host name is being looked up.
         case resolving
         case dialing(since: UInt64)
+        /// Another thread has the socket for the handshake.
+        case securing
         case open
     }
 
@@ -50,20 +52,20 @@ struct PeerLink: ~Copyable {
         let sentAt: UInt64
         /// When the response is due: at once, or when the client's time is over.
         let dueAt: UInt64
-        /// A forwarded request until it is written: the line that names its sender, and the request as HTTP.
-        var header: [UInt8] = []
-        var request: [UInt8] = []
+        /// The parts of the body until it is written. Its proof depends on the connection.
+        var body: [ByteSlice]
         /// The number of bytes that were queued on the connection before it. `.max` until it is written.
         var start = Int.max
 
-        var unwrittenBytes: Int { header.count + request.count }
+        var unwrittenBytes: Int { body.reduce(0) { $0 + $1.count } }
     }
 
     let peer: NodeID
     let purpose: Purpose
-    let place: HostPort
+    let url: BaseURL
     private(set) var state = LinkState.disconnected(until: 0)
     private(set) var socket = Descriptor.none
+    private(set) var security = LinkSecurity()
     /// The address of this connection, and those to be tried next if it cannot be made.
     private(set) var address: SocketAddress?
     private var untried: [SocketAddress] = []
@@ -108,13 +110,13 @@ struct PeerLink: ~Copyable {
     /// lost, and clients get an error.
     private static let unsentBytesMax = 8 << 20
     private static let flightsMax = 256
-    /// Forwarded requests are written until so many bytes are ready to be sent together.
+    /// Requests are written until so many bytes are ready to be sent together.
     private static let togetherBytesMax = 64 << 10
 
-    init(peer: NodeID, purpose: Purpose, place: HostPort) {
+    init(peer: NodeID, purpose: Purpose, url: BaseURL) {
         self.peer = peer
         self.purpose = purpose
-        self.place = place
+        self.url = url
     }
 
     /// Whether one more request may be queued.
@@ -122,7 +124,7 @@ struct PeerLink: ~Copyable {
         switch state {
         // A vote request that is a moment late still counts; a heartbeat does not.
         case .disconnected: purpose == .replica(.votes) && flights.count < 4
-        case .resolving, .dialing, .open:
+        case .resolving, .dialing, .securing, .open:
             outbound.count + unwrittenBytes < Self.unsentBytesMax && flights.count < Self.flightsMax
         }
     }
@@ -136,13 +138,9 @@ struct PeerLink: ~Copyable {
     // Requests --------------------------------------------------------------------------------------------
 
     mutating func enqueue(_ request: PeerRequest, at now: UInt64) {
-        let before = outbound.count
-        flights.append(Flight(owner: .replica(request.route), sentAt: now, dueAt: now, start: queued))
-        written += 1
-        appendHead(request.route.path, request.route.contentType, bodyBytes: request.count)
-        outbound.bytes.append(contentsOf: request.head)
-        for slice in request.body { outbound.append(slice.bytes, slice.range) }
-        queued += outbound.count - before
+        let body = [ByteSlice(request.head)] + request.body
+        flights.append(Flight(owner: .replica(request.route), sentAt: now, dueAt: now, body: body))
+        unwrittenBytes += request.count
     }
 
     /// Queues a client's request. The response is for `client`, and due at `dueAt`.
@@ -150,23 +148,27 @@ struct PeerLink: ~Copyable {
         _ header: [UInt8], _ request: [UInt8], for client: Network.SlotToken, dueAt: UInt64, at now: UInt64
     ) {
         flights.append(
-            Flight(owner: .client(client), sentAt: now, dueAt: dueAt, header: header, request: request))
+            Flight(
+                owner: .client(client), sentAt: now, dueAt: dueAt,
+                body: [ByteSlice(header), ByteSlice(request)]))
         unwrittenBytes += header.count + request.count
     }
 
-    /// Writes forwarded requests, as many as are sent together: one that is not written can be withdrawn.
-    private mutating func writeForwarded() {
+    /// Writes as many requests as are sent together: one that is not written can be withdrawn.
+    private mutating func writeRequests() {
         while written < flights.count, outbound.count < Self.togetherBytesMax {
-            let (header, request) = (flights[written].header, flights[written].request)
-            flights[written].header = []
-            flights[written].request = []
+            let flight = flights[written]
+            flights[written].body = []
             flights[written].start = queued
             written += 1
-            unwrittenBytes -= header.count + request.count
+            unwrittenBytes -= flight.unwrittenBytes
             let before = outbound.count
-            appendHead("/raft/propose", "application/x-ndjson", bodyBytes: header.count + request.count)
-            outbound.append(header, 0..<header.count)
-            outbound.append(request, 0..<request.count)
+            if case .replica(let route) = flight.owner {
+                appendHead(route.path, route.contentType, of: flight)
+            } else {
+                appendHead("/raft/propose", "application/x-ndjson", of: flight)
+            }
+            for slice in flight.body { outbound.append(slice.bytes, slice.range) }
             queued += outbound.count - before
         }
     }
@@ -191,16 +193,21 @@ struct PeerLink: ~Copyable {
     }
 
     private mutating func appendHead(
-        _ path: StaticString, _ contentType: StaticString, bodyBytes count: Int
+        _ path: StaticString, _ contentType: StaticString, of flight: Flight
     ) {
         outbound.bytes.append(literal: "POST ")
         outbound.bytes.append(literal: path)
         outbound.bytes.append(literal: " HTTP/1.1\r\nHost: ")
-        outbound.bytes.append(contentsOf: place.description.utf8)
+        outbound.bytes.append(contentsOf: url.place.description.utf8)
+        if let session = security.session {
+            outbound.bytes.append(literal: "\r\nRast-Proof: ")
+            outbound.bytes += session.nextProof(
+                .request(path: Array(path.description.utf8)), body: flight.body.map { $0.bytes[$0.range] })
+        }
         outbound.bytes.append(literal: "\r\nContent-Type: ")
         outbound.bytes.append(literal: contentType)
         outbound.bytes.append(literal: "\r\nContent-Length: ")
-        outbound.bytes.append(decimal: UInt64(count))
+        outbound.bytes.append(decimal: UInt64(flight.unwrittenBytes))
         outbound.bytes.append(literal: "\r\n\r\n")
     }
 
@@ -234,6 +241,17 @@ struct PeerLink: ~Copyable {
         state = .dialing(since: now)
     }
 
+    /// Gives the socket away for the handshake. It stays registered with the pollers.
+    mutating func beginSecuring() -> Descriptor {
+        state = .securing
+        return exchange(&socket, with: .none)
+    }
+
+    mutating func endSecuring(_ socket: consuming Descriptor, _ security: LinkSecurity) {
+        self.socket = consume socket
+        self.security = security
+    }
+
     mutating func opened() {
         state = .open
         timing.backOff = Self.backOffMin
@@ -245,6 +263,7 @@ struct PeerLink: ~Copyable {
     mutating func disconnect(at now: UInt64, jitter: UInt64) -> Bool {
         let hadRequests = !flights.isEmpty
         socket = .none
+        security = LinkSecurity()
         isPolled = false
         outbound = SendBuffer()
         queued = 0
@@ -267,7 +286,7 @@ struct PeerLink: ~Copyable {
     /// When the oldest request without a response was sent, or the connection begun.
     var waitsSince: UInt64? {
         switch state {
-        case .disconnected, .resolving: nil
+        case .disconnected, .resolving, .securing: nil
         case .dialing(let since): since
         case .open: flights.first?.sentAt
         }
@@ -281,18 +300,18 @@ struct PeerLink: ~Copyable {
 
     mutating func flush() -> FlushResult {
         while true {
-            writeForwarded()
-            let flush = outbound.flush(to: socket)
+            writeRequests()
+            let flush = outbound.flush(to: socket, tls: security.tls)
             if flush != .sent || written == flights.count { return flush }
         }
     }
 
     mutating func receive(_ pool: inout BufferPool, at now: UInt64) -> ReceiveResult {
-        var receipt = inbound.receive(from: socket, pool: &pool)
+        var receipt = inbound.receive(from: socket, tls: security.tls, pool: &pool)
         let bytesMax = purpose == .forwarding ? Self.forwardedBytesMax : Self.responseBytesMax
         if receipt == .full, inbound.count < bytesMax {
             inbound.reserve(min(max(2 * inbound.count, Self.responseBytesMax), bytesMax), pool: &pool)
-            receipt = inbound.receive(from: socket, pool: &pool)
+            receipt = inbound.receive(from: socket, tls: security.tls, pool: &pool)
         }
         if case .received = receipt { timing.lastBytesAt = now }
         return receipt
@@ -313,6 +332,15 @@ struct PeerLink: ~Copyable {
         return try responses.next(in: bytes.span.extracting(inbound.unread), limits)
     }
 
+    /// Whether the first unread response comes from the peer. Call it once for each response.
+    func hasValidProof(_ head: ResponseHead, _ body: Range<Int>) -> Bool {
+        guard let session = security.session else { return true }
+        let bytes = inbound.bytes
+        return session.verify(
+            .response(status: head.status), head.fields, in: bytes.span.extracting(inbound.unread),
+            body: bytes[inbound.unread].dropFirst(body.lowerBound).prefix(body.count))
+    }
+
     /// Takes the request that the next response belongs to; nil: there is none.
     mutating func takeFlight(at now: UInt64) -> Flight? {
         timing.lastResponseAt = now
@@ -326,25 +354,4 @@ struct PeerLink: ~Copyable {
     mutating func consume(_ count: Int) { inbound.consume(count) }
 
     mutating func releaseBuffer(to pool: inout BufferPool) { inbound.release(to: &pool) }
-}
-
-/// Reads responses with a length from a connection's bytes.
-private struct PeerResponseReader {
-    private var parser = ResponseParser()
-    /// The head of a response whose body is not complete.
-    private var head: ResponseHead?
-
-    mutating func next(
-        in bytes: Span<UInt8>, _ limits: borrowing HeadLimits
-    ) throws(MessageError) -> (head: ResponseHead, body: Range<Int>)? {
-        if head == nil {
-            guard case .head(let complete) = try parser.parse(bytes, limits: limits) else { return nil }
-            head = complete
-        }
-        guard let head else { return nil }
-        if head.framing == .chunked { throw MessageError(.unknownLength, at: head.count) }
-        guard let body = head.completeBody(in: bytes) else { return nil }
-        self.head = nil
-        return (head, body)
-    }
 }

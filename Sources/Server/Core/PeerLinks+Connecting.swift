@@ -134,7 +134,7 @@ extension PeerLinks {
         locations[place].requestFailed("node \(found) responds at its address")
         log.warning(
             """
-            node \(found) responds at http://\(locations[place].place), which is the address of node \(peer) \
+            node \(found) responds at \(links[link].url), which is the address of node \(peer) \
             in --peers: correct --peers of this node, or --id of that one
             """)
     }

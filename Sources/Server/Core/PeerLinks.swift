@@ -34,6 +34,7 @@ struct PeerLinks: ~Copyable {
     /// The address that connections come from, where the node listens at a certain one.
     let source: SocketAddress?
     let resolver: Resolver
+    let handshakes: LinkHandshakes
     /// Links that have something to send, and those whose new connections are to be polled.
     private var touched: [UInt32] = []
     var unpolled: [Int] = []
@@ -44,7 +45,10 @@ struct PeerLinks: ~Copyable {
     /// compiles in six minutes instead of one.
     private var jitter: any RandomNumberGenerator & Sendable = SystemRandomNumberGenerator()
 
-    init(_ configuration: NodeConfiguration, _ resolver: Resolver, _ log: Logger) {
+    init(
+        _ configuration: NodeConfiguration, _ resolver: Resolver, _ handshakes: LinkHandshakes, _ log: Logger
+    ) {
+        self.handshakes = handshakes
         self.log = log
         self.resolver = resolver
         node = configuration.node
@@ -55,7 +59,7 @@ struct PeerLinks: ~Copyable {
             members.append(PeerAddress(id: peer.id, url: url))
             locations.append(PeerLocation(peer.url.place))
             for purpose in PeerLink.Purpose.all {
-                _ = links.insert(PeerLink(peer: peer.id, purpose: purpose, place: peer.url.place))
+                _ = links.insert(PeerLink(peer: peer.id, purpose: purpose, url: peer.url))
             }
         }
     }
@@ -146,7 +150,7 @@ struct PeerLinks: ~Copyable {
     // Silent peers ----------------------------------------------------------------------------------------
 
     /// How long a response may take.
-    private func patience(_ link: Int) -> UInt64 {
+    func patience(_ link: Int) -> UInt64 {
         switch links[link].purpose {
         // Another address may be better.
         case _ where !links[link].isOpen: max(1_000_000_000, 2 * electionTimeout)

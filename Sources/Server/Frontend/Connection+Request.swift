@@ -1,18 +1,20 @@
 // A connection's bytes as a request: head, body, key, and the copy that the leader gets.
 internal import API
+internal import Access
 internal import HTTP
 internal import JSON
 internal import KeyValue
 internal import Network
+internal import TLS
 internal import Wire
 
 extension Connection {
     mutating func receive(_ pool: inout BufferPool) -> ReceiveResult {
-        inbound.receive(from: socket, pool: &pool)
+        inbound.receive(from: socket, tls: security?.tls, pool: &pool)
     }
 
     mutating func flush() -> FlushResult {
-        let flush = outbound.flush(to: socket, bytesMax: Self.flushedBytesMax)
+        let flush = outbound.flush(to: socket, tls: security?.tls, bytesMax: Self.flushedBytesMax)
         if flush == .sent { outbound.shrink() }
         return flush
     }
@@ -98,6 +100,15 @@ extension Connection {
         return ByteSlice(inbound.bytes, start + range.lowerBound..<start + range.upperBound)
     }
 
+    /// A copy of a part of the request.
+    func copy(_ range: Range<Int>) -> [UInt8] { Array(inbound.bytes[slice(range).range]) }
+
+    /// A copy of the value of a rare field. The name must be lowercase.
+    func field(named name: StaticString) -> [UInt8]? {
+        let bytes = inbound.bytes
+        return head?.fields.value(named: name, in: bytes.span.extracting(inbound.unread))
+    }
+
     /// The key that the path names: without a copy, unless it has escapes.
     var key: ByteSlice {
         guard current.request.isKeyEscaped else { return slice(current.request.rawKey) }
@@ -119,8 +130,13 @@ extension Connection {
     func idempotencyKey(_ body: ByteSlice) -> IdempotencyKey? {
         guard current.hasRequest, current.request.idempotencyKey != nil, let head else { return nil }
         let (bytes, bodyBytes) = (inbound.bytes, body.bytes)
-        return current.request.idempotencyKey(
+        var key = current.request.idempotencyKey(
             head, in: bytes.span.extracting(inbound.unread), content: bodyBytes.span.extracting(body.range))
+        if let name = security?.token?.name, let own = key?.key {
+            // One token must neither replay nor block the writes of another.
+            key?.key = Hexadecimal.digits(of: Crypto.sha256(Array(name.utf8) + [0] + own))
+        }
+        return key
     }
 
     // Forwarding ------------------------------------------------------------------------------------------
@@ -137,6 +153,11 @@ extension Connection {
         append("If-Match: ", .ifMatch, of: head, in: request, to: &out)
         append("If-None-Match: ", .ifNoneMatch, of: head, in: request, to: &out)
         append("Idempotency-Key: ", .idempotencyKey, of: head, in: request, to: &out)
+        if let token = security?.token {
+            out.append(literal: "Rast-Token: ")
+            out += token.forwardedField(withGrants: security?.permission == .leases)
+            out.append(literal: "\r\n")
+        }
         if head.framing != .none {
             out.append(literal: "Content-Length: ")
             out.append(decimal: UInt64(body.count))
@@ -177,6 +198,7 @@ extension Connection {
 
     /// Takes the response to a peer's request. Answers false if there is no such request.
     mutating func answerPeerRequest(_ number: UInt8, _ response: consuming [UInt8]) -> Bool {
-        peerRequests.answer(number, response, to: &outbound.bytes)
+        security?.session?.sign(response: &response, to: number)
+        return peerRequests.answer(number, response, to: &outbound.bytes)
     }
 }

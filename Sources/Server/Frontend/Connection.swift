@@ -37,6 +37,7 @@ struct Connection: ~Copyable {
     }
 
     let socket: Descriptor
+    var security: ConnectionSecurity?
     var inbound = ReceiveBuffer()
     var outbound = SendBuffer()
     var state = ConnectionPhase.head

@@ -5,6 +5,7 @@ internal import DequeModule
 internal import HTTP
 internal import Logging
 internal import Network
+internal import TLS
 
 extension Frontend {
     /// The most connections that are accepted in one iteration, for the sake of those that exist.
@@ -13,14 +14,23 @@ extension Frontend {
     /// Accepts waiting connections. Answers false if there are no descriptors even to refuse one: then the
     /// listener must not be polled for a while, or the loop would spin.
     mutating func acceptConnections(polledBy poller: borrowing Poller) -> Bool {
+        if let acceptor = entrance.acceptor {
+            for accepted in acceptor.takeConnections() {
+                add(accepted.takeSocket(), accepted.security, polledBy: poller)
+            }
+            return true
+        }
         for _ in 0..<Self.acceptsMax {
-            switch listener.accept() {
+            switch entrance.listener.accept() {
             case .none: return true
             case .shed: logShortage()
             case .stuck:
                 logShortage()
                 return false
-            case .connection(let socket): add(socket, polledBy: poller)
+            case .connection(let socket):
+                var security: ConnectionSecurity?
+                if access.settings.isActive { security = ConnectionSecurity(of: socket, access.settings) }
+                add(socket, security, polledBy: poller)
             }
         }
         return true
@@ -29,10 +39,14 @@ extension Frontend {
     private mutating func logShortage() {
         if now < reserve.shortageLoggedAt + 5_000_000_000 { return }
         reserve.shortageLoggedAt = now
-        log.warning("out of descriptors: connections are turned away; raise the limit (ulimit -n)")
+        log.warning("\(Self.shortageMessage)")
     }
+    static let shortageMessage =
+        "out of descriptors: connections are turned away; raise the limit (ulimit -n)"
 
-    private mutating func add(_ socket: consuming Descriptor, polledBy poller: borrowing Poller) {
+    private mutating func add(
+        _ socket: consuming Descriptor, _ security: ConnectionSecurity?, polledBy poller: borrowing Poller
+    ) {
         let count = connections.count - forwardedCount
         let isReserved = count >= configuration.connectionsMax
         if count >= configuration.connectionsMax + ReservedConnections.countMax, !closeSilentReserved() {
@@ -42,6 +56,9 @@ extension Frontend {
         let deadline = now + headTime(isReserved: isReserved).nanoseconds
         let token = connections.insert(
             Connection(socket: socket, isReserved: isReserved, deadline: deadline))
+        connections[Int(token.slot)].security = security
+        // The handshake may have read the first request, and then no event reports it.
+        if security?.tls != nil { makeRunnable(Int(token.slot)) }
         if isReserved { reserve.tokens.append(token) }
         timers.set(deadline, for: token.rawValue)
         do throws(SystemError) {
@@ -93,6 +110,7 @@ extension Frontend {
 
     /// Closes a connection. A reply of the core to it is ignored.
     mutating func close(_ slot: Int) {
+        if connections[slot].security?.isUnaudited == true { audit(slot, status: nil) }
         memory.bytesHeld -= connections[slot].load.bytesCounted
         connections[slot].inbound.discard(to: &pool)
         endStream(slot)
@@ -231,6 +249,7 @@ extension Frontend {
     /// The last response is sent. A client that may still be sending gets time to read it before the
     /// connection is closed.
     private mutating func endSending(_ slot: Int) {
+        connections[slot].security?.tls?.sendCloseNotify()
         // The kernel has everything, so a stream in HTTP/1.0 is complete.
         if connections[slot].isCloseDelimited { connections[slot].socket.resetWhenClosed(false) }
         if connections[slot].isEnding, !connections[slot].mayRead {
@@ -314,7 +333,9 @@ extension Frontend {
         // The core has a deadline of its own for it.
         case .waiting, .submitting: setTimer(slot, after: configuration.idleTime)
         case .head where hasPeerRequests: setTimer(slot, after: configuration.idleTime)
-        case .head where connections[slot].inbound.isEmpty: close(slot)
+        case .head where connections[slot].inbound.isEmpty:
+            if connections[slot].outbound.isEmpty { connections[slot].security?.tls?.sendCloseNotify() }
+            close(slot)
         case .head, .body:
             if connections[slot].outbound.isEmpty {
                 refuse(slot, .requestTimeout, closing: true)

@@ -42,10 +42,21 @@ extension Frontend {
         if !closing, let head = connections[slot].head {
             isUnreadable = connections[slot].remainder(head) == .unreadable
         }
-        continueBeforeRefusal(slot)
+        // A caller without access is not invited to send its body, unless it would hang otherwise.
+        if !refusal.deniesAccess
+            || connections[slot].field(named: "user-agent")?.starts(with: "Java".utf8) == true
+        {
+            continueBeforeRefusal(slot)
+        }
         let answer = answer(slot, closing: isUnreadable)
         let start = connections[slot].outbound.bytes.count
-        answer.append(refusal, to: &connections[slot].outbound.bytes)
+        if refusal.code == .unauthorized {
+            let offersBasic = connections[slot].field(named: "x-requested-with") == nil
+            answer.appendUnauthorized(
+                refusal, offersBasic: offersBasic, to: &connections[slot].outbound.bytes)
+        } else {
+            answer.append(refusal, to: &connections[slot].outbound.bytes)
+        }
         endProblem(slot, from: start, isUnreadable: isUnreadable)
     }
 
@@ -102,10 +113,11 @@ extension Frontend {
         let duration = hasHead ? now - connections[slot].current.startedAt : 0
         let method = hasHead ? connections[slot].current.parser.head.method : .other
         responses.counts.observe(route(slot), method, status: status, nanoseconds: duration)
+        if access.audit != nil { audit(slot, status: status) }
         if duration >= configuration.slowRequest.nanoseconds { logSlow(slot, status, duration) }
     }
 
-    private func route(_ slot: Int) -> Route? {
+    func route(_ slot: Int) -> Route? {
         if connections[slot].current.hasRequest { return connections[slot].current.request.route }
         guard let head = connections[slot].head, head.form == .origin || head.form == .absolute else {
             return nil

@@ -4,6 +4,7 @@ internal import API
 internal import Consensus
 internal import HTTP
 internal import Network
+internal import TLS
 internal import Wire
 
 extension Frontend {
@@ -12,17 +13,22 @@ extension Frontend {
     /// Hands a peer's request to the core. The connection continues once the core has taken it.
     mutating func submit(_ call: PeerCall, _ body: ByteSlice, _ slot: Int) {
         let token = connections.token(at: slot)
-        if !connections[slot].isPeer {
-            connections[slot].isPeer = true
-            schedule.newPeers.append(token)
-        }
+        markAsPeer(slot)
+        let security = connections[slot].security
+        let certificate = security?.session == nil ? try? security?.peerCertificate?.get() : nil
         let number = connections[slot].peerRequests.add()
         connections[slot].state = .submitting
         schedule.submitting.append(token)
         requests.append(
             CoreRequest(
                 ticket: token, deadline: Instant(nanoseconds: now),
-                operation: .peer(call, body: body, number: number)))
+                operation: .peer(call, body: body, number: number, certificate)))
+    }
+
+    mutating func markAsPeer(_ slot: Int) {
+        if connections[slot].isPeer { return }
+        connections[slot].isPeer = true
+        schedule.newPeers.append(connections.token(at: slot))
     }
 
     /// Registers peers' connections with a second poller. Their events are found there when thousands of

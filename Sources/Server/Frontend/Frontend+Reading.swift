@@ -139,7 +139,8 @@ extension Frontend {
         if connections[slot].closesWhenSent || connections[slot].peerRequests.isFull { return .wait }
         if connections[slot].outbound.count >= Connection.unsentBytesMax { return .wait }
         do throws(MessageError) {
-            guard try connections[slot].parseHead(limits.messages) else {
+            let headLimits = connections[slot].origin == nil ? limits.messages : limits.forwardedMessages
+            guard try connections[slot].parseHead(headLimits) else {
                 connections[slot].inbound.reserve(Self.headBytesMax, whenFull: true, pool: &pool)
                 updateMemory(slot)
                 // The minimum buffer is granted even when all connections together hold too much.

@@ -1,9 +1,11 @@
 // Replies of the core become responses on the connections that wait for them (Interface §2, §5).
 internal import API
+internal import Access
 internal import Consensus
 internal import HTTP
 internal import KeyValue
 internal import Network
+internal import TLS
 internal import Wire
 
 extension Frontend {
@@ -231,20 +233,17 @@ extension Frontend {
             return
         }
         let remaining = times.milliseconds(lease.id)
-        if lease.keyCount >= TimeBudget.largePageEntries {
-            if request.action != .keepAlive, awaitsOthers(slot) { return }
-            respondLater(slot, bytes: 0, isRead: request.action != .keepAlive) {
-                $0.append(
-                    lease, remainingMilliseconds: remaining, keys: store.keys(of: lease.id),
-                    storeRevision: store.revision, to: &$1)
-            }
-            return
+        let token = connections[slot].security?.token
+        let write: @Sendable (ResponseWriter, inout [UInt8]) -> Void = { writer, out in
+            var keys = store.keys(of: lease.id)
+            if let token { keys.removeAll { !token.maySee($0) } }
+            writer.append(
+                lease, remainingMilliseconds: remaining, keys: keys, hiddenKeys: lease.keyCount - keys.count,
+                storeRevision: store.revision, to: &out)
         }
-        let keys = store.keys(of: lease.id)
-        respond(slot) {
-            $0.append(
-                lease, remainingMilliseconds: remaining, keys: keys, storeRevision: store.revision, to: &$1)
-        }
+        guard lease.keyCount >= TimeBudget.largePageEntries else { return respond(slot, write) }
+        if request.action != .keepAlive, awaitsOthers(slot) { return }
+        respondLater(slot, bytes: 0, isRead: request.action != .keepAlive) { write($0, &$1) }
     }
 
     mutating func respondLeaseNotFound(_ slot: Int, _ revision: Revision) {
@@ -267,6 +266,8 @@ extension Frontend {
         metrics.watchers = UInt64(watches.table.count)
         metrics.connections = UInt64(connections.count - forwardedCount)
         metrics.connectionBytes = UInt64(max(0, memory.bytesHeld))
+        metrics.certificateExpiry =
+            access.credentials.certificates.map { UInt64(clamping: $0.expires) }.min() ?? 0
         var body: [UInt8] = []
         metrics.append(to: &body)
         respond(slot, .metrics, body)

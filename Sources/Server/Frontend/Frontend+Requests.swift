@@ -1,5 +1,6 @@
 // Complete requests are answered at once, or handed to the core (Interface §2, §5, §7).
 internal import API
+internal import Access
 internal import Consensus
 internal import DequeModule
 internal import HTTP
@@ -15,10 +16,14 @@ extension Frontend {
         do throws(API.Refusal) {
             let bytes = connections[slot].inbound.bytes
             let isForwarded = connections[slot].origin != nil
+            let caller = isForwarded ? nil : connections[slot].security
+            if let caller { try authenticate(slot, caller) }
+            if isForwarded { try adoptForwardedToken(slot) }
             connections[slot].current.request = try Request(
                 connections[slot].current.parser.head,
                 in: bytes.span.extracting(connections[slot].inbound.unread),
                 limits: isForwarded ? limits.forwardedRequests : limits.requests, scratch: &scratch)
+            if let caller { try authorize(slot, caller) }
             if connections[slot].isReserved,
                 !connections[slot].current.request.action.isServedBeyondLimit
             {
@@ -36,7 +41,7 @@ extension Frontend {
             }
             return .next
         } catch {
-            refuse(slot, error, closing: connections[slot].isReserved)
+            refuse(slot, error, closing: connections[slot].isReserved || error.code == .tlsRequired)
             return .next
         }
     }
@@ -87,7 +92,7 @@ extension Frontend {
         }
         let action = connections[slot].current.request.action
         if case .peer(let call) = action {
-            submit(call, body, slot)
+            if verifiesProof(slot, body) { submit(call, body, slot) }
             return .wait
         }
         // Responses go out in the order of the requests.
@@ -125,7 +130,8 @@ extension Frontend {
         case .status: request(.status, for: slot)
         case .metrics: request(.metrics, for: slot)
         case .live: respond(slot) { $0.appendLive(to: &$1) }
-        case .token: respond(slot) { $0.append(token: nil, to: &$1) }
+        case .token: respondToken(slot)
+        case .options(.peer(let call)): respondToChallenge(slot, .peer(call))
         case .options(let route): respond(slot) { $0.appendOptions(route, to: &$1) }
         case .openapi: respond(slot, .openapi, .openapi)
         case .dashboard:
@@ -173,15 +179,15 @@ extension Frontend {
         do throws(API.Refusal) {
             switch action {
             case .transaction:
-                let transaction = try Transaction(
-                    reading: bytes.span.extracting(body.range), valueBytesMax: limits.requests.valueBytesMax)
-                request(.transact(transaction, idempotencyKey), for: slot)
+                request(.transact(try authorizedTransaction(slot, body), idempotencyKey), for: slot)
             case .grant:
                 request(
                     .grant(try LeaseRequest(reading: bytes.span.extracting(body.range)), idempotencyKey),
                     for: slot)
             case .revoke where lease == 0: respondLeaseNotFound(slot, core.revision)
-            case .revoke: request(.revoke(lease: lease, idempotencyKey), for: slot)
+            case .revoke:
+                let prefixes = connections[slot].security?.token?.writablePrefixes
+                request(.revoke(lease: lease, within: prefixes, idempotencyKey), for: slot)
             default: if let listing { request(.deleteRange(listing.range, idempotencyKey), for: slot) }
             }
         } catch {
@@ -301,11 +307,22 @@ extension Frontend {
     /// The leader that executes the request on behalf of this node, which does not lead. A request that was
     /// forwarded already goes no further.
     private func forwardingTarget(_ slot: Int) -> NodeID? {
-        connections[slot].origin == nil ? core.otherLeader : nil
+        // A leader of an older format would ignore the grants of a revocation. The core explains that.
+        if core.format < .restrictedRevoke, connections[slot].current.request.action == .revoke,
+            connections[slot].security?.token?.writablePrefixes != nil
+        {
+            return nil
+        }
+        return connections[slot].origin == nil ? core.otherLeader : nil
     }
 
     /// Has the leader execute a request, once (Interface §5, rule 18).
     private mutating func forward(_ slot: Int, to leader: NodeID, _ body: ByteSlice) {
+        if connections[slot].current.request.action == .transaction, inspectsTransaction(slot) {
+            do throws(API.Refusal) { _ = try authorizedTransaction(slot, body) } catch {
+                return refuse(slot, error)
+            }
+        }
         let milliseconds = connections[slot].current.remainingMilliseconds(at: now)
         let request = connections[slot].forwardedRequest(body)
         send(.forward(request: request, to: leader, timeout: .milliseconds(milliseconds)), for: slot)
@@ -320,7 +337,7 @@ extension RequestAction {
     /// Whether it is served though there are too many connections.
     var isServedBeyondLimit: Bool {
         switch self {
-        case .live, .ready, .status, .metrics, .peer: true
+        case .live, .ready, .status, .metrics, .peer, .options(.peer): true
         case .read, .list, .put, .delete, .openapi, .dashboard, .members, .transfer, .snapshot, .backup,
             .watch, .options, .transaction, .deleteRange, .leases, .lease, .grant, .revoke, .keepAlive,
             .token:

@@ -1,5 +1,6 @@
 // Client connections: everything between their sockets and the core.
 internal import API
+internal import Access
 internal import Consensus
 internal import HTTP
 internal import KeyValue
@@ -13,7 +14,8 @@ internal import Network
 struct Frontend: ~Copyable {
     private(set) var configuration: NodeConfiguration
     let log: Logger
-    var listener: Listener
+    var entrance: Entrance
+    var access: AccessControl
     var connections = SlotMap<Connection>()
     /// For the core, which empties it.
     var requests: [CoreRequest] = []
@@ -42,12 +44,13 @@ struct Frontend: ~Copyable {
     var scratch: [UInt8] = []
 
     init(
-        _ configuration: NodeConfiguration, _ listener: consuming Listener, _ compression: Compression,
-        _ log: Logger
+        _ configuration: NodeConfiguration, _ entrance: consuming Entrance, _ compression: Compression,
+        _ security: NodeSecurity, _ log: Logger
     ) {
         self.configuration = configuration
         self.log = log
-        self.listener = listener
+        self.entrance = entrance
+        access = AccessControl(configuration.security, security)
         streams = OpenStreams(compression: compression)
         responses = ResponseContext(node: configuration.node)
         limits = FrontendLimits(configuration)
@@ -99,6 +102,8 @@ struct Frontend: ~Copyable {
 /// The limits that requests are read with.
 struct FrontendLimits {
     let messages = HeadLimits()
+    let forwardedMessages = HeadLimits(
+        fieldBytesMax: HeadLimits().fieldBytesMax + AccessToken.forwardedBytesMax)
     let requests: RequestLimits
     /// Of requests that peers have forwarded: the first node has checked their origin and host.
     let forwardedRequests: RequestLimits
@@ -111,6 +116,9 @@ struct FrontendLimits {
             mayRedirect: configuration.mayRedirect)
         forwardedRequests = limits
         limits.originPolicy = configuration.acceptedPlaces
+        if configuration.security.acceptsTLS {
+            limits.schemes = configuration.security.requiresTLS ? .https : .both
+        }
         requests = limits
     }
 }

@@ -3,6 +3,7 @@ internal import API
 internal import Consensus
 internal import KeyValue
 internal import Network
+internal import TLS
 internal import Wire
 
 /// A request for the core. The reply has the same ticket (``CoreReply``).
@@ -24,7 +25,8 @@ enum CoreOperation: Sendable {
     indirect case deleteRange(KeyRange, IdempotencyKey?)
     indirect case transact(Transaction, IdempotencyKey?)
     indirect case grant(LeaseRequest, IdempotencyKey?)
-    indirect case revoke(lease: UInt64, IdempotencyKey?)
+    /// `within`: the prefixes that all keys of the lease must have; nil for any keys.
+    indirect case revoke(lease: UInt64, within: [[UInt8]]?, IdempotencyKey?)
     /// Whether a value of this size would be accepted now, so that its client may send it. Answered by
     /// `.accepted`, or by `.failed`.
     case offer(key: ByteSlice, valueBytes: Int)
@@ -46,8 +48,8 @@ enum CoreOperation: Sendable {
     case cancelForwarding(to: NodeID)
 
     /// A request of a peer, the given one on its connection; answered by `.peerResponse`, `.peerRefusal` or
-    /// `.forwardedRequest`, now or later.
-    case peer(PeerCall, body: ByteSlice, number: UInt8)
+    /// `.forwardedRequest`, now or later. The certificate is given if it is the sender's only proof.
+    case peer(PeerCall, body: ByteSlice, number: UInt8, Certificate?)
 }
 
 /// A value to be stored under a key.

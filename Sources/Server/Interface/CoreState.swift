@@ -2,6 +2,7 @@
 internal import API
 internal import Consensus
 internal import KeyValue
+internal import Wire
 
 /// The state of the core as frontends know it: a copy, at most one iteration old.
 ///
@@ -12,6 +13,8 @@ struct CoreState: Sendable {
     var otherLeader: NodeID?
     /// Writes are refused for lack of disk space, here or on a majority of the members.
     var lacksDiskSpace = false
+    /// The newest format that requests may use.
+    var format = FormatVersion.first
     var revision = Revision.empty
     /// The history has the events after this revision.
     var historyFloor = Revision.empty

@@ -1,4 +1,5 @@
 // One log message with its time and metadata, and its text forms.
+internal import Access
 internal import JSON
 package import Logging
 internal import Network
@@ -25,33 +26,7 @@ package struct LogLine: Sendable {
     }
 
     /// The time as `2026-11-23T10:23:32.123Z`.
-    package var timestamp: String {
-        let seconds = Int(time / 1_000)
-        let (year, month, day) = Self.civilDate(daysSince1970: seconds / 86_400)
-        let rest = seconds % 86_400
-        func digits(_ number: Int, _ count: Int) -> String {
-            let text = String(number)
-            return String(repeating: "0", count: max(0, count - text.count)) + text
-        }
-        let date = "\(digits(year, 4))-\(digits(month, 2))-\(digits(day, 2))"
-        let clock = "\(digits(rest / 3_600, 2)):\(digits(rest / 60 % 60, 2)):\(digits(rest % 60, 2))"
-        return "\(date)T\(clock).\(digits(Int(time % 1_000), 3))Z"
-    }
-
-    /// The Gregorian date of a day, computed in eras of 400 years that begin on 1 March.
-    private static func civilDate(daysSince1970 days: Int) -> (year: Int, month: Int, day: Int) {
-        let shifted = days + 719_468
-        let era = shifted / 146_097
-        let dayOfEra = shifted % 146_097
-        let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let monthFromMarch = (5 * dayOfYear + 2) / 153
-        let month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
-        return (
-            yearOfEra + era * 400 + (month <= 2 ? 1 : 0), month,
-            dayOfYear - (153 * monthFromMarch + 2) / 5 + 1
-        )
-    }
+    package var timestamp: String { Timestamp.text(milliseconds: time) }
 }
 
 /// The format of log lines.

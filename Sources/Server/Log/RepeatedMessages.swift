@@ -15,6 +15,8 @@ package struct LimitedMessages: Hashable, Sendable, CustomStringConvertible {
     /// For messages about a change, each of which must be logged.
     package static let unlimited = LimitedMessages("", countMax: .max)
     static let longIterations = LimitedMessages("long iterations")
+    static let failedHandshakes = LimitedMessages("failed handshakes", countMax: 5)
+    static let refusedPeers = LimitedMessages("refused peers", countMax: 3)
     static let slowRequests = LimitedMessages("slow requests", countMax: 100)
 }
 

@@ -29,7 +29,7 @@ struct Node: ~Copyable {
 
     /// Runs until the node is asked to end.
     mutating func run() throws(SystemError) {
-        try poller.add(frontend.listener.descriptor, as: EventSource.listener.token, for: .reading)
+        try frontend.entrance.register(with: poller)
         try poller.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
         try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
         try poller.add(signals.descriptor, as: EventSource.signals.token, for: .reading)
@@ -53,6 +53,11 @@ struct Node: ~Copyable {
         if let changed = reloader.takeChanged() { reload(changed) }
         core.beginIteration(at: now)
         frontend.beginIteration(at: now, core.state)
+        if let changed = reloader.security.credentials.takeChanged() {
+            frontend.reload(changed)
+            core.peers.reload(changed)
+        }
+        frontend.reviewAccess()
         if poller.isFull {
             // The kernel reports ready descriptors in turn, and a heartbeat may be behind thousands of them.
             for index in 0..<(try urgent.wait(until: 0)) { take(urgent[index]) }
@@ -108,6 +113,7 @@ struct Node: ~Copyable {
             } else if readiness.token == EventSource.wake.token {
                 wake.clear()
                 core.takeResults()
+                core.takeHandshakes()
                 frontend.takeChunks()
             } else {
                 while let signal = signals.next() { take(signal: signal) }
@@ -138,7 +144,7 @@ struct Node: ~Copyable {
         core.peers.registerConnections(with: poller, urgent: urgent)
         guard let moment = listensAgainAt, now >= moment else { return }
         do throws(SystemError) {
-            try poller.add(frontend.listener.descriptor, as: EventSource.listener.token, for: .reading)
+            try frontend.entrance.register(with: poller)
             listensAgainAt = nil
         } catch {
             listensAgainAt = now + 100_000_000
@@ -149,7 +155,7 @@ struct Node: ~Copyable {
     /// A client waits that can be neither accepted nor refused: the loop must not spin on it.
     private mutating func pauseListening() {
         do throws(SystemError) {
-            try poller.remove(frontend.listener.descriptor)
+            try poller.remove(frontend.entrance.listener.descriptor)
             listensAgainAt = now + 100_000_000
         } catch {
             log.error("the listener cannot be paused: \(error)")

@@ -8,6 +8,7 @@ public typealias ConfigurationSource = @Sendable () throws(UsageError) -> NodeCo
 
 /// Reads the configuration on a thread of its own, because a file can block. It works during the start, too.
 final class ConfigurationReloader: Sendable {
+    let security: NodeSecurity
     private let source: ConfigurationSource
     private let writer: LogWriter
     private let log: Logger
@@ -18,8 +19,9 @@ final class ConfigurationReloader: Sendable {
 
     init(
         _ current: NodeConfiguration, _ source: @escaping ConfigurationSource, _ writer: LogWriter,
-        _ log: Logger
+        _ security: NodeSecurity, _ log: Logger
     ) {
+        self.security = security
         self.current = Mutex(current)
         self.source = source
         self.writer = writer
@@ -28,6 +30,7 @@ final class ConfigurationReloader: Sendable {
 
     /// Called for each SIGHUP.
     func reload() {
+        security.reload()
         do throws(SystemError) {
             try Thread(named: "reload") { [self] in readAgain() }.detach()
         } catch {

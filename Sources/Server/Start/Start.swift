@@ -15,11 +15,12 @@ internal import Wire
 ///   - configuration: the node's settings.
 ///   - logFormat: the format of log lines.
 ///   - source: reads the settings again after SIGHUP.
-/// - Throws: ``StartFailure`` if the node cannot start or continue, with what to do about it.
+/// - Throws: ``StartFailure`` if the node cannot start or continue, with what to do about it, and
+///   ``UsageError`` if a certificate or another file of the options cannot be used.
 public func serve(
     _ configuration: NodeConfiguration, logFormat: LogFormat = .text,
     reloadingFrom source: @escaping ConfigurationSource
-) throws(StartFailure) {
+) throws {
     ignoreBrokenPipes()
     ignoreFileSizeSignal()
     useSingleMallocArena()
@@ -30,7 +31,8 @@ public func serve(
         defer { writer.close() }
         var log = Logger(label: "rast") { _ in LogBackend(writer) }
         log[metadataKey: "node"] = "\(configuration.node)"
-        let reloader = ConfigurationReloader(configuration, source, writer, log)
+        let security = try NodeSecurity(configuration, log)
+        let reloader = ConfigurationReloader(configuration, source, writer, security, log)
         let directory = try DataDirectory.open(configuration.data, logger: log)
         defer { directory.leave() }
         let startSignals = try StartSignals(signals, reloader) { [log] signal in
@@ -42,10 +44,9 @@ public func serve(
         startSignals.end()
         try node.run()
         node.close()
+        security.audit?.close()
         if node.core.end == .withoutData { try startWithoutData(directory, log, writer) }
-    } catch let failure as StartFailure {
-        throw failure
-    } catch {
+    } catch  where !(error is StartFailure || error is UsageError) {
         throw StartFailure("Cannot go on: \(error).")
     }
 }
@@ -61,11 +62,20 @@ extension Node {
         var configuration = configuration
         let reachable = configuration.listen.locallyReachable
         if reachable.port == 0 && configuration.advertise.place == reachable {
-            configuration.advertise = BaseURL(HostPort(host: reachable.host, port: listener.address.port))
+            configuration.advertise = BaseURL(
+                HostPort(host: reachable.host, port: listener.address.port),
+                isSecure: configuration.advertise.isSecure)
         }
         fitDescriptorLimit(&configuration, log)
-        configuration.fitMemory(threads: threads, log)
-        let recovered = try recover(configuration, in: directory, listener, log)
+        configuration.fitMemory(
+            threads: threads + (configuration.security.isActive ? securityThreads : 0), log)
+        let entrance: Entrance
+        do throws(SystemError) {
+            entrance = try Entrance(listener, configuration, reloader.security.credentials, log)
+        } catch {
+            throw StartFailure("\(error).")
+        }
+        let recovered = try recover(configuration, in: directory, entrance, log)
         directory.closeToOthers()
         let milliseconds = (monotonicNanoseconds() - began) / 1_000_000
         log.info(
@@ -75,7 +85,7 @@ extension Node {
             boot \(recovered.log.incarnation)
             """)
         do throws(SystemError) {
-            return try Node(configuration, in: directory, recovered, listener, signals, reloader, log)
+            return try Node(configuration, in: directory, recovered, entrance, signals, reloader, log)
         } catch {
             throw StartFailure("\(error).")
         }
@@ -83,7 +93,7 @@ extension Node {
 
     private init(
         _ configuration: NodeConfiguration, in directory: DataDirectory, _ recovered: RecoveredNode,
-        _ listener: consuming Listener, _ signals: consuming SignalInbox, _ reloader: ConfigurationReloader,
+        _ entrance: consuming Entrance, _ signals: consuming SignalInbox, _ reloader: ConfigurationReloader,
         _ log: Logger
     ) throws(SystemError) {
         let wake = try LoopWaker()
@@ -91,10 +101,12 @@ extension Node {
         let urgent = try Poller()
         let disk = DiskThread(wake: wake)
         let compression = try Compression(throttledBy: disk, wake: wake)
-        let core = try Core(configuration, in: directory, recovered, disk, wake, log)
-        log.notice("listening at \(listener.addresses.map(\.description).joined(separator: " and "))")
-        for error in listener.missing { log.info("this machine has no such address: \(error)") }
-        frontend = Frontend(configuration, listener, compression, log)
+        let core = try Core(
+            configuration, in: directory, recovered, disk, reloader.security.credentials, wake, log)
+        log.notice(
+            "listening at \(entrance.listener.addresses.map(\.description).joined(separator: " and "))")
+        for error in entrance.listener.missing { log.info("this machine has no such address: \(error)") }
+        frontend = Frontend(configuration, entrance, compression, reloader.security, log)
         self.core = core
         self.poller = poller
         self.urgent = urgent
@@ -108,14 +120,14 @@ extension Node {
 
     /// Reads the data directory. Meanwhile, clients and the log are told about the progress.
     private static func recover(
-        _ configuration: NodeConfiguration, in directory: DataDirectory, _ listener: borrowing Listener,
+        _ configuration: NodeConfiguration, in directory: DataDirectory, _ entrance: borrowing Entrance,
         _ log: Logger
     ) throws(StartFailure) -> RecoveredNode {
         let progress = StartProgress(of: RecoveredNode.bytesToRead(in: directory))
         let responder: StartResponder
         do throws(SystemError) {
             responder = try StartResponder(
-                at: try listener.duplicate(), node: configuration.node.rawValue,
+                at: try entrance.duplicate(), node: configuration.node.rawValue,
                 limits: FrontendLimits(configuration).requests, progress)
         } catch {
             throw StartFailure("\(error).")
@@ -144,15 +156,20 @@ extension Node {
 
     /// The number of threads beside the loop's, at most.
     private static let threads = 8
+    /// Further ones for handshakes, credentials and the audit log.
+    private static let securityThreads = 4
 
     /// Raises the soft limit of descriptors, which is often far below the hard one. If that is too low, fewer
     /// connections are served: it would be worse if a log file could not be opened.
     private static func fitDescriptorLimit(_ configuration: inout NodeConfiguration, _ log: Logger) {
         let others = ReservedConnections.countMax + 64
-        let wanted = configuration.connectionsMax + others
+        let handshakes = configuration.security.acceptsTLS ? configuration.handshakesMax : 0
+        let wanted = configuration.connectionsMax + handshakes + others
         let limit = raiseOpenFilesLimit(to: wanted)
         if limit >= wanted { return }
-        configuration.connectionsMax = max(1, limit - others)
+        configuration.handshakesMax = min(handshakes, max(1, limit / 8))
+        if limit >= configuration.connectionsMax + configuration.handshakesMax + others { return }
+        configuration.connectionsMax = max(1, limit - others - configuration.handshakesMax)
         log.warning(
             """
             only \(limit) files may be open here: \(configuration.connectionsMax) connections are served at \
@@ -161,20 +178,26 @@ extension Node {
     }
 
     private static func listen(_ configuration: NodeConfiguration) throws(StartFailure) -> Listener {
-        let place = configuration.listen
-        let addresses = place.listenAddresses()
-        if addresses.isEmpty {
-            throw StartFailure("--listen \(place): the name \(place.host) is not known.")
+        var places = [(flag: "--listen", place: configuration.listen)]
+        if let place = configuration.security.peerListen { places.append(("--peer-listen", place)) }
+        var addresses: [SocketAddress] = []
+        for (flag, place) in places {
+            let found = place.listenAddresses()
+            if found.isEmpty { throw StartFailure("\(flag) \(place): the name \(place.host) is not known.") }
+            addresses += found
         }
+        let listener: Listener
         do throws(SystemError) {
-            return try Listener.listening(at: addresses)
+            listener = try Listener.listening(at: addresses)
         } catch {
-            if error.isAddressInUse {
-                throw StartFailure(
-                    "Port \(place.port) is taken: another program listens at \(place). Give another --listen."
-                )
-            }
+            guard error.isAddressInUse else { throw StartFailure("\(error).") }
+            let (flag, place) = places.first { error.call.hasSuffix(":\($0.place.port)") } ?? places[0]
+            throw StartFailure(
+                "Port \(place.port) is taken: another program listens at \(place). Give another \(flag).")
+        }
+        if Set(listener.addresses.map(\.port)).count < places.count, let error = listener.missing.last {
             throw StartFailure("\(error).")
         }
+        return listener
     }
 }

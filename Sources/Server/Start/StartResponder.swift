@@ -3,6 +3,7 @@ internal import API
 internal import HTTP
 internal import Network
 internal import Synchronization
+internal import TLS
 
 /// The progress of a start in bytes of the data directory: written by the reading thread, read by the one
 /// that responds.
@@ -30,17 +31,17 @@ final class StartResponder: Sendable {
     private static let lifetime: UInt64 = 2_000_000_000
 
     /// - Parameters:
-    ///   - listener: a duplicate of the node's listener.
+    ///   - entrance: a duplicate of the node's source of connections.
     ///   - node: this node's id.
     ///   - limits: the limits of requests, with the accepted origins.
     ///   - progress: the progress that is reported.
     /// - Throws: `SystemError` if there can be no poller or thread.
     init(
-        at listener: consuming Listener, node: UInt64, limits: RequestLimits, _ progress: StartProgress
+        at entrance: consuming Entrance, node: UInt64, limits: RequestLimits, _ progress: StartProgress
     ) throws(SystemError) {
         let poller = try Poller()
-        try poller.add(listener.descriptor, as: EventSource.listener.token, for: .reading)
-        let owner = StartServerOwner(StartServer(listener, poller, node: node, limits: limits, progress))
+        try entrance.register(with: poller)
+        let owner = StartServerOwner(StartServer(entrance, poller, node: node, limits: limits, progress))
         try Thread(named: "start") { [self] in
             while !isOver.load(ordering: .relaxed), (try? owner.server.serve()) != nil {}
             ended.put(true)
@@ -62,18 +63,19 @@ final class StartResponder: Sendable {
 
     private struct StartConnection: ~Copyable {
         let socket: Descriptor
+        let tls: TLSSession?
         var inbound = ReceiveBuffer()
         let acceptedAt: UInt64
         /// Further input is discarded, so that the response is not lost to a reset.
         var isAnswered = false
 
         mutating func receive(_ pool: inout BufferPool) -> ReceiveResult {
-            inbound.receive(from: socket, pool: &pool)
+            inbound.receive(from: socket, tls: tls, pool: &pool)
         }
     }
 
     private struct StartServer: ~Copyable {
-        private var listener: Listener
+        private var entrance: Entrance
         private var poller: Poller
         private var connections = SlotMap<StartConnection>()
         private var pool = BufferPool()
@@ -83,10 +85,10 @@ final class StartResponder: Sendable {
         private let progress: StartProgress
 
         init(
-            _ listener: consuming Listener, _ poller: consuming Poller, node: UInt64,
+            _ entrance: consuming Entrance, _ poller: consuming Poller, node: UInt64,
             limits: RequestLimits, _ progress: StartProgress
         ) {
-            self.listener = listener
+            self.entrance = entrance
             self.poller = poller
             self.node = node
             self.limits = limits
@@ -106,13 +108,23 @@ final class StartResponder: Sendable {
         }
 
         private mutating func accept() throws(SystemError) {
-            while true {
-                guard case .connection(let socket) = listener.accept() else { return }
-                if connections.count >= StartResponder.connectionsMax { removeOldest() }
-                let token = connections.insert(
-                    StartConnection(socket: socket, acceptedAt: monotonicNanoseconds()))
-                try poller.add(connections[Int(token.slot)].socket, as: token, for: .reading)
+            if let acceptor = entrance.acceptor {
+                for accepted in acceptor.takeConnections() {
+                    try add(accepted.takeSocket(), accepted.security.tls)
+                }
+                return
             }
+            while true {
+                guard case .connection(let socket) = entrance.listener.accept() else { return }
+                try add(socket, nil)
+            }
+        }
+
+        private mutating func add(_ socket: consuming Descriptor, _ tls: TLSSession?) throws(SystemError) {
+            if connections.count >= StartResponder.connectionsMax { removeOldest() }
+            let token = connections.insert(
+                StartConnection(socket: socket, tls: tls, acceptedAt: monotonicNanoseconds()))
+            try poller.add(connections[Int(token.slot)].socket, as: token, for: .reading)
         }
 
         /// Silent connections do not keep new ones out.
@@ -144,13 +156,14 @@ final class StartResponder: Sendable {
                 guard case .head(let head) = try parser.parse(unread, limits: HeadLimits()) else {
                     return false
                 }
-                append(head, unread, commonFields, to: &outbound.bytes)
+                append(head, unread, commonFields, hasTLS: connections[slot].tls != nil, to: &outbound.bytes)
             } catch {
                 ResponseWriter(commonFields, ResponseOptions().closing).append(
                     API.Refusal(error), to: &outbound.bytes)
             }
             // The kernel takes the few hundred bytes of a new connection at once.
-            _ = outbound.flush(to: connections[slot].socket)
+            _ = outbound.flush(to: connections[slot].socket, tls: connections[slot].tls)
+            connections[slot].tls?.sendCloseNotify()
             connections[slot].socket.shutDownWriting()
             connections[slot].isAnswered = true
             connections[slot].inbound.consume(connections[slot].inbound.count)
@@ -158,7 +171,8 @@ final class StartResponder: Sendable {
         }
 
         private mutating func append(
-            _ head: RequestHead, _ bytes: Span<UInt8>, _ commonFields: CommonFields, to out: inout [UInt8]
+            _ head: RequestHead, _ bytes: Span<UInt8>, _ commonFields: CommonFields, hasTLS: Bool,
+            to out: inout [UInt8]
         ) {
             var options = ResponseOptions(head).closing
             options.isForEventSource = ResponseOptions.isEventSource(head, in: bytes)
@@ -168,6 +182,7 @@ final class StartResponder: Sendable {
             if head.expectation == .continue { MessageWriter.appendContinue(to: &out) }
             let detail = "this node reads its data, and has come to \(progress.percent) %"
             do throws(API.Refusal) {
+                if !hasTLS, limits.schemes == .https { throw .tlsRequired }
                 let request = try Request(head, in: bytes, limits: limits, scratch: &scratch)
                 switch request.action {
                 case .live: answer.appendLive(to: &out)

@@ -77,6 +77,12 @@ final class CurlClient {
         var list: UnsafeMutablePointer<curl_slist>?
         // Without a content type, libcurl would add its own.
         for field in call.fields + ["Expect:"] { list = curl_slist_append(list, field) }
+        if let files = TestCredentials.of(call.url) {
+            list = curl_slist_append(list, "Authorization: Bearer \(files.token)")
+            ccurl_set_text(handle, CURLOPT_CAINFO, files.path("ca.pem"))
+            ccurl_set_text(handle, CURLOPT_SSLCERT, files.path("client.pem"))
+            ccurl_set_text(handle, CURLOPT_SSLKEY, files.path("client-key.pem"))
+        }
         defer { curl_slist_free_all(list) }
         let received = Received()
         let context = Unmanaged.passUnretained(received).toOpaque()

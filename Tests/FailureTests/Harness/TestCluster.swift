@@ -11,7 +11,8 @@ final class TestCluster {
         let data: String
         let log: String
         var process: ChildProcess?
-        var url: String { "http://\(host):\(port)" }
+        var scheme = "http"
+        var url: String { "\(scheme)://\(host):\(port)" }
     }
     private(set) var nodes: [Node]
     let folder: TemporaryFolder
@@ -60,6 +61,9 @@ final class TestCluster {
     var urls: [String] { nodes.map(\.url) }
     subscript(_ id: Int) -> Node { nodes[id - 1] }
     func url(_ id: Int, _ path: String) -> String { self[id].url + path }
+
+    /// Changes the URLs for clients, and those in `--peers` of further starts.
+    func useHTTPS() { for place in nodes.indices { nodes[place].scheme = "https" } }
 
     // Processes --------------------------------------------------------------------------------------------
 

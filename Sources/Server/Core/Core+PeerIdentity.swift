@@ -1,0 +1,51 @@
+// Checks that the sender of a peer's message may speak for the member that the message names (Interface §9).
+internal import API
+internal import Consensus
+internal import JSON
+internal import Logging
+internal import Network
+internal import Replica
+internal import TLS
+internal import Wire
+
+extension Core {
+    /// Why a message is refused; nil if it is accepted.
+    ///
+    /// `certificate` is the sender's only proof, already verified against the CA. It is nil if the sender has
+    /// proved the secret, or if this node requires no proof.
+    func refusal(ofSender certificate: Certificate?, _ body: ByteSlice) -> API.Refusal? {
+        let settings = configuration.security
+        if settings.allowsInsecurePeers { return nil }
+        guard let certificate else {
+            // A single node with tokens has no reason to trust a local process, which may be a proxy.
+            let isUnguarded = settings.authenticatesClients && !settings.authenticatesPeers
+            return isUnguarded && peers.members.count == 1 ? AccessControl.proofRequired : nil
+        }
+        let sender = Self.sender(of: body)
+        let hosts = peers.members.indices.filter { sender == nil || peers.members[$0].id == sender }
+            .map { peers.locations[$0].place.host }
+        // A message without a sender is malformed. Only members are told so.
+        if hosts.contains(where: certificate.matches(host:)) { return nil }
+        let claimed = sender.map { "node \($0)" } ?? "a member"
+        let refusal = API.Refusal.forbidden(
+            """
+            The certificate is for \(certificate.hosts.joined(separator: ", ")), which is not the host of \
+            \(claimed) in --peers.
+            """)
+        log.log(.warning, "refused a peer: \(refusal.detail)", limitedAs: .refusedPeers)
+        return refusal
+    }
+
+    /// The id at the start of a message. Messages have one exact form, so their decoders find the same id.
+    private static func sender(of body: ByteSlice) -> NodeID? {
+        let bytes = body.bytes[body.range]
+        let starts = [(0, "{\"node\":"), ("{\"cluster\":\"".count + 32, "\",\"from\":")]
+        for (offset, name) in starts where bytes.dropFirst(offset).starts(with: name.utf8) {
+            let digits = bytes.dropFirst(offset + name.utf8.count).prefix(20).prefix {
+                $0 != UInt8(ascii: ",")
+            }
+            return UInt64(String(decoding: digits, as: UTF8.self)).map { NodeID($0) }
+        }
+        return nil
+    }
+}

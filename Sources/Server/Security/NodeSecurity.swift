@@ -1,0 +1,34 @@
+// The parts of a node that protect it, and that its threads share.
+internal import Logging
+
+/// The credentials and the audit log. They exist before the data directory and the port are opened.
+struct NodeSecurity: Sendable {
+    let credentials: CredentialWatcher
+    let audit: AuditLog?
+
+    /// - Throws: ``UsageError`` for a file that cannot be used, or `SystemError`.
+    init(_ configuration: NodeConfiguration, _ log: Logger) throws {
+        let settings = configuration.security
+        credentials = try CredentialWatcher(configuration, log)
+        audit = try settings.auditFile.map { try AuditLog(path: $0, log) }
+        if settings.allowsInsecurePeers, settings.authenticatesPeers || settings.authenticatesClients {
+            log.warning(
+                """
+                --insecure-peers lets anyone who reaches this node act as a peer, and use all keys: remove it \
+                when all nodes have --peer-tls-cert or --peer-secret-file
+                """)
+        } else if settings.authenticatesClients, !settings.authenticatesPeers, configuration.peers.count > 1 {
+            log.warning(
+                """
+                any process on this machine can act as a peer, and use all keys: give --peer-tls-cert or \
+                --peer-secret-file
+                """)
+        }
+    }
+
+    /// Called for each SIGHUP.
+    func reload() {
+        credentials.reload()
+        audit?.reopen()
+    }
+}

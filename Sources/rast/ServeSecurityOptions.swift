@@ -1,0 +1,55 @@
+// The options of `rast serve` for TLS, tokens and the proofs of peers.
+internal import ArgumentParser
+internal import Network
+internal import Server
+
+struct ServeSecurityOptions: ParsableArguments {
+    @Option(help: Self.file("The certificate for clients, followed by its chain, in PEM. Turns on HTTPS."))
+    var tlsCert: String?
+    @Option(help: Self.file("The key of --tls-cert."))
+    var tlsKey: String?
+    @Option(help: Self.file("Require a client certificate from these CAs, except for probes."))
+    var tlsClientCa: String?
+    @Flag(help: "Also serve plain HTTP without a client certificate, while clients move to HTTPS.")
+    var allowPlainHttp = false
+    @Option(help: Self.file("Require a token from this file, which `rast token create` writes."))
+    var tokens: String?
+    @Flag(help: "Serve /metrics without a token.")
+    var openMetrics = false
+    @Option(help: Self.file("Append a line for each request of a client, without values."))
+    var auditLog: String?
+    @Option(help: Self.file("The certificate for peers. It must name this node's host in --peers."))
+    var peerTlsCert: String?
+    @Option(help: Self.file("The key of --peer-tls-cert."))
+    var peerTlsKey: String?
+    @Option(help: Self.file("The CAs that sign the certificates of peers."))
+    var peerTlsCa: String?
+    @Option(help: Self.file("A secret that all nodes share, with which peers prove themselves."))
+    var peerSecretFile: String?
+    @Option(
+        help: ArgumentHelp(
+            "Serve peers only at this address, and clients only at --listen.", valueName: "host:port"))
+    var peerListen: String?
+    @Flag(help: "Accept peers without a proof, also on other machines.")
+    var insecurePeers = false
+
+    private static func file(_ help: String) -> ArgumentHelp { ArgumentHelp(help, valueName: "file") }
+
+    func settings() throws(UsageError) -> SecuritySettings {
+        var settings = SecuritySettings()
+        settings.clientTLS = SecuritySettings.TLSFiles(
+            certificate: tlsCert, key: tlsKey, authority: tlsClientCa)
+        settings.peerTLS = SecuritySettings.TLSFiles(
+            certificate: peerTlsCert, key: peerTlsKey, authority: peerTlsCa)
+        settings.peerSecretFile = peerSecretFile
+        settings.tokensFile = tokens
+        settings.auditFile = auditLog
+        settings.allowsInsecurePeers = insecurePeers
+        settings.allowsPlainHTTP = allowPlainHttp
+        settings.areMetricsOpen = openMetrics
+        if let peerListen {
+            settings.peerListen = try ServeCommand.listenAddress(peerListen, for: "--peer-listen")
+        }
+        return settings
+    }
+}

@@ -12,7 +12,9 @@ import tempfile
 
 from playwright.sync_api import expect, sync_playwright
 
+import page_access
 import page_keys
+import page_members
 from page_setup import Visitor, ask, check, go, open_key, wait_until
 
 root = pathlib.Path(sys.argv[1])
@@ -21,13 +23,11 @@ options.add_argument("--rast", type=pathlib.Path, default=root / ".build/release
 options.add_argument("--pictures", type=pathlib.Path)
 options.add_argument("--files", action="store_true")
 options.add_argument("--port", type=int, default=18431)
+options.add_argument("--only", choices=["cluster", "access", "members"])
 options = options.parse_args(sys.argv[2:])
 
 urls = {node: f"http://127.0.0.1:{options.port + node - 1}" for node in (1, 2, 3)}
 data = tempfile.TemporaryDirectory(prefix="rast-page-")
-cluster = subprocess.Popen(
-    [options.rast, "dev", "--port", str(options.port), "--data", data.name],
-    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
 def status(node):
@@ -77,6 +77,8 @@ def answers(visitor, node):
     state = status(node)
     cases = [
         (503, {"status": 503, "code": "not_ready", "detail": "41 % of the data is read."}, "Starting", "41 %"),
+        (403, {"code": "client_certificate_required", "detail": "No certificate."}, "No access", "No certificate."),
+        (200, state | {"store": state["store"] | {"memoryBytes": 99, "maxBytes": 100}}, "Degraded", "nearly full"),
         (502, None, "Unreachable", "The proxy in front of this node gets no response"),
         (200, state | {"cluster": {"id": "another", "term": 1}}, "No leader", "A leader is being elected"),
     ]
@@ -180,24 +182,35 @@ def run(visitor):
     unreachable(visitor, page, phone, leader, follower)
 
 
-try:
-    with sync_playwright() as play:
-        browser = play.chromium.launch(
-            executable_path=shutil.which("chromium"),
-            # Chromium cannot use its sandbox as root.
-            args=["--no-sandbox"] if os.getuid() == 0 else [])
-        try:
-            visitor = Visitor(browser, urls, options.files, options.pictures)
-            run(visitor)
-        finally:
-            print(*visitor.errors, sep="\n", file=sys.stderr)
-            browser.close()
-    check(not visitor.errors, "the browser reported these errors")
-    print("scripts/check-page: passed")
-finally:
-    cluster.send_signal(signal.SIGINT)
+def with_dev_cluster(visitor, rast, folder):
+    visitor.urls = urls
+    cluster = subprocess.Popen(
+        [rast, "dev", "--port", str(options.port), "--data", folder],
+        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
-        cluster.wait(15)
-    except subprocess.TimeoutExpired:
-        cluster.kill()
-    data.cleanup()
+        run(visitor)
+    finally:
+        cluster.send_signal(signal.SIGINT)
+        try:
+            cluster.wait(15)
+        except subprocess.TimeoutExpired:
+            cluster.kill()
+
+
+PARTS = {"cluster": with_dev_cluster, "access": page_access.run, "members": page_members.run}
+with data, sync_playwright() as play:
+    browser = play.chromium.launch(
+        executable_path=shutil.which("chromium"),
+        # Chromium cannot use its sandbox as root.
+        args=["--no-sandbox"] if os.getuid() == 0 else [])
+    visitor = Visitor(browser, options.files, options.pictures)
+    try:
+        for name in [options.only] if options.only else PARTS:
+            PARTS[name](visitor, options.rast.resolve(), pathlib.Path(data.name))
+            for context in browser.contexts:
+                context.close()
+    finally:
+        print(*visitor.errors, sep="\n", file=sys.stderr)
+        browser.close()
+check(not visitor.errors, "the browser reported these errors")
+print("scripts/check-page: passed")

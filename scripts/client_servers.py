@@ -1,10 +1,11 @@
-# Starts the nodes and proxies for scripts/try-clients.
+# Starts the nodes and proxies for scripts/try-clients and scripts/check-page.
 import contextlib
 import json
 import os
 import pathlib
 import random
 import socket
+import ssl
 import subprocess
 import time
 import urllib.request
@@ -37,14 +38,32 @@ def wait_until(what, holds, seconds=30):
         except (OSError, ValueError):
             pass
         if time.monotonic() > end:
-            raise SystemExit(f"scripts/try-clients: timeout after {seconds} s: {what}")
+            raise SystemExit(f"timeout after {seconds} s: {what}")
         time.sleep(0.1)
 
 
-def ask(url, method="GET", body=None):
-    request = urllib.request.Request(url, body, method=method)
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=5) as answer:
-        return answer.read()
+class Secrets:
+    """The files of a secured cluster, made by the documented commands."""
+
+    def __init__(self, rast, folder):
+        self.rast, self.folder = rast, folder / "secrets"
+        self.ca, self.tokens = self.folder / "ca.pem", self.folder / "tokens.json"
+        self.run("cert", "create-ca", self.folder)
+        self.run("cert", "create-node", self.folder, "--name", "node", "--host", "localhost", "--host", "127.0.0.1")
+        self.admin = self.token("root", "--admin")
+        certificate, key = self.folder / "node.pem", self.folder / "node-key.pem"
+        self.flags = [
+            "--tls-cert", certificate, "--tls-key", key, "--tokens", self.tokens,
+            "--peer-tls-cert", certificate, "--peer-tls-key", key, "--peer-tls-ca", self.ca]
+
+    def run(self, *arguments):
+        done = subprocess.run([self.rast, *arguments], env=ENVIRONMENT, capture_output=True, text=True)
+        if done.returncode:
+            raise SystemExit(done.stderr)
+        return done.stdout.strip()
+
+    def token(self, name, *rights):
+        return self.run("token", "create", name, *rights, "--file", self.tokens)
 
 
 class Process:
@@ -60,7 +79,7 @@ class Process:
     def check(self):
         if self.process.poll() is not None:
             last = self.log.read_text(errors="replace").strip().splitlines()[-3:]
-            raise SystemExit(f"scripts/try-clients: {self.name} ended: " + " / ".join(last))
+            raise SystemExit(f"{self.name} ended: " + " / ".join(last))
 
     def stop(self):
         self.process.terminate()
@@ -75,15 +94,26 @@ class Process:
 
 
 class Cluster:
-    """Three nodes."""
+    """Three nodes; with `secrets`, they use TLS and tokens."""
 
-    def __init__(self, name, rast, folder, *flags):
-        self.name, self.rast, self.folder, self.flags = name, rast, folder, flags
+    def __init__(self, name, rast, folder, *flags, secrets=None):
+        self.name, self.rast, self.folder, self.secrets = name, rast, folder, secrets
+        self.flags = ["--segment-size", "1048576", "--disk-reserve", "0", *flags, *(secrets.flags if secrets else [])]
         self.ports = dict(zip(NODES, free_ports(3)))
         self.running = {}
 
     def url(self, node):
-        return f"http://127.0.0.1:{self.ports[node]}"
+        return f"{'https' if self.secrets else 'http'}://127.0.0.1:{self.ports[node]}"
+
+    def ask(self, node, path, method="GET", body=None):
+        """The body of a successful response."""
+        request = urllib.request.Request(self.url(node) + path, body, method=method)
+        handlers = [urllib.request.ProxyHandler({})]
+        if self.secrets:
+            request.add_header("Authorization", f"Bearer {self.secrets.admin}")
+            handlers.append(urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.secrets.ca)))
+        with urllib.request.build_opener(*handlers).open(request, timeout=5) as answer:
+            return answer.read()
 
     def start(self, *nodes):
         peers = ",".join(f"{node}={self.url(node)}" for node in NODES)
@@ -91,7 +121,7 @@ class Cluster:
             name = f"{self.name}-{node}"
             self.running[node] = Process(name, [
                 self.rast, "serve", "--id", str(node), "--listen", f"127.0.0.1:{self.ports[node]}", "--peers", peers,
-                "--data", self.folder / name, "--segment-size", "1048576", "--disk-reserve", "0", *self.flags,
+                "--data", self.folder / name, *self.flags,
             ], self.folder)
 
     def stop(self, node):
@@ -106,12 +136,12 @@ class Cluster:
             def is_ready():
                 for process in self.running.values():
                     process.check()
-                return ask(f"{self.url(node)}/readyz")
+                return self.ask(node, "/readyz")
             wait_until(f"node {node} of {self.name} is ready", is_ready)
 
     def leader(self):
         def known():
-            return json.loads(ask(f"{self.url(1)}/status"))["cluster"]["leader"]["id"]
+            return (json.loads(self.ask(min(self.running), "/status"))["cluster"].get("leader") or {}).get("id")
         return wait_until(f"{self.name} has a leader", known)
 
 

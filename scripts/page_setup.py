@@ -10,6 +10,8 @@ from playwright.sync_api import expect
 from page_policy import page as assembled_page
 from page_policy import policy
 
+expect.set_options(timeout=30000)
+
 
 def ask(url, method="GET", body=None, **headers):
     """Status, headers and body. Follows redirects for writes, too."""
@@ -71,14 +73,19 @@ def open_key(page, key):
 class Visitor:
     """Opens pages of nodes, and collects the browser's errors, except for HTTP error statuses."""
 
-    def __init__(self, browser, urls, is_from_files, pictures):
-        self.browser, self.urls, self.pictures = browser, urls, pictures
+    def __init__(self, browser, is_from_files, pictures):
+        self.browser, self.urls, self.pictures = browser, {}, pictures
         self.is_from_files = is_from_files
         self.errors = []
 
-    def visit(self, node, width=1280, height=800, scheme="light", address="", folder="/"):
-        """Opens a node's page. With a folder, a proxy serves the node below it."""
-        context = self.browser.new_context(viewport={"width": width, "height": height}, color_scheme=scheme)
+    def visit(self, node, width=1280, height=800, scheme="light", address="", folder="/", is_open=True):
+        """Opens a node's page. With a folder, a proxy serves the node below it.
+
+        `node` is an id in `urls`. Unless `is_open`, the page is expected to ask for a token.
+        """
+        # scripts/try-clients tests that the browser accepts the certificates.
+        context = self.browser.new_context(
+            viewport={"width": width, "height": height}, color_scheme=scheme, ignore_https_errors=True)
         page = context.new_page()
         page.on("pageerror", lambda error: self.errors.append(f"node {node}: {error}"))
         page.on("console", lambda line: self.note(node, line))
@@ -88,7 +95,10 @@ class Visitor:
         if self.is_from_files:
             page.route(lambda url: urllib.parse.urlsplit(url).path == folder, fulfill_page)
         page.goto(self.urls[node] + folder + address)
-        expect(page.locator("#node")).to_have_text(f"node {node}")
+        if is_open:
+            expect(page.locator("#node")).to_have_text(f"node {node}")
+        else:
+            expect(page.locator("#sign-in")).to_be_visible()
         return page
 
     def note(self, node, line):

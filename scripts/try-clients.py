@@ -13,13 +13,16 @@ import time
 
 from client_load import Load
 from client_servers import (
-    ENVIRONMENT, Cluster, ask, certificate, free_ports, start_caddy, start_haproxy, start_nginx, wait_until)
+    ENVIRONMENT, Cluster, Secrets, certificate, free_ports, start_caddy, start_haproxy, start_nginx, wait_until)
 
 CLIENTS = ["curl", "requests", "httpx", "urllib", "node", "java", "browser"]
 WAYS = ["leader", "follower", "nginx", "nginx-default", "haproxy", "haproxy-leader", "caddy"]
 STEPS = {name: ["write", "stream", "read", "list", "watch"] for name in CLIENTS}
 STEPS["node"] = [*STEPS["node"], "events"]
 STEPS["browser"] = ["write", "stream", "read", "list", "events", "dashboard"]
+# EventSource cannot send a token, so these clients watch by fetch.
+SECURE_STEPS = {name: ["write", "stream", "read", "list", "watch", "refused"] for name in CLIENTS}
+SECURE_STEPS["browser"].append("dashboard")
 
 # Results that the client or the proxy's defaults make impossible: an expected error for each, and its reason.
 ONLY_HTTP2 = ("Failed to fetch", "browsers stream request bodies only over HTTP/2")
@@ -42,6 +45,7 @@ NEEDS = [
     ("node", "nodejs", ["node"]),
     ("javac", "default-jdk-headless", ["java"]),
     ("chromium", "chromium", ["browser"]),
+    ("certutil", "libnss3-tools", ["browser"]),
     ("nginx", "nginx-light", ["nginx", "nginx-default"]),
     ("haproxy", "haproxy", ["haproxy", "haproxy-leader"]),
     ("caddy", "caddy", ["caddy"]),
@@ -52,15 +56,17 @@ NEEDS = [
 def arguments():
     parser = argparse.ArgumentParser(prog="scripts/try-clients")
     parser.add_argument("--rast", type=pathlib.Path, default=pathlib.Path(sys.argv[1]) / ".build/release/rast")
+    parser.add_argument("--secure", action="store_true")
     parser.add_argument("--only", default="", metavar="NAME,…")
     parser.add_argument("--logs", type=pathlib.Path, metavar="FOLDER")
     options = parser.parse_args(sys.argv[2:])
     selected = [name for name in options.only.split(",") if name]
-    unknown = set(selected) - {*CLIENTS, *WAYS}
+    ways = ["leader", "follower"] if options.secure else WAYS
+    unknown = set(selected) - {*CLIENTS, *ways}
     if unknown:
-        parser.error(f"unknown names: {', '.join(sorted(unknown))}; known: {', '.join(CLIENTS + WAYS)}")
+        parser.error(f"unknown names: {', '.join(sorted(unknown))}; known: {', '.join(CLIENTS + ways)}")
     options.clients = [name for name in CLIENTS if name in selected] or CLIENTS
-    options.ways = [name for name in WAYS if name in selected] or WAYS
+    options.ways = [name for name in ways if name in selected] or ways
     options.rast = options.rast.resolve()
     if not options.rast.exists():
         parser.error(f"{options.rast} does not exist: run `swift build -c release`, or use --rast")
@@ -171,7 +177,7 @@ def try_restart(clients, urls, clusters, environment):
         restart_all(clusters)
     for (name, way), (_, cluster) in ((each, urls[each[1]]) for each in watching):
         key = f"restart/{name}/{way}/after"
-        wait_until(f"{key} is written", lambda: ask(f"{cluster.url(1)}/kv/{key}?redirect=no", "PUT", b"new"))
+        wait_until(f"{key} is written", lambda: cluster.ask(1, f"/kv/{key}?redirect=no", "PUT", b"new"))
     for each, process in watching.items():
         result, error = output_of(process, 60)
         first = opened[each].strip()
@@ -207,12 +213,12 @@ def report(clients, ways, results):
     return bool(errors)
 
 
-def serve(options, ways, folder, stack):
+def serve(options, ways, folder, stack, secrets):
     """Starts the clusters and proxies. Returns the URL and the cluster of each way, and two nodes of each cluster."""
     ports = dict(zip(["nginx", "haproxy", "haproxy-leader", "caddy", "nginx-default"], free_ports(5)))
 
     def cluster(name, *flags):
-        made = Cluster(name, options.rast, folder, *flags)
+        made = Cluster(name, options.rast, folder, *flags, secrets=secrets)
         stack.callback(made.kill)
         made.start(*made.ports)
         made.wait_until_ready()
@@ -249,15 +255,20 @@ def answers(url, folder):
     return subprocess.run(command, env=ENVIRONMENT, capture_output=True).returncode == 0
 
 
-def trusting(folder, java):
-    """The environment in which clients trust the certificate of the proxies."""
-    file = str(certificate(folder))
-    if java:
+def trusting(file, folder, clients):
+    """The environment in which clients trust this certificate."""
+    if "browser" in clients:
+        # Chromium reads certificates from this database in the home folder.
+        database = folder / ".pki/nssdb"
+        database.mkdir(parents=True)
+        for action in [["-N", "--empty-password"], ["-A", "-n", "test", "-t", "C,,", "-i", file]]:
+            subprocess.run(["certutil", "-d", f"sql:{database}", *action], check=True)
+    if "java" in clients:
         subprocess.run(["keytool", "-importcert", "-noprompt", "-alias", "localhost", "-file", file, "-keystore",
                         folder / "trust.p12", "-storepass", "changeit"], check=True, capture_output=True)
         subprocess.run(["javac", "-d", folder, pathlib.Path(__file__).parent / "clients/JavaClient.java"], check=True)
     names = ["CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "SSL_CERT_FILE", "NODE_EXTRA_CA_CERTS"]
-    return ENVIRONMENT | dict.fromkeys(names, file)
+    return ENVIRONMENT | dict.fromkeys(names, str(file)) | {"BROWSER_HOME": str(folder)}
 
 
 def main():
@@ -271,20 +282,23 @@ def main():
         if options.logs:
             options.logs.mkdir(parents=True, exist_ok=True)
             stack.callback(lambda: [shutil.copy(log, options.logs) for log in folder.glob("*.log")])
-        environment = trusting(folder, "java" in names)
-        urls, clusters = serve(options, ways, folder, stack)
+        secrets = Secrets(options.rast, folder) if options.secure else None
+        tokens = {name: secrets.token(name, "--grant", f"{name}/:rw") if secrets else "" for name in names}
+        steps = SECURE_STEPS if secrets else STEPS
+        environment = trusting(secrets.ca if secrets else certificate(folder), folder, names)
+        urls, clusters = serve(options, ways, folder, stack, secrets)
         clients = {name: command for name, command in commands(folder).items() if name in names}
 
         def attempt(name, way):
-            process = start(clients[name], urls[way][0], f"{name}/{way}/", environment)
+            process = start(clients[name], urls[way][0], f"{name}/{way}/", environment | {"RAST_TOKEN": tokens[name]})
             found, error = output_of(process, 120)
-            results[name, way] = {step: found.get(step, error) for step in STEPS[name]}
+            results[name, way] = {step: found.get(step, error) for step in steps[name]}
             print(".", end="", file=sys.stderr, flush=True)
 
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             list(pool.map(lambda each: attempt(*each), [(name, way) for name in names for way in ways]))
-        print(" restarting the nodes …", file=sys.stderr)
-        restarts, failures = try_restart(clients, urls, clusters, environment)
+        print("" if secrets else " restarting the nodes …", file=sys.stderr)
+        restarts, failures = ({}, {}) if secrets else try_restart(clients, urls, clusters, environment)
         for each, result in restarts.items():
             results[each]["restart"] = result
     has_failed = report(options.clients, options.ways, results)

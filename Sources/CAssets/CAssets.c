@@ -10,8 +10,10 @@ static const unsigned char dashboard[] = {
 #embed "dashboard/body.html" suffix(, )
 #embed "dashboard/elements.js" suffix(, )
 #embed "dashboard/requests.js" suffix(, )
+#embed "dashboard/access.js" suffix(, )
 #embed "dashboard/status.js" suffix(, )
 #embed "dashboard/members.js" suffix(, )
+#embed "dashboard/membership.js" suffix(, )
 #embed "dashboard/samples.js" suffix(, )
 #embed "dashboard/plots.js" suffix(, )
 #embed "dashboard/value.js" suffix(, )
@@ -33,8 +35,8 @@ static const unsigned char openapi[] = {
 // `scripts/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-hFolZ8D7QDoBz3vr+deC0QLPcYULYV7K34B13kSEjZY='; "
-    "style-src 'sha256-K4uZabgVMRNcOEk2aAs0mS9am64/w7nEcfmub/+DzRI='; "
+    "script-src 'sha256-icQLbww8Jj7tzxt7dH8e/qciccAeMSWScyq7a+duLrE='; "
+    "style-src 'sha256-QLhSauQLQNRUc0+DAaR5DqMjaXFwa+w4q64R4rPnmfw='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 const unsigned char *rast_asset_dashboard(size_t *count) {

@@ -28,7 +28,7 @@ struct PageTests {
     func complete() {
         #expect(text.hasPrefix("<!doctype html>"))
         #expect(text.hasSuffix("</html>\n"))
-        #expect(page.count < 120 * 1_024)
+        #expect(page.count < 144 * 1_024)
         let openapi = String(decoding: Self.bytes(of: rast_asset_openapi), as: UTF8.self)
         #expect(openapi.hasPrefix("openapi: 3.1."))
         #expect(openapi.contains("\n  /kv/{key}:\n"))
@@ -61,6 +61,13 @@ struct PageTests {
         #expect(elsewhere == [])
         #expect(!text.contains("src="))
         #expect(!text.contains(" style="))
+    }
+
+    @Test("uses no storage of the browser, so a token ends with the page")
+    func storesNothing() {
+        for storage in ["localStorage", "sessionStorage", "indexedDB", ".cookie", "cookieStore"] {
+            #expect(!text.contains(storage), "\(storage)")
+        }
     }
 
     @Test("matches known SHA-256 hashes")

@@ -19,10 +19,15 @@ final class JavaClient {
 
     static final HttpClient client = HttpClient.newBuilder().followRedirects(HttpClient.Redirect.NORMAL).build();
     static final String small = "günstig\n";
+    static final String token = System.getenv().getOrDefault("RAST_TOKEN", "");
     static String url;
     static String folder;
 
     static HttpRequest.Builder request(String path) {
+        return token.isEmpty() ? anonymous(path) : anonymous(path).header("Authorization", "Bearer " + token);
+    }
+
+    static HttpRequest.Builder anonymous(String path) {
         return HttpRequest.newBuilder(URI.create(url + path)).timeout(Duration.ofSeconds(20));
     }
 
@@ -64,6 +69,12 @@ final class JavaClient {
         }
     }
 
+    static void refused() throws Exception {
+        var without = client.send(anonymous("/kv/outside").build(), BodyHandlers.discarding()).statusCode();
+        var with = client.send(request("/kv/outside").build(), BodyHandlers.discarding()).statusCode();
+        check(without == 401 && with == 403, without + " " + with);
+    }
+
     static void run(String name, Step step) {
         var result = "ok";
         try {
@@ -85,6 +96,7 @@ final class JavaClient {
             check(list.contains("\"" + folder + "small\""), list);
         });
         run("watch", JavaClient::watch);
+        if (!token.isEmpty()) run("refused", JavaClient::refused);
         System.exit(0);
     }
 }

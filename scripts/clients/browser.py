@@ -7,18 +7,17 @@ import urllib.request
 
 from playwright.sync_api import TimeoutError, sync_playwright
 
-from steps import run
+from steps import BEARER, TOKEN, run
 
 url, folder, *stay = sys.argv[1:]
 
 # Runs in the page. Reads ask a follower not to redirect, because the leader is another origin. Followers forward the
 # writes of pages without being asked.
 SCRIPT = """
-const folder = FOLDER;
 const path = key => `/kv/${encodeURIComponent(folder + key)}`;
 const small = 'günstig\\n';
 async function request(path, options) {
-  const answer = await fetch(path, { signal: AbortSignal.timeout(20000), ...options });
+  const answer = await fetch(path, { signal: AbortSignal.timeout(20000), headers, ...options });
   if (!answer.ok) throw new Error(`${answer.status} ${await answer.text()}`);
   return answer;
 }
@@ -51,6 +50,23 @@ window.steps = {
     const { entries } = await (await request(`/kv?prefix=${encodeURIComponent(folder)}&redirect=no`)).json();
     if (!entries.length) throw new Error('no entries');
   },
+  async watch() {
+    const { body } = await request(`/watch?prefix=${encodeURIComponent(folder)}`);
+    const reader = body.pipeThrough(new TextDecoderStream()).getReader();
+    let text = (await reader.read()).value;
+    await put('watched', 'new');
+    while (!text.includes('"value":"new"')) {
+      const { done, value } = await reader.read();
+      if (done) throw new Error(`the stream ended: ${text}`);
+      text += value;
+    }
+    await reader.cancel();
+  },
+  async refused() {
+    const statusOf = async headers => (await fetch('/kv/outside', { headers })).status;
+    const found = `${await statusOf({ 'X-Requested-With': 'fetch' })} ${await statusOf(headers)}`;
+    if (found !== '401 403') throw new Error(found);
+  },
   events: () => new Promise((resolve, reject) =>
     received('event', () => writeOutside('event', 'new').catch(reject), 20).then(resolve, reject)),
   restart: () => received('after', () => console.log('opened'), 600),
@@ -60,11 +76,14 @@ window.steps = {
 
 def write_outside(key, value):
     """Writes a key, also where a page may only read."""
-    request = urllib.request.Request(f"{url}/kv/{folder}{key}?redirect=no", value.encode(), method="PUT")
+    request = urllib.request.Request(f"{url}/kv/{folder}{key}?redirect=no", value.encode(), BEARER, method="PUT")
     urllib.request.urlopen(request, timeout=20).close()
 
 
 def save_on_dashboard(page):
+    if TOKEN:
+        page.fill("#token", TOKEN)
+        page.keyboard.press("Enter")
     page.click("text=New key")
     page.fill("#name", f"{folder}typed")
     page.fill("#value", "typed")
@@ -82,18 +101,18 @@ def step(page, name):
 
 with sync_playwright() as play:
     browser = play.chromium.launch(
-        executable_path=shutil.which("chromium"),
+        executable_path=shutil.which("chromium"), env=os.environ | {"HOME": os.environ["BROWSER_HOME"]},
         # Chromium cannot use its sandbox as root.
         args=["--no-sandbox"] if os.getuid() == 0 else [])
-    # The certificates of scripts/try-clients are not in Chromium's store.
-    page = browser.new_context(ignore_https_errors=True).new_page()
+    page = browser.new_page()
     page.on("console", lambda line: line.text == "opened" and print("opened", flush=True))
     page.expose_function("writeOutside", write_outside)
     page.goto(url + "/")
-    page.evaluate("() => {" + SCRIPT.replace("FOLDER", repr(folder), 1) + "}")
+    page.evaluate("([folder, headers]) => {" + SCRIPT + "}", [folder, BEARER])
     if stay:
         run(restart=step(page, "restart"))
     else:
-        steps = {name: step(page, name) for name in ["write", "stream", "read", "list", "events"]}
+        names = ["write", "stream", "read", "list", *(["watch", "refused"] if TOKEN else ["events"])]
+        steps = {name: step(page, name) for name in names}
         run(**steps, dashboard=lambda: save_on_dashboard(page))
     browser.close()

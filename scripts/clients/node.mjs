@@ -2,6 +2,7 @@
 // `node.mjs URL FOLDER stay` only watches, through restarts of the nodes, until the key `after` is written.
 const [url, folder, stay] = process.argv.slice(2);
 const small = 'günstig\n';
+const token = process.env.RAST_TOKEN, headers = token ? { Authorization: `Bearer ${token}` } : {};
 const patience = () => ({ signal: AbortSignal.timeout(20000) });
 
 function check(holds, problem) {
@@ -9,7 +10,7 @@ function check(holds, problem) {
 }
 
 async function request(path, options) {
-  const answer = await fetch(url + path, { ...patience(), ...options });
+  const answer = await fetch(url + path, { ...patience(), headers, ...options });
   check(answer.ok, `${answer.status} ${await (answer.ok ? '' : answer.text())}`);
   return answer;
 }
@@ -56,14 +57,21 @@ const steps = {
     }
     check(false, `the stream ended: ${text}`);
   },
-  events: () => new Promise((resolve, reject) => {
-    received('event', () => put('event', 'new').catch(reject), 20).then(resolve, reject);
-  }),
 };
+
+const events = () => new Promise((resolve, reject) => {
+  received('event', () => put('event', 'new').catch(reject), 20).then(resolve, reject);
+});
+
+async function refused() {
+  const statusOf = async headers => (await fetch(`${url}/kv/outside`, { ...patience(), headers })).status;
+  const found = `${await statusOf({})} ${await statusOf(headers)}`;
+  check(found === '401 403', found);
+}
 
 const restart = () => received('after', () => console.log('opened'), 600);
 
-for (const [name, step] of Object.entries(stay ? { restart } : steps)) {
+for (const [name, step] of Object.entries(stay ? { restart } : token ? { ...steps, refused } : { ...steps, events })) {
   try {
     await step();
     console.log(name, 'ok');

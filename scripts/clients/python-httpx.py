@@ -4,10 +4,10 @@ import sys
 
 import httpx
 
-from steps import SMALL, STREAMED, check, events, run
+from steps import BEARER, SMALL, STREAMED, check, events, refusals, run
 
 url, folder = sys.argv[1:]
-client = httpx.Client(base_url=url, follow_redirects=True, timeout=20)
+client = httpx.Client(base_url=url, headers=BEARER, follow_redirects=True, timeout=20)
 
 
 def write():
@@ -40,4 +40,8 @@ def watch():
         check(value == "new", value)
 
 
-run(write=write, stream=stream, read=read, list=list_keys, watch=watch)
+def status_of(headers):
+    return httpx.get(f"{url}/kv/outside", headers=headers, timeout=20).status_code
+
+
+run(write=write, stream=stream, read=read, list=list_keys, watch=watch, **refusals(status_of))

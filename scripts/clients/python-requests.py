@@ -4,10 +4,11 @@ import sys
 
 import requests
 
-from steps import SMALL, STREAMED, check, events, run
+from steps import SMALL, STREAMED, TOKEN, check, events, refusals, run
 
 url, folder = sys.argv[1:]
 session = requests.Session()
+session.auth = ("any", TOKEN) if TOKEN else None
 
 
 def write():
@@ -42,4 +43,8 @@ def watch():
         check(value == "new", value)
 
 
-run(write=write, stream=stream, read=read, list=list_keys, watch=watch)
+def status_of(headers):
+    return requests.get(f"{url}/kv/outside", headers=headers, timeout=20).status_code
+
+
+run(write=write, stream=stream, read=read, list=list_keys, watch=watch, **refusals(status_of))

@@ -1,21 +1,26 @@
 # Python's urllib, which follows redirects only for reads: python-urllib.py URL FOLDER
 import json
 import sys
+import urllib.error
 import urllib.parse
 import urllib.request
 
-from steps import SMALL, STREAMED, check, events, run
+from steps import BEARER, SMALL, STREAMED, check, events, refusals, run
 
 url, folder = sys.argv[1:]
 
 
 def put(key, value, query=""):
-    request = urllib.request.Request(f"{url}/kv/{folder}{key}{query}", value, method="PUT")
+    request = urllib.request.Request(f"{url}/kv/{folder}{key}{query}", value, BEARER, method="PUT")
     urllib.request.urlopen(request, timeout=20).close()
 
 
+def opened(path, headers=BEARER):
+    return urllib.request.urlopen(urllib.request.Request(url + path, headers=headers), timeout=20)
+
+
 def get(path):
-    with urllib.request.urlopen(url + path, timeout=20) as answer:
+    with opened(path) as answer:
         return answer.read()
 
 
@@ -41,7 +46,7 @@ def list_keys():
 
 
 def watch():
-    with urllib.request.urlopen(f"{url}/watch?prefix={folder}", timeout=20) as answer:
+    with opened(f"/watch?prefix={folder}") as answer:
         stream = events(answer)
         check(next(stream)[0].strip() == "progress", "no first event")
         put("watched", b"new", "?redirect=no")
@@ -49,4 +54,11 @@ def watch():
         check(value == "new", value)
 
 
-run(write=write, stream=stream, read=read, list=list_keys, watch=watch)
+def status_of(headers):
+    try:
+        return opened("/kv/outside", headers).status
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+run(write=write, stream=stream, read=read, list=list_keys, watch=watch, **refusals(status_of))

@@ -1,4 +1,8 @@
 # The values of the Python clients, and a line of output for each step: its name, then `ok` or the error.
+import os
+
+TOKEN = os.environ.get("RAST_TOKEN")
+BEARER = {"Authorization": f"Bearer {TOKEN}"} if TOKEN else {}
 SMALL = "günstig\n".encode()
 STREAMED = [b"%5d %s\n" % (number, b"x" * 49_993) for number in range(20)]
 
@@ -17,6 +21,14 @@ def events(lines):
 def check(holds, problem):
     if not holds:
         raise ValueError(problem)
+
+
+def refusals(status_of):
+    """With a token, the step that checks its limits. `status_of` reads the key `outside` with the given headers."""
+    def refused():
+        found = [status_of({}), status_of(BEARER)]
+        check(found == [401, 403], found)
+    return {"refused": refused} if TOKEN else {}
 
 
 def run(**steps):

@@ -8,14 +8,14 @@ function edited() {
   try { return fromBase64(value.trim()); } catch { return null; }
 }
 /** The lifetime of an entry, for a write that keeps it. */
-function lifeOf(entry) {
+function expiryOf(entry) {
   if (entry.lease !== undefined) return { lease: entry.lease };
   return entry.ttl === undefined ? {} : { ttl: `${Math.max(1, secondsLeft(entry))}s` };
 }
 /** Stores a value if the key is still at this revision. Returns the response, and the new or the present entry. */
-async function store(key, bytes, contentType, life, revision) {
-  if (bytes.length > transactionBytesMax) return storeLarge(key, bytes, contentType, life, revision);
-  const put = { key, base64: toBase64(bytes), contentType, ...life };
+async function store(key, bytes, contentType, expiry, revision) {
+  if (bytes.length > transactionBytesMax) return storeLarge(key, bytes, contentType, expiry, revision);
+  const put = { key, base64: toBase64(bytes), contentType, ...expiry };
   const answer = await transact({ if: [{ key, revision }], then: [{ put }], else: [{ get: { key } }] });
   if (answer.status !== 200) return { answer };
   const { succeeded, results, revision: seen } = answer.body;
@@ -26,9 +26,9 @@ function presentEntry(key, { body }) {
   return { ...(body.results[0].get || { key, revision: 0 }), seen: body.revision, readAt: Date.now() };
 }
 /** A transaction has a limit for its size, and a plain write has that of values only. */
-async function storeLarge(key, bytes, contentType, life, revision) {
+async function storeLarge(key, bytes, contentType, expiry, revision) {
   const condition = revision ? { 'If-Match': `"${revision}"` } : { 'If-None-Match': '*' };
-  const query = new URLSearchParams({ redirect: 'no', ...life });
+  const query = new URLSearchParams({ redirect: 'no', ...expiry });
   const answer = await request(`kv/${encodeURIComponent(key)}?${query}`, {
     method: 'PUT', body: bytes, headers: { 'Content-Type': contentType, ...condition }, patience: 60000,
   });
@@ -43,7 +43,9 @@ async function save(revision) {
   const entry = open, isNew = entry.key === null, key = isNew ? $('name').value : entry.key;
   const bytes = edited(), contentType = $('type').value.trim() || 'application/octet-stream';
   if (!bytes) { notify('bad', 'This is not valid base64.'); return; }
-  const { answer, stored, present } = await store(key, bytes, contentType, lifeOf(entry), revision);
+  if (!may('write', key)) { notify('bad', grantsText('write')); return; }
+  if (!may('read', key)) { await saveUnseen(key, bytes, contentType); return; }
+  const { answer, stored, present } = await store(key, bytes, contentType, expiryOf(entry), revision);
   if (open !== entry) return;
   if (present) { showConflict(present); return; }
   if (!stored) { showError(answer); return; }
@@ -56,6 +58,17 @@ async function save(revision) {
   notify('good', `Saved at revision ${number(stored.revision)}.`);
   follow();
   if (!listed.search) list(true);
+}
+/** A condition counts as a read, so a token that may only write cannot avoid replacing a value. */
+async function saveUnseen(key, bytes, contentType) {
+  const entry = open, text = `Your token may not read “${key}”. If this key exists, saving replaces its value.`;
+  if (!await confirmed(text, 'Save', true)) return;
+  const answer = await transact({ then: [{ put: { key, base64: toBase64(bytes), contentType } }] });
+  if (open !== entry) return;
+  if (answer.status !== 200) { showError(answer); return; }
+  drafts.delete('');
+  createKey();
+  notify('good', `Saved “${key}” at revision ${number(answer.body.revision)}.`);
 }
 /** Gives the page the address of a key that was created. */
 function showCreated(key) {
@@ -83,7 +96,8 @@ function showDeleted({ seen }) {
   Object.assign(open, { seen, revision: 0, lease: undefined, ttl: undefined });
   showAbout();
   showLive(isLive);
-  notify('bad', make('strong', null, 'This key was deleted.'), ' “Create” stores the value below its name again.');
+  const hint = may('write', open.key) ? ' “Create” stores the value below its name again.' : '';
+  notify('bad', make('strong', null, 'This key was deleted.'), hint);
 }
 const areEqual = (one, other) => one.length === other.length && one.every((byte, place) => byte === other[place]);
 function showUpdate(entry) {
@@ -127,7 +141,7 @@ async function busy(act) {
 function setBusy(isOn) {
   isBusy = isOn;
   for (const id of ['save', 'delete', 'discard']) $(id).disabled = isOn;
-  $('value').readOnly = $('type').readOnly = isOn;
+  if (open) showAbout();
 }
 
 async function deleteKey() {
@@ -144,7 +158,7 @@ async function deleteKey() {
     history.replaceState(null, '', folderAddress(listed.folder, listed.search));
     arrive();
     const undo = button('Restore it', 'small', async () => {
-      const { answer, stored } = await store(key, entry.bytes, contentType, lifeOf(entry), 0);
+      const { answer, stored } = await store(key, entry.bytes, contentType, expiryOf(entry), 0);
       if (stored) go(addressOf(key)); else announce('bad', explain(answer));
     });
     announce('good', `Deleted “${key}”. `, undo);

@@ -16,6 +16,7 @@ async function readKey(key) {
 }
 async function openKey(key) {
   if (open?.key !== key) closeEditor();
+  if (!may('read', key)) { announce('bad', grantsText('read')); return; }
   const id = ++reading;
   const answer = await readKey(key);
   if (id !== reading) return;
@@ -29,7 +30,7 @@ async function openKey(key) {
 function createKey() {
   closeEditor();
   edit({ key: null, revision: 0, seen: 0 });
-  $('name').value = listed.folder || '';
+  $('name').value = grantedIn('write', listed.folder || '')[0] ?? granted('write')[0] ?? '';
   if (drafts.has('')) restore(drafts.get(''));
   $('name').focus();
 }
@@ -91,9 +92,14 @@ function closeEditor() {
 /** Shows the entry's revision, size and lifetime, and the buttons that fit. */
 function showAbout() {
   const { key, revision, version, createdRevision, lease, contact } = open, exists = revision > 0;
-  for (const id of ['delete', 'download']) $(id).hidden = !exists;
-  // Browsers remove these path segments.
-  $('raw').hidden = !exists || ['.', '..'].includes(key);
+  const isReadOnly = key !== null && !may('write', key);
+  $('read-only').hidden = !isReadOnly;
+  $('save').hidden = $('upload').hidden = $('indent').disabled = isReadOnly;
+  $('value').readOnly = $('type').readOnly = isReadOnly || isBusy;
+  $('delete').hidden = !exists || isReadOnly;
+  $('download').hidden = !exists;
+  // Links cannot carry the token, and browsers remove these path segments.
+  $('raw').hidden = !exists || !!token || ['.', '..'].includes(key);
   setText($('save'), exists ? 'Save' : 'Create');
   showDirty();
   if (exists) $('raw').href = `kv/${encodeURIComponent(key)}?consistency=local`;
@@ -104,7 +110,7 @@ function showAbout() {
   }
   const left = secondsLeft(open);
   if (left !== null) facts.push(['expires in', duration(left)]);
-  if (lease !== undefined) facts.push(['lease', make('a', { href: '#/leases' }, lease)]);
+  if (lease !== undefined) facts.push(['lease', isAdmin() ? make('a', { href: '#/leases' }, lease) : lease]);
   if (contact > 1000) facts.push(['leader last heard', `${duration(contact / 1000)} before`]);
   const rows = facts.map(([name, value]) => make('div', null, make('dt', null, name), make('dd', null, value)));
   $('about').replaceChildren(...rows);
@@ -161,7 +167,6 @@ function notify(kind, ...content) {
 }
 /** Shows an error, and a link to the leader if that helps. */
 function showError(answer) {
-  if (answer.status === 401) requestToken();
   const leader = status?.cluster.leader;
   const isElsewhere = answer.status === 0 || answer.status === 307 || answer.body?.reason === 'not_leading';
   const hint = isElsewhere && leader && leader.id !== status.node.id ? [' Do it on ', pageOf(leader), '.'] : [];

@@ -33,6 +33,7 @@ function size(n) {
   return `${number(n)} ${units[place]}`;
 }
 function duration(s) {
+  if (!s) return '0 s';
   if (s < 1e-3) return `${number(s * 1e6)} µs`;
   if (s < 1) return `${number(s * 1e3)} ms`;
   if (s < 120) return `${number(s)} s`;
@@ -47,11 +48,10 @@ const capitalized = text => text[0].toUpperCase() + text.slice(1);
 
 const dialog = $('ask');
 /** Asks the user. Returns true for yes. */
-function confirmed(text, yes, isDanger, wantsToken) {
+function confirmed(text, yes, isDanger) {
   $('ask-text').textContent = text;
   $('ask-yes').textContent = yes;
   $('ask-yes').className = isDanger ? 'danger' : 'main';
-  $('ask-token').hidden = !wantsToken;
   dialog.returnValue = '';
   if (!dialog.open) dialog.showModal();
   return new Promise(done =>

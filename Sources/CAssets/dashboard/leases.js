@@ -5,11 +5,13 @@ let leases = { at: 0, rows: new Map(), limit: leasesMax };
 
 function showLeases() {
   leases.at = 0;
+  $('more-leases').hidden = true;
+  setText($('leases-note'), isAdmin() ? '' : 'The list of leases needs an admin token.');
   if (status) keepLeases(Date.now());
 }
 /** Updates the remaining times every second, and reads the leases every five. */
 function keepLeases(now) {
-  if (route.view !== 'leases' || document.hidden) return;
+  if (route.view !== 'leases' || document.hidden || !isAdmin()) return;
   for (const row of leases.rows.values()) showLease(row, now);
   if (lostAt !== null || now - leases.at < 5000) return;
   leases.at = now;
@@ -37,7 +39,7 @@ const leasesText = (n, hasMore) => n
 /** Only the response about a single lease names its keys. */
 async function readLeaseKeys(rows) {
   for (const row of rows) {
-    if (route.view !== 'leases') return;
+    if (route.view !== 'leases' || !isAdmin()) return;
     const answer = await request(`leases/${row.id}?redirect=no&timeout=3s`);
     if (answer.status === 200) showLeaseKeys(row, answer.body.keys);
   }

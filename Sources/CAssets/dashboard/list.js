@@ -26,12 +26,13 @@ function showPath(folder) {
   });
   links.at(-1).setAttribute('aria-current', 'location');
   $('path').replaceChildren(...links);
-  $('delete-folder').hidden = !folder || !!listed.search;
-  $('fold').parentElement.hidden = !!listed.search;
+  $('delete-folder').hidden = !folder || !!listed.search || !may('read', folder) || !may('write', folder);
+  $('fold').parentElement.hidden = !!listed.search || !may('read', folder);
 }
 
 async function list(isQuiet) {
   const id = ++listing, { folder, limit } = listed, folded = $('fold').checked ? { delimiter: '/' } : {};
+  if (!may('read', folder)) { showGranted(folder); return; }
   const answer = await readKeys({ prefix: folder, limit, keys: true, ...folded });
   if (id !== listing || (isQuiet && answer.status !== 200)) return;
   if (answer.status !== 200) { showListError(answer); return; }
@@ -47,8 +48,13 @@ async function list(isQuiet) {
   $('more').hidden = !next || limit >= listMax;
   setText($('more'), 'Show more');
 }
+/** The node never filters a list. So a folder that the token may not read shows its readable parts. */
+function showGranted(folder) {
+  showItems(grantedIn('read', folder).map(key => ({ key, isFolder: true })));
+  $('more').hidden = true;
+  showNote(grantsText('read'));
+}
 function showListError(answer) {
-  if (answer.status === 401) requestToken();
   showItems([]);
   $('more').hidden = true;
   showNote(explain(answer));

@@ -26,7 +26,7 @@ async function follow() {
 async function readWatch(own) {
   const answer = await fetch(`watch?${new URLSearchParams({ key: own.key })}`, {
     signal: own.signal, cache: 'no-store',
-    headers: { Accept: 'application/x-ndjson', 'Last-Event-ID': String(open.seen), ...authorization() },
+    headers: { Accept: 'application/x-ndjson', 'Last-Event-ID': String(open.seen), ...commonHeaders() },
   });
   // The node no longer has these events, or they are of another cluster.
   if (answer.status === 410) { keepDraft(); leastRevision = 0; openKey(own.key); return false; }

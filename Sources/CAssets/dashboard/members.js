@@ -8,7 +8,7 @@ function showMembers() {
   for (const [id, row] of rows) {
     if (!members.some(member => member.id === id)) { row.item.remove(); rows.delete(id); }
   }
-  const narrow = innerWidth <= 720, middle = narrow ? 46 : 62, pitch = narrow ? 96 : 76;
+  const narrow = innerWidth <= 720, middle = narrow ? 46 : 62, pitch = narrow ? 112 : 76;
   const points = members.map((member, place) => {
     const row = rows.get(member.id) || newRow(member.id);
     if ($('members').children[place] !== row.item) {
@@ -60,9 +60,11 @@ function newRow(id) {
     name: make('strong'), role: make('span', { class: 'pill' }), trouble: make('span', { class: 'pill trouble' }),
     here: make('span', { class: 'quiet small' }, 'this node'), link: make('a'), says: make('div'),
     track: draw('svg', { class: 'track', role: 'img' }),
+    change: button('Change…', 'small', () => openMemberDialog(id)),
   };
   const who = make('div', { class: 'who' }, row.name, row.role, row.trouble, row.here, row.link);
-  row.item = make('li', null, who, row.track, row.says);
+  row.change.setAttribute('aria-label', `Change node ${id}`);
+  row.item = make('li', null, who, row.track, row.says, row.change);
   rows.set(id, row);
   return row;
 }
@@ -74,16 +76,24 @@ function showRow(row, member, role, isCut, { low, high }) {
   const trouble = conditions[member.self ? node.condition : member.full ? 'disk_full' : ''];
   row.trouble.hidden = !trouble;
   setText(row.trouble, trouble || '');
+  row.change.hidden = !canChangeMembers();
   row.here.hidden = !member.self;
   row.link.hidden = member.self || !/^https?:\/\//.test(member.url);
   if (!row.link.hidden && row.link.getAttribute('href') !== member.url) row.link.href = member.url;
   setText(row.link, member.url.replace(/^https?:\/\//, ''));
   const text = member.self ? ownText(raft) : memberText(member, isCut);
-  const says = member.role === 'learner' ? `${text} · no vote until it has caught up` : text;
+  const says = member.role === 'learner' ? `${text} · ${learnerText(member)}` : text;
   setText(row.says, says);
   row.says.className = isCut ? 'says bad' : 'says';
   const got = member.self ? { applied: raft.appliedIndex, stored: raft.lastIndex } : { stored: progressOf(member) };
   drawTrack(row.track, got, { low, high, isCut, label: `Node ${member.id}: ${says}` });
+}
+/** Whether a learner will become a voter. Version 0.1 has no other learners, and does not mark them. */
+const isRising = member =>
+  member.role === 'learner' && (!!member.rising || !!member.replaces || !status.cluster.format);
+function learnerText(member) {
+  if (member.replaces) return `replaces node ${member.replaces} once it has caught up`;
+  return isRising(member) ? 'no vote until it has caught up' : 'serves reads, without a vote';
 }
 function ownText({ appliedIndex, commitIndex, lastIndex, lastLeaderContactMs }) {
   const waiting = commitIndex - appliedIndex, uncommitted = lastIndex - commitIndex;
@@ -97,6 +107,7 @@ function ownText({ appliedIndex, commitIndex, lastIndex, lastLeaderContactMs }) 
 /** Describes another member. Unknown progress is never shown as 0. */
 function memberText(member, isCut) {
   const leader = status.cluster.leader?.id, progress = progressOf(member);
+  if (member.started === false) return 'has never run';
   if (progress === undefined) {
     if (leader === undefined) return isCut ? 'cannot be reached from here' : 'progress unknown without a leader';
     if (isCut) return 'progress unknown: it has not answered this leader';

@@ -1,14 +1,17 @@
 // Sends requests to this node, and explains errors. Paths are relative, so that a proxy can serve the page anywhere.
-let token = null;
-const authorization = () => token ? { Authorization: `Bearer ${token}` } : {};
+/** With `X-Requested-With`, a `401` has no Basic challenge, for which the browser would open its own dialog. */
+const commonHeaders = () => ({ 'X-Requested-With': 'fetch', ...(token ? { Authorization: `Bearer ${token}` } : {}) });
 
 /** Sends a request. `status` is -1 without a response, and 0 for a redirect. */
 async function request(path, { patience = 8000, headers, ...options } = {}) {
+  const sent = token;
   try {
     const answer = await fetch(path, {
       cache: 'no-store', redirect: 'manual', signal: AbortSignal.timeout(patience), ...options,
-      headers: { ...headers, ...authorization() },
+      headers: { ...commonHeaders(), ...headers },
     });
+    // A late refusal of an earlier token says nothing about the present one.
+    if (answer.status === 401 && sent === token) requireSignIn();
     const text = await answer.text();
     const isJSON = (answer.headers.get('Content-Type') || '').includes('json');
     return { status: answer.status, headers: answer.headers, text, body: isJSON ? JSON.parse(text) : null };
@@ -52,6 +55,7 @@ const reasons = {
   states_differ: 'No majority of the members has the same state: writes are refused.',
   other_cluster: 'Its peers hold data of another cluster.',
   leader_unreachable: 'This node cannot reach the leader.',
+  removed: 'This node was removed from the cluster.',
   not_leading: 'This node does not lead.',
 };
 /** Explains a response without a leader. */
@@ -83,17 +87,4 @@ function explain(answer) {
   }
   const text = detail || answer.text.slice(0, 300) || 'No reason was given.';
   return `${text} (${answer.status}${code ? ' ' + code : ''})`;
-}
-
-let isTokenAsked = false;
-async function requestToken() {
-  if (isTokenAsked || dialog.open) return;
-  isTokenAsked = true;
-  const text = `${token ? 'The token was refused' : 'This node requires a token'}. The page does not store it.`;
-  if (await confirmed(text, 'Use it', false, true)) {
-    token = $('token').value.trim() || null;
-    isTokenAsked = false;
-    catchUp();
-  }
-  $('token').value = '';
 }

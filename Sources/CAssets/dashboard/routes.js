@@ -29,9 +29,10 @@ function arrive() {
   keepDraft();
   route = routeOf(location.hash);
   for (const view of ['keys', 'leases', 'cluster']) {
-    $(view).hidden = view !== route.view;
+    $(view).hidden = !access || view !== route.view;
     $(`to-${view}`).setAttribute('aria-current', view === route.view ? 'page' : 'false');
   }
+  if (!access) { show(); return; }
   const hasEditor = route.key !== undefined || !!route.isNew;
   if (route.view === 'keys') showPane(hasEditor);
   $('to-keys').href = route.view === 'keys' ? '#/kv' : keysAddress;

@@ -4,10 +4,11 @@ const searchedMax = 50000, foundMax = 200, searchTime = 3000;
 /** Searches the folder on display. `isMore` goes on where the last search has stopped. */
 async function find(isMore) {
   const id = ++listing, { folder, search } = listed;
-  if (!isMore) Object.assign(listed, { found: [], searched: 0, cursor: null });
+  if (!isMore) Object.assign(listed, { found: [], searched: 0, cursor: null, rest: grantedIn('read', folder) });
+  if (!isMore && !listed.rest.length) { showGranted(folder); return; }
   showNote('Searching…');
   // Names that begin with the text are found at once, even among millions.
-  if (!isMore) {
+  if (!isMore && may('read', folder + search)) {
     const answer = await readKeys({ prefix: folder + search, limit: 50, keys: true });
     if (id !== listing) return;
     if (answer.status !== 200) { showListError(answer); return; }
@@ -20,14 +21,14 @@ async function find(isMore) {
   showItems(listed.found);
   showFound();
 }
-/** Reads names until enough are found or searched. Returns the response if it is an error. */
+/** Reads names from the prefixes in `listed.rest` until enough are found or searched. Returns an error response. */
 async function findContaining(id) {
   const { folder, search } = listed, wanted = search.toLowerCase(), started = performance.now();
   const known = new Set(listed.found.map(entry => entry.key));
   const searchedEnd = listed.searched + searchedMax, foundEnd = listed.found.length + foundMax;
   do {
     const from = listed.cursor ? { cursor: listed.cursor } : {};
-    const answer = await readKeys({ prefix: folder, limit: 5000, keys: true, ...from });
+    const answer = await readKeys({ prefix: listed.rest[0], limit: 5000, keys: true, ...from });
     if (id !== listing || answer.status !== 200) return answer;
     for (const entry of answer.body.entries) {
       const isFound = entry.key.slice(folder.length).toLowerCase().includes(wanted) && !known.has(entry.key);
@@ -35,15 +36,16 @@ async function findContaining(id) {
     }
     listed.searched += answer.body.entries.length;
     listed.cursor = answer.body.next || null;
-  } while (listed.cursor && listed.searched < searchedEnd && listed.found.length < foundEnd
+    if (!listed.cursor) listed.rest.shift();
+  } while (listed.rest.length && listed.searched < searchedEnd && listed.found.length < foundEnd
     && performance.now() - started < searchTime);
 }
 function showFound() {
-  const { found, search, searched, cursor } = listed;
+  const { found, search, searched, rest } = listed;
   const keys = found.length ? count(found.length, 'key') : 'No key';
-  const part = cursor ? ` among the first ${number(searched)} keys; the others were not searched yet` : '';
+  const part = rest.length ? ` among the first ${number(searched)} keys; the others were not searched yet` : '';
   showNote(`${keys} with “${search}” in the name${part}.`);
-  $('more').hidden = !cursor;
+  $('more').hidden = !rest.length;
   setText($('more'), 'Search further');
 }
 /** A name with the found text marked. */
@@ -56,6 +58,7 @@ function markedName(name, search) {
 
 let typing = 0;
 function searchTyped() {
+  if (!access) return;
   const search = $('search').value, address = folderAddress(listed.folder, search);
   if (route.key === undefined && !route.isNew) {
     // Typing does not fill the browser's history.
@@ -70,5 +73,5 @@ $('find').addEventListener('submit', async event => {
   clearTimeout(typing);
   const name = listed.folder + $('search').value;
   // Enter opens the key with exactly this name.
-  if (name && (await readKey(name)).entry?.revision) go(addressOf(name)); else searchTyped();
+  if (name && may('read', name) && (await readKey(name)).entry?.revision) go(addressOf(name)); else searchTyped();
 });

@@ -3,11 +3,16 @@ let status = null, absence = null, probedAt = 0, lostAt = null, lostAnswer = nul
 /** The leader's report about the members. */
 let report = { at: 0, members: [] };
 
-async function refresh() {
+async function poll() {
   const started = performance.now();
-  const answer = await request('status', { patience: 3000 });
+  try {
+    if (!isSignedOut) await refresh();
+  } finally { setTimeout(poll, Math.max(100, 1000 - (performance.now() - started))); }
+}
+async function refresh() {
+  const answer = await keepAccess() || await request('status', { patience: 3000 });
   const now = Date.now();
-  if (answer.status === 401) requestToken();
+  if (answer.status === 401) return;
   let sums = null;
   if (answer.status === 200 && answer.body?.node) {
     const isBack = lostAt !== null, cluster = status?.cluster.id;
@@ -25,10 +30,10 @@ async function refresh() {
   }
   sample(now, sums);
   show();
+  if (!access) return;
   keepListed(now);
   keepOpen();
   keepLeases(now);
-  setTimeout(refresh, Math.max(100, 1000 - (performance.now() - started)));
 }
 /** Forgets the state of an earlier cluster. */
 function forget() {
@@ -38,16 +43,18 @@ function forget() {
 }
 /** Followers ask the leader for the state of all members. */
 async function readReport() {
-  if (!status.cluster.leader || status.node.role === 'leader') return;
+  if (!isAdmin() || !status.cluster.leader || status.node.role === 'leader') return;
   const answer = await request('cluster/members?redirect=no&timeout=900ms', { patience: 2000 });
   if (answer.status === 200 && answer.body?.members) report = { at: Date.now(), members: answer.body.members };
 }
 /** Only the response to a linearizable read explains why there is no leader. */
 async function readAbsence(now) {
   if (status.cluster.leader) { absence = null; probedAt = 0; return; }
-  if (now < probedAt + 2500) return;
+  const [prefix] = granted('read');
+  if (prefix === undefined || now < probedAt + 2500) return;
   probedAt = now;
-  const answer = await request('kv?limit=1&keys=true&redirect=no&timeout=500ms', { patience: 2000 });
+  const query = new URLSearchParams({ prefix, limit: 1, keys: true, redirect: 'no', timeout: '500ms' });
+  const answer = await request(`kv?${query}`, { patience: 2000 });
   if (answer.body?.code === 'no_leader') absence = answer.body;
 }
 /** Adds the leader's recent report to the members. */
@@ -69,9 +76,11 @@ const conditions = {
 };
 /** The health of the cluster: its kind selects the colour and the sign. */
 function health() {
+  if (isSignedOut) return { kind: 'wait', head: 'Signed out', text: 'This node requires a token.' };
   if (!status && lostAt === null) return { kind: 'wait', head: 'Connecting', text: '' };
   if (lostAt !== null) return lostHealth(lostAnswer);
   const { node, cluster, store, members } = status;
+  if (node.role === 'removed') return { kind: 'bad', head: 'Removed', text: reasons.removed, isLost: true };
   if (!cluster.leader) {
     const isShort = !absence || ['election', 'starting'].includes(absence.reason);
     const text = absence ? absenceText(absence) : 'A leader is being elected.';
@@ -81,10 +90,12 @@ function health() {
   const idsOf = holds => members.filter(holds).map(member => member.id);
   const missing = idsOf(member => member.healthy === false);
   const full = idsOf(member => member.full && !(member.self && node.condition === 'disk_full'));
-  const learning = idsOf(member => member.role === 'learner' && !(member.self && node.condition === 'wiped'));
+  const learning = idsOf(member => isRising(member) && !(member.self && node.condition === 'wiped'));
   const texts = [];
   if (conditions[node.condition]) texts.push(reasons[node.condition]);
   if (store.full) texts.push('The store is full: delete keys.');
+  // Only the leader knows that it has refused a write.
+  else if (store.memoryBytes >= .95 * store.maxBytes) texts.push('The store is nearly full: delete keys.');
   const say = (ids, one, many, text) => {
     if (ids.length) texts.push(`${capitalized(nodes(ids))} ${ids.length === 1 ? one : many} ${text}.`);
   };
@@ -93,9 +104,11 @@ function health() {
   say(learning, 'has', 'have', 'no vote until it has caught up');
   if (texts.length) {
     const isBad = store.full || ['disk_failed', 'damaged', 'wrong_state', 'other_cluster'].includes(node.condition);
-    return { kind: isBad ? 'bad' : 'warn', head: 'Degraded', text: [...texts, reserveText(members)].join(' ') };
+    if (!isBad && missing.length + full.length + learning.length) texts.push(reserveText(members));
+    return { kind: isBad ? 'bad' : 'warn', head: 'Degraded', text: texts.join(' ') };
   }
   if (members.some(member => !member.self && member.healthy === undefined)) {
+    if (!isAdmin()) return { kind: 'good', head: 'Has a leader', text: `Node ${cluster.leader.id} leads.` };
     return { kind: 'wait', head: 'Has a leader', text: 'The leader’s view of the other members is missing.' };
   }
   const text = members.length === 1 ? 'A single node, without replicas.' : `All ${members.length} members answer.`;
@@ -103,15 +116,11 @@ function health() {
 }
 /** Says whether another failure would stop writes. */
 function reserveText(members) {
-  const voters = members.filter(member => member.role !== 'learner');
-  const spare = voters.filter(member => member.healthy !== false).length - (Math.floor(voters.length / 2) + 1);
-  return spare > 0 ? 'Writes continue.' : 'Writes continue, but one more failure stops them.';
+  return quorumOf(members).spare > 0 ? 'Writes continue.' : 'Writes continue, but one more failure stops them.';
 }
 function lostHealth(answer) {
   const { code, detail } = answer.body || {};
-  if (answer.status === 401) {
-    return { kind: 'bad', head: 'No access', text: 'This node requires a token.', wantsToken: true };
-  }
+  if (answer.status === 403) return { kind: 'bad', head: 'No access', text: explain(answer) };
   if (code === 'not_ready') return { kind: 'wait', head: 'Starting', text: detail || 'This node is starting.' };
   if (code === 'shutting_down') return { kind: 'wait', head: 'Stopping', text: 'This node is shutting down.' };
   const why = answer.status === -1 ? 'This node does not answer.' : explain(answer);
@@ -123,7 +132,8 @@ let shownHealth = { kind: '', head: '', text: '' }, healthSince = 0;
 function showBanner() {
   const now = health();
   // The age of the first state is unknown.
-  if (now.head !== shownHealth.head) healthSince = ['', 'Connecting'].includes(shownHealth.head) ? 0 : Date.now();
+  const isFirst = ['', 'Connecting', 'Signed out'].includes(shownHealth.head);
+  if (now.head !== shownHealth.head) healthSince = isFirst ? 0 : Date.now();
   const isChanged = now.head !== shownHealth.head || now.text !== shownHealth.text;
   shownHealth = now;
   if (!isChanged) return;
@@ -131,29 +141,25 @@ function showBanner() {
   setText($('health'), now.head);
   const others = now.isLost ? (status?.members || []).filter(isAlternative) : [];
   $('health-text').replaceChildren(now.text, ...(others.length ? [' Continue at '] : []),
-    ...others.flatMap((member, place) => [place ? ' or ' : '', pageOf(member)]),
-    ...(now.wantsToken ? [' ', button('Give a token', 'small', askAgain)] : []));
+    ...others.flatMap((member, place) => [place ? ' or ' : '', pageOf(member)]));
 }
 /** Whether the user can go on at this member's page. */
 const isAlternative = ({ self, healthy, url }) => !self && healthy !== false && /^https?:/.test(url);
-function askAgain() {
-  isTokenAsked = false;
-  requestToken();
-}
 /** Shows how long the cluster has this health, and how old the last response is. */
 function showAge() {
   const now = Date.now(), parts = [];
   if (shownHealth.kind !== 'good' && healthSince) parts.push(`for ${elapsed(healthSince, now)}`);
   const isFresh = now - answeredAt < 3500;
   if (answeredAt) parts.push(isFresh ? 'updated just now' : `updated ${elapsed(answeredAt, now)} ago`);
-  setText($('age'), parts.join(' · '));
+  setText($('age'), isSignedOut ? '' : parts.join(' · '));
 }
 setInterval(showAge, 1000);
 
 function show() {
   showBanner();
   showAge();
-  if (!status) return;
+  showAccess();
+  if (!status || !access) return;
   const { node } = status;
   document.title = `${lostAt ? '✕ ' : ''}${route.key ?? `node ${node.id} · ${node.role}`} · rast`;
   setText($('node'), `node ${node.id}`);
@@ -162,10 +168,17 @@ function show() {
   $('role').className = `pill${lostAt ? ' cut' : node.role === 'leader' ? ' leads' : ''}`;
   setText($('version'), `rast ${node.version}`);
   setText($('lease-count'), status.store.leases ? number(status.store.leases) : '');
-  if (route.view !== 'cluster') return;
+  setText($('warning-count'), status.warnings?.length ? String(status.warnings.length) : '');
+  if (route.view !== 'cluster') { $('member-dialog').close(); return; }
   showFacts();
   showMembers();
+  showMembership();
   showPlots();
+}
+/** Nodes of version 0.1 report no format. */
+function formatText({ active = 1, supported = 1, heldBackBy = [] } = {}) {
+  const why = heldBackBy.length ? `, held back by ${nodes(heldBackBy.map(member => member.id))}` : '';
+  return active < supported ? `${active} of ${supported}${why}` : String(active);
 }
 function showFacts() {
   const { node, cluster, store, disk } = status;
@@ -175,6 +188,7 @@ function showFacts() {
     ['Store', size(store.bytes)], ['Memory', `${size(store.memoryBytes)} of ${size(store.maxBytes)}`],
     ['Leases', number(store.leases)], ['Watchers', number(store.watchers)], ['Log', size(disk.logBytes)],
     ['Snapshot', size(disk.snapshotBytes)], ['Disk free', size(disk.freeBytes)], ['Up', duration(node.uptimeSeconds)],
+    ['Format', formatText(cluster.format)],
   ];
   const box = $('facts');
   facts.forEach(([name, value], place) => {

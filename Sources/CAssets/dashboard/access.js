@@ -1,0 +1,124 @@
+// Signs in and out, and knows the rights of the token. The node enforces them; the page only avoids refused requests.
+/** The token exists only in this variable: never in storage, a cookie or an address. */
+let token = null;
+/** The response of `GET /token`; null until it is known. */
+let access = null, accessAt = 0;
+/** While a token is required and missing, the page shows only the form, and sends no requests. */
+let isSignedOut = false, lastName;
+const unrestricted = { admin: true, grants: [] };
+
+const isAdmin = () => !!access?.admin;
+/** The prefixes with the right `read` or `write`, without those that another one includes. */
+function granted(right) {
+  if (isAdmin()) return [''];
+  const all = [...new Set((access?.grants || []).filter(grant => grant[right]).map(grant => grant.prefix))].sort();
+  return all.filter(prefix => !all.some(other => other !== prefix && prefix.startsWith(other)));
+}
+/** Whether the token has a right for a key, or for all keys with a prefix. */
+const may = (right, key) => granted(right).some(prefix => key.startsWith(prefix));
+/** The parts of a folder for which the token has a right. */
+const grantedIn = (right, folder) =>
+  may(right, folder) ? [folder] : granted(right).filter(prefix => prefix.startsWith(folder));
+function grantsText(right) {
+  const prefixes = granted(right), quoted = prefixes.map(prefix => `“${prefix}”`).join(', ');
+  const keys = !prefixes.length ? 'no keys' : prefixes[0] ? `only keys that begin with ${quoted}` : 'all keys';
+  return `Your token may ${right} ${keys}.`;
+}
+
+/** Nodes of version 0.1 have no tokens, and do not know the route. */
+const accessOf = ({ status, body }) => status === 404 ? unrestricted : status === 200 && body?.grants ? body : null;
+/** Reads the rights every ten seconds, because the node reloads them. Returns an error while they are unknown. */
+async function keepAccess() {
+  if (access && performance.now() < accessAt) return null;
+  const sent = token, answer = await request('token', { patience: 3000 });
+  if (sent === token && accessOf(answer)) setAccess(accessOf(answer));
+  return access ? null : answer;
+}
+function setAccess(rights) {
+  accessAt = performance.now() + 10000;
+  if (JSON.stringify(rights) === JSON.stringify(access)) return;
+  // Drafts of existing keys open only for tokens that may read the key. The draft of a new key has no such check.
+  if (rights.name !== lastName) drafts.delete('');
+  lastName = rights.name;
+  access = rights;
+  clearViews();
+  showExamples();
+  arrive();
+}
+/** Removes data that was read with other rights. Keeps typed text as drafts. */
+function clearViews() {
+  keepDraft();
+  closeEditor();
+  listing++;
+  listed.folder = null;
+  for (const id of ['list', 'lease-list', 'done', 'json', 'bytes']) $(id).replaceChildren();
+  $('value').value = '';
+  for (const each of document.querySelectorAll('dialog[open]')) each.close('no');
+}
+
+function requireSignIn() {
+  if (isSignedOut) return;
+  const hasExpired = Date.parse(access?.expires) <= Date.now();
+  const why = !token ? '' : hasExpired ? 'Your token has expired.' : 'Your token is no longer accepted.';
+  token = access = null;
+  isSignedOut = true;
+  clearViews();
+  arrive();
+  showRefusal(why && drafts.size ? `${why} Your unsaved changes are kept.` : why);
+}
+function showRefusal(text) {
+  setText($('refusal'), text);
+  $('token').focus();
+}
+async function signIn() {
+  const typed = $('token').value.trim();
+  $('token').value = '';
+  if (!/^[!-~]+$/.test(typed)) { showRefusal('This is no token: tokens are ASCII text without spaces.'); return; }
+  const answer = await request('token', { headers: { Authorization: `Bearer ${typed}` } });
+  if (!accessOf(answer)) {
+    showRefusal(answer.status === 401 ? 'This token is unknown or has expired.' : explain(answer));
+    return;
+  }
+  token = typed;
+  isSignedOut = false;
+  setAccess(accessOf(answer));
+}
+async function signOut() {
+  keepDraft();
+  if (drafts.size && !await confirmed('Sign out, and discard your unsaved changes?', 'Sign out', true)) return;
+  token = null;
+  requireSignIn();
+  drafts.clear();
+  // A new page has neither the data nor the address of this one.
+  location.replace(location.pathname);
+}
+
+function showAccess() {
+  $('sign-in').hidden = !isSignedOut;
+  $('no-tls').hidden = isSecureContext;
+  $('views-line').hidden = isSignedOut;
+  $('account').hidden = !token && !access?.name;
+  // The browser may know a token from its own dialog. A page cannot make it forget that one.
+  $('sign-out').hidden = !token;
+  // Links cannot carry the token, so the browser would ask for it again.
+  $('to-status').hidden = $('to-metrics').hidden = !!token || isSignedOut;
+  $('to-leases').hidden = !isAdmin();
+  $('new').hidden = !granted('write').length;
+  if (!access) return;
+  const end = Date.parse(access.expires), now = Date.now();
+  const parts = [access.name ? `Signed in as ${access.name}` : 'Signed in', ...(isAdmin() ? ['admin'] : [])];
+  if (end > now) parts.push(`expires in ${elapsed(now, end)}`);
+  setText($('account-text'), parts.join(' · '));
+}
+function showExamples() {
+  // The page's own address is that of the API, behind a proxy, too.
+  const root = new URL('.', location.href).href, folder = escaped(granted('read')[0] || '');
+  const curl = access.name ? 'curl -u ":$RAST_TOKEN"' : 'curl';
+  setText($('grants'), isAdmin() ? '' : `${grantsText('read')} ${grantsText('write')}`);
+  setText($('examples'), `${curl} -L -X PUT ${root}kv/${folder}greeting -d hello
+${curl} -L ${root}kv/${folder}greeting
+${curl} -L '${root}kv?prefix=${folder}flags/'
+${curl} -N '${root}watch?prefix=${folder}flags/'`);
+}
+$('sign-in').addEventListener('submit', event => { event.preventDefault(); signIn(); });
+$('sign-out').addEventListener('click', signOut);

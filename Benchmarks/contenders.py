@@ -48,9 +48,12 @@ def free_port():
                 continue
 
 
-def call(port, method, path, body=None, headers=None, timeout=5.0):
-    """Sends a request on a new connection. Returns status, headers and body."""
-    link = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
+def call(port, method, path, body=None, headers=None, timeout=5.0, tls=None):
+    """Sends a request on a new connection, with the TLS context if there is one. Returns status, headers and body."""
+    if tls:
+        link = http.client.HTTPSConnection("127.0.0.1", port, timeout=timeout, context=tls)
+    else:
+        link = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
     try:
         link.request(method, path, body, headers or {})
         answer = link.getresponse()
@@ -73,6 +76,9 @@ class Contender:
     nodes = 3
     # The path that shows whether a node leads, and a text in its response. Without it, the first node is the leader.
     LEADS = None
+    scheme = "http"
+    # The context of clients, for https.
+    tls = None
 
     def __init__(self, folder):
         self.folder = os.path.join(folder, self.name)
@@ -123,7 +129,7 @@ class Contender:
 
     def is_answering(self, index, path, needle=b""):
         try:
-            status, _, body = call(self.ports[index], "GET", path, timeout=1.0)
+            status, _, body = call(self.ports[index], "GET", path, timeout=1.0, tls=self.tls)
             return status == 200 and needle in body
         except (OSError, http.client.HTTPException):
             return False
@@ -175,7 +181,7 @@ class Rast(Contender):
         return subprocess.run([self.binary, "--version"], capture_output=True, text=True).stdout.strip()
 
     def run(self, index):
-        peers = ",".join(f"{i + 1}=http://127.0.0.1:{port}" for i, port in enumerate(self.ports))
+        peers = ",".join(f"{i + 1}={self.scheme}://127.0.0.1:{port}" for i, port in enumerate(self.ports))
         self.spawn(
             index,
             [self.binary, "serve", "--id", str(index + 1), "--listen", f"127.0.0.1:{self.ports[index]}"]
@@ -187,7 +193,7 @@ class Rast(Contender):
             wait_for(f"ready node {index + 1} of rast", lambda: self.is_answering(index, "/readyz"))
 
     def counter(self):
-        status = json.loads(call(self.port, "GET", "/status")[2])
+        status = json.loads(call(self.port, "GET", "/status", tls=self.tls)[2])
         return status["store"]["revision"]
 
     def write(self, value):

@@ -137,5 +137,6 @@ def bare_server():
 
 def round_trip_seconds(port, seconds, arguments):
     """The median time of an HTTP round trip over one connection."""
-    result = wrk(types.SimpleNamespace(port=port), ("GET", "/", None, {}), 1, seconds, arguments)
+    server = types.SimpleNamespace(scheme="http", port=port)
+    result = wrk(server, ("GET", "/", None, {}), 1, seconds, arguments)
     return result["p50"] / 1e6

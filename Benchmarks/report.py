@@ -32,7 +32,14 @@ def ratios(results, contender, test, connections):
     return {key: [a[key] / b[key] for a, b in pairs] for key in COMPARED if all(b[key] for _, b in pairs)}
 
 
-TESTS = {"put": "durable PUT", "get": "linearizable GET", "local": "local GET", "follower": "local GET, follower"}
+TESTS = {
+    "put": "durable PUT",
+    "get": "linearizable GET",
+    "local": "local GET",
+    "follower": "local GET, follower",
+    "new": "new connection",
+    "resumed": "resumed connection",
+}
 
 
 def markdown(head, rows):

@@ -21,7 +21,7 @@ def wrk(contender, request, connections, seconds, arguments, first=None):
     method, path, body, headers = request
     threads = 1 if first is not None else min(connections, arguments.threads)
     command = ["wrk", "-t", str(threads), "-c", str(connections), "-d", f"{max(1, round(seconds))}s"]
-    command += ["-s", os.path.join(HERE, "load.lua"), f"http://127.0.0.1:{contender.port}", "--"]
+    command += ["-s", os.path.join(HERE, "load.lua"), f"{contender.scheme}://127.0.0.1:{contender.port}", "--"]
     # Requests are prepared in memory: at most 100,000, or 64 MB.
     most = max(1, min(100_000, (64 << 20) // max(1, len(body or ""))))
     # A large value is too long for an argument, so `@` and a number stand for a body of this size.

@@ -35,8 +35,8 @@ static const unsigned char openapi[] = {
 // `scripts/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-icQLbww8Jj7tzxt7dH8e/qciccAeMSWScyq7a+duLrE='; "
-    "style-src 'sha256-QLhSauQLQNRUc0+DAaR5DqMjaXFwa+w4q64R4rPnmfw='; "
+    "script-src 'sha256-itD0w42+zr36kZbOVGkSBCKXtutIX5hXv70O5w4HcBg='; "
+    "style-src 'sha256-NvLrmH8WmW+vqKc9xfiJcYvlIKBeGXnmhlYT8Z/178A='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 const unsigned char *rast_asset_dashboard(size_t *count) {

@@ -93,7 +93,7 @@ const isRising = member =>
   member.role === 'learner' && (!!member.rising || !!member.replaces || !status.cluster.format);
 function learnerText(member) {
   if (member.replaces) return `replaces node ${member.replaces} once it has caught up`;
-  return isRising(member) ? 'no vote until it has caught up' : 'serves reads, without a vote';
+  return isRising(member) ? 'no vote until it has caught up' : 'read replica, without a vote';
 }
 function ownText({ appliedIndex, commitIndex, lastIndex, lastLeaderContactMs }) {
   const waiting = commitIndex - appliedIndex, uncommitted = lastIndex - commitIndex;

@@ -90,7 +90,7 @@ function verdictOf(now, after) {
   if (!after.isKnown) return ['', 'The health of some voters is unknown. The leader refuses an unsafe change.'];
   if (!after.spare) return ['', 'Afterwards, the failure of one voter stops writes.'];
   const text = `Afterwards, writes survive the failure of ${count(after.spare, 'voter')}.`;
-  if (after.voters % 2 === 0) return ['', `${text} ${after.voters} voters survive no more than ${after.voters - 1}.`];
+  if (after.voters % 2 === 0) return ['', `${text} ${after.voters} voters are no safer than ${after.voters - 1}.`];
   return [after.spare < now.spare ? '' : 'good', text];
 }
 

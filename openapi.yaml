@@ -28,8 +28,6 @@ info:
     - **Access**: a node with `--tokens` responds with `401` `unauthorized` to a request without a valid token, and with
       `403` `forbidden` to one outside its grants. A node with `--tls-client-ca` responds with `403`
       `client_certificate_required` to a client without a certificate, except on the probes.
-    - **Reserved paths** (tag *reserved*) are part of the contract, but this version does not implement them: `501`
-      `not_implemented`.
 servers:
   - url: /
     description: The node that served this document.
@@ -46,7 +44,6 @@ tags:
   - { name: node, description: 'Health, state and documents of one node. They are available without a leader.' }
   - { name: cluster, description: 'Leadership, snapshots and backups.' }
   - { name: peers, description: Requests between the nodes of a cluster. Clients must not use them. }
-  - { name: reserved, description: 'Not implemented in this version: `501` `not_implemented`.' }
 
 paths:
   /kv/{key}:
@@ -65,6 +62,7 @@ paths:
         - $ref: '#/components/parameters/Format'
         - $ref: '#/components/parameters/Consistency'
         - $ref: '#/components/parameters/MinRevision'
+        - $ref: '#/components/parameters/MaxStaleness'
         - $ref: '#/components/parameters/Wait'
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/Timeout'
@@ -113,7 +111,6 @@ paths:
         '413': { $ref: '#/components/responses/TooLarge' }
         '417': { $ref: '#/components/responses/BadExpect' }
         '429': { $ref: '#/components/responses/Overloaded' }
-        '501': { $ref: '#/components/responses/NotBuilt' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/ReadTimeout' }
         default: { $ref: '#/components/responses/Problem' }
@@ -126,6 +123,7 @@ paths:
         - $ref: '#/components/parameters/Format'
         - $ref: '#/components/parameters/Consistency'
         - $ref: '#/components/parameters/MinRevision'
+        - $ref: '#/components/parameters/MaxStaleness'
         - $ref: '#/components/parameters/Wait'
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/Timeout'
@@ -205,7 +203,6 @@ paths:
         '417': { $ref: '#/components/responses/BadExpect' }
         '422': { $ref: '#/components/responses/Unprocessable' }
         '429': { $ref: '#/components/responses/Overloaded' }
-        '501': { $ref: '#/components/responses/NotBuilt' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/WriteTimeout' }
         '507': { $ref: '#/components/responses/DiskFull' }
@@ -245,7 +242,6 @@ paths:
         '417': { $ref: '#/components/responses/BadExpect' }
         '422': { $ref: '#/components/responses/Unprocessable' }
         '429': { $ref: '#/components/responses/Overloaded' }
-        '501': { $ref: '#/components/responses/NotBuilt' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/WriteTimeout' }
         '507': { $ref: '#/components/responses/DiskFull' }
@@ -272,6 +268,7 @@ paths:
         - $ref: '#/components/parameters/Cursor'
         - $ref: '#/components/parameters/Consistency'
         - $ref: '#/components/parameters/MinRevision'
+        - $ref: '#/components/parameters/MaxStaleness'
         - $ref: '#/components/parameters/Wait'
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/Timeout'
@@ -333,7 +330,6 @@ paths:
         '413': { $ref: '#/components/responses/TooLarge' }
         '417': { $ref: '#/components/responses/BadExpect' }
         '429': { $ref: '#/components/responses/Overloaded' }
-        '501': { $ref: '#/components/responses/NotBuilt' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/ReadTimeout' }
         default: { $ref: '#/components/responses/Problem' }
@@ -383,7 +379,6 @@ paths:
         '417': { $ref: '#/components/responses/BadExpect' }
         '422': { $ref: '#/components/responses/Unprocessable' }
         '429': { $ref: '#/components/responses/Overloaded' }
-        '501': { $ref: '#/components/responses/NotBuilt' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/WriteTimeout' }
         '507': { $ref: '#/components/responses/DiskFull' }
@@ -459,7 +454,6 @@ paths:
         '417': { $ref: '#/components/responses/BadExpect' }
         '422': { $ref: '#/components/responses/Unprocessable' }
         '429': { $ref: '#/components/responses/Overloaded' }
-        '501': { $ref: '#/components/responses/NotBuilt' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/WriteTimeout' }
         '507': { $ref: '#/components/responses/DiskFull' }
@@ -538,14 +532,16 @@ paths:
               schema: { $ref: '#/components/schemas/Status' }
               example:
                 node: { id: 1, url: 'http://127.0.0.1:8001', version: 0.1.0, uptimeSeconds: 4021, role: leader, condition: whole }
-                cluster: { id: 9f2c41d07ab35e88, leader: { id: 1, url: 'http://127.0.0.1:8001' }, term: 4 }
+                cluster: { id: 9f2c41d07ab35e88, leader: { id: 1, url: 'http://127.0.0.1:8001' }, term: 4, nextMemberId: 4, format: { active: 2, supported: 2, heldBackBy: [] } }
                 raft: { commitIndex: 1204, appliedIndex: 1204, firstIndex: 1, lastIndex: 1205, snapshotIndex: 0, lastLeaderContactMs: 0 }
                 store: { revision: 1198, keys: 266, bytes: 48213, leases: 0, watchers: 0, memoryBytes: 78480, maxBytes: 11811160064, full: false }
                 disk: { logBytes: 402113, snapshotBytes: 0, freeBytes: 52000000000, reserveBytes: 67108864 }
                 members:
-                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0 }
-                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1204, lag: 1, rttMs: 0.342 }
-                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: false, full: false, matchIndex: 260, lag: 945, rttMs: 0.319 }
+                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, format: 2 }
+                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1204, lag: 1, rttMs: 0.342, format: 2 }
+                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: false, full: false, matchIndex: 260, lag: 945, rttMs: 0.319, format: 2 }
+                warnings:
+                  - { code: member_down, member: 3, message: 'Voter 3 does not answer. Start it, or replace it.', command: rast members replace 3 --url URL }
         default: { $ref: '#/components/responses/Problem' }
     head: *headOfText
   /token:
@@ -637,7 +633,7 @@ paths:
       - name: call
         in: path
         required: true
-        schema: { type: string, enum: [hello, append, heartbeat, vote, pre-vote, timeout-now, read-index, snapshot, propose] }
+        schema: { type: string, enum: [hello, append, heartbeat, vote, pre-vote, timeout-now, read-index, snapshot, propose, announce, join] }
     post:
       tags: [peers]
       operationId: peerCall
@@ -660,7 +656,7 @@ paths:
             schema: { type: object }
             examples:
               hello:
-                summary: '`hello`, the only request without a cluster'
+                summary: '`hello`, which needs no cluster'
                 value: { node: 2, boot: 1, cluster: null, history: false, damaged: false, wiped: false, url: '', offer: null, admitted: [0, 0] }
       responses:
         '200':
@@ -694,6 +690,7 @@ paths:
       parameters: &backupParameters
         - $ref: '#/components/parameters/Consistency'
         - $ref: '#/components/parameters/MinRevision'
+        - $ref: '#/components/parameters/MaxStaleness'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
       responses:
@@ -713,7 +710,6 @@ paths:
         '413': { $ref: '#/components/responses/TooLarge' }
         '417': { $ref: '#/components/responses/BadExpect' }
         '429': { $ref: '#/components/responses/Overloaded' }
-        '501': { $ref: '#/components/responses/NotBuilt' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/ReadTimeout' }
         default: { $ref: '#/components/responses/Problem' }
@@ -1022,28 +1018,135 @@ paths:
               schema: { $ref: '#/components/schemas/Members' }
               example:
                 members:
-                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 12, lag: 0 }
-                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.412 }
-                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.371 }
+                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 12, lag: 0, format: 2 }
+                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.412, format: 2 }
+                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.371, format: 2 }
         default: { $ref: '#/components/responses/Problem' }
     head: { tags: [node], operationId: headMembers, summary: The header fields of the list, parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Redirect' }], responses: { '200': { description: The members. }, default: { description: 'As for `GET`, without a body.' } } }
     post:
-      # Reserved: part of the contract, and 501 in this version.
-      tags: [reserved]
+      tags: [cluster]
       operationId: addMember
       summary: Add a member
-      responses: &reserved
-        '501': { $ref: '#/components/responses/NotBuilt' }
+      description: |
+        Adds a learner. With the role `voter`, it is promoted when it has caught up. Like all changes of the members, it
+        needs format 2, is answered when it is committed, and is harmless to repeat.
+      parameters: &changeParameters
+        - { name: force, in: query, description: Proposes the change even if too few voters are healthy to commit it., schema: { type: boolean, default: false } }
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, url]
+              additionalProperties: false
+              properties:
+                id: { type: integer, minimum: 1, maximum: 9007199254740991 }
+                url: { type: string, pattern: '^https?://[^/]+/?$', description: The URL for clients. }
+                peerUrl: { type: string, pattern: '^https?://[^/]+/?$', description: The URL for peers. The default is `url`. }
+                role: { type: string, enum: [learner, voter], default: learner }
+            example: { id: 4, url: 'http://127.0.0.1:8004' }
+      responses:
+        '200':
+          description: The member exists already, with these URLs.
+          content: &addedMember
+            application/json:
+              schema: { $ref: '#/components/schemas/Member' }
+              example: { id: 4, url: 'http://127.0.0.1:8004', peerUrl: 'http://127.0.0.1:8004', role: learner, self: false, healthy: false, started: false }
+        '201':
+          description: The member was added.
+          headers:
+            Location: { description: The member's path., schema: { type: string, format: uri-reference } }
+          content: *addedMember
+        '307': { $ref: '#/components/responses/NotLeader' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '409': { $ref: '#/components/responses/ChangeRefused' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/WriteTimeout' }
         default: { $ref: '#/components/responses/Problem' }
   /cluster/members/{id}:
     parameters: [{ $ref: '#/components/parameters/NodeID' }]
-    delete: { tags: [reserved], operationId: removeMember, summary: Remove a member, responses: *reserved }
+    delete:
+      tags: [cluster]
+      operationId: removeMember
+      summary: Remove a member
+      description: |
+        A leader that removes itself transfers leadership afterwards.
+      parameters: *changeParameters
+      responses: &changeResponses
+        '200': { $ref: '#/components/responses/MembersChanged' }
+        '307': { $ref: '#/components/responses/NotLeader' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '404': { $ref: '#/components/responses/MemberNotFound' }
+        '409': { $ref: '#/components/responses/ChangeRefused' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/WriteTimeout' }
+        default: { $ref: '#/components/responses/Problem' }
   /cluster/members/{id}/promote:
     parameters: [{ $ref: '#/components/parameters/NodeID' }]
-    post: { tags: [reserved], operationId: promoteMember, summary: Make a learner a voter, responses: *reserved }
+    post:
+      tags: [cluster]
+      operationId: promoteMember
+      summary: Make a learner a voter
+      description: |
+        The learner must have caught up.
+      parameters: *changeParameters
+      responses: *changeResponses
   /cluster/members/{id}/demote:
     parameters: [{ $ref: '#/components/parameters/NodeID' }]
-    post: { tags: [reserved], operationId: demoteMember, summary: Make a voter a learner, responses: *reserved }
+    post:
+      tags: [cluster]
+      operationId: demoteMember
+      summary: Make a voter a learner
+      description: |
+        The member stays a learner until it is promoted.
+      parameters: *changeParameters
+      responses: *changeResponses
+  /cluster/members/{id}/replace:
+    parameters: [{ $ref: '#/components/parameters/NodeID' }]
+    post:
+      tags: [cluster]
+      operationId: replaceMember
+      summary: Replace a member
+      description: |
+        Adds a learner. When it has caught up, one joint change makes it a voter and removes this member. Repeat the
+        request until the response is `200`.
+      parameters: *changeParameters
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [url]
+              additionalProperties: false
+              properties:
+                id: { type: integer, minimum: 1, maximum: 9007199254740991 }
+                url: { type: string, pattern: '^https?://[^/]+/?$', description: The URL for clients. }
+                peerUrl: { type: string, pattern: '^https?://[^/]+/?$', description: The URL for peers. The default is `url`. }
+            example: { url: 'http://127.0.0.1:8004' }
+      responses:
+        '200': { $ref: '#/components/responses/MembersChanged' }
+        '202':
+          description: The new member has not caught up yet.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Members' }
+              example:
+                members:
+                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, format: 2 }
+                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 2 }
+                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 2 }
+                  - { id: 4, url: 'http://127.0.0.1:8004', peerUrl: 'http://127.0.0.1:8004', role: learner, self: false, healthy: false, rising: true, replaces: 3, started: false }
+        '307': { $ref: '#/components/responses/NotLeader' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '404': { $ref: '#/components/responses/MemberNotFound' }
+        '409': { $ref: '#/components/responses/ChangeRefused' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/WriteTimeout' }
+        default: { $ref: '#/components/responses/Problem' }
   /cluster/leader:
     post:
       tags: [cluster]
@@ -1073,9 +1176,9 @@ paths:
               schema: { $ref: '#/components/schemas/Members' }
               example:
                 members:
-                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, full: false }
-                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false }
-                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false }
+                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, full: false, format: 2 }
+                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, format: 2 }
+                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, format: 2 }
         '307': { $ref: '#/components/responses/NotLeader' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/CrossOrigin' }
@@ -1255,6 +1358,13 @@ components:
       in: query
       description: Lists the keys in descending order.
       schema: { type: boolean, default: false }
+    MaxStaleness:
+      name: max-staleness
+      in: query
+      description: >-
+        Only with `consistency=local`: the maximum age of the node's state, such as `500ms`, up to 24 hours. If it is
+        older, the node asks the leader, or responds with `503` `too_stale`.
+      schema: { type: string }
     MinRevision:
       name: min-revision
       in: query
@@ -1345,12 +1455,30 @@ components:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Method Not Allowed, status: 405, detail: '/status takes GET, HEAD, OPTIONS.', code: method_not_allowed }
-    NotBuilt:
-      description: Not implemented in this version.
+    MembersChanged:
+      description: The members after the change.
+      content:
+        application/json:
+          schema: { $ref: '#/components/schemas/Members' }
+          example:
+            members:
+              - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, format: 2 }
+              - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 2 }
+              - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 2 }
+    MemberNotFound:
+      description: There is no such member.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Not Implemented, status: 501, detail: POST /cluster/members is not built yet., code: not_implemented }
+          example: { type: 'about:blank', title: Not Found, status: 404, detail: There is no member 4., code: member_not_found }
+    ChangeRefused:
+      description: >-
+        Nothing was changed: `quorum_at_risk`, `not_caught_up`, `change_in_progress`, `member_exists`,
+        `too_many_members` or `format_not_active`.
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+          example: { type: 'about:blank', title: Conflict, status: 409, detail: 'Learner 4 is down or has not caught up: start it, or wait for it.', code: not_caught_up, blockers: [4] }
     NotLeader:
       description: Another node leads. Repeat the request there.
       headers: { Location: { $ref: '#/components/headers/Location' }, Rast-Leader: { $ref: '#/components/headers/Rast-Leader' } }
@@ -1705,6 +1833,10 @@ components:
         matchIndex: { $ref: '#/components/schemas/Count' }
         lag: { $ref: '#/components/schemas/Count', description: The number of entries that the member lacks. }
         rttMs: { type: number, minimum: 0 }
+        rising: { type: boolean, description: A learner that becomes a voter when it has caught up. }
+        replaces: { type: integer, description: The member that is removed when this one becomes a voter. }
+        started: { type: boolean, description: '`false` if the member was added and has never answered.' }
+        format: { type: integer, description: The newest format that the member reads. }
     Members:
       type: object
       required: [members]
@@ -1740,7 +1872,7 @@ components:
             url: { type: string }
             version: { type: string }
             uptimeSeconds: { $ref: '#/components/schemas/Count' }
-            role: { type: string, enum: [leader, follower, candidate, learner] }
+            role: { type: string, enum: [leader, follower, candidate, learner, removed] }
             condition:
               type: string
               enum: [whole, damaged, wiped, wrong_state, other_cluster, disk_full, disk_failed]
@@ -1754,6 +1886,21 @@ components:
           properties:
             id: { type: string, description: 'The cluster''s id, if it has one already.' }
             leader: { $ref: '#/components/schemas/Place', description: Omitted if no leader is known. }
+            nextMemberId: { type: integer, description: An id that no member has or had. }
+            format:
+              type: object
+              required: [active, supported, heldBackBy]
+              properties:
+                active: { type: integer, description: The format that the cluster uses. }
+                supported: { type: integer, description: The newest format that this node reads. }
+                heldBackBy:
+                  type: array
+                  items:
+                    type: object
+                    required: [id, reason]
+                    properties:
+                      id: { type: integer }
+                      reason: { type: string, enum: [old_version, hold_format, unreachable] }
             term: { $ref: '#/components/schemas/Count' }
         raft:
           type: object
@@ -1791,6 +1938,16 @@ components:
         members:
           type: array
           items: { $ref: '#/components/schemas/Member' }
+        warnings:
+          type: array
+          items:
+            type: object
+            required: [code, message]
+            properties:
+              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed] }
+              member: { type: integer }
+              message: { type: string }
+              command: { type: string, description: The command that helps. }
     Problem:
       type: object
       description: An error (RFC 9457). Programs should use `code`.
@@ -1825,6 +1982,11 @@ components:
             - request_timeout
             - lease_exists
             - not_caught_up
+            - member_exists
+            - quorum_at_risk
+            - too_many_members
+            - too_stale
+            - format_not_active
             - change_in_progress
             - quorum_at_risk
             - wrong_cluster
@@ -1854,9 +2016,11 @@ components:
         reason:
           type: string
           description: '`no_leader`: the reason why no leader is known.'
-          enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable]
+          enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable, removed]
         reachable: { type: array, items: { type: integer }, description: '`no_leader`: the members that this node can reach.' }
         missing: { type: array, items: { type: integer }, description: '`no_leader`: the members that this node cannot reach.' }
+        blockers: { type: array, items: { type: integer }, description: The members that prevent a change of the members. }
+        command: { type: string, description: The safe alternative to a refused change of the members. }
         lastLeader: { type: integer, description: '`no_leader`: the last known leader.' }
         oldest: { type: integer, description: '`compacted`: the oldest valid `since`.' }
         count:

@@ -3,13 +3,16 @@ import API
 import KeyValue
 
 extension FuzzTarget {
-    /// Takes one body per line, and parses it as a transaction and as a lease.
+    /// Takes one body per line, and parses it as a transaction, a lease and a member.
     func feedBodies(_ bytes: [UInt8]) throws(Contradiction) {
         var one = Store()
         var other = Store()
         var index: UInt64 = 0
         for line in bytes.split(separator: 0x0A) {
             let body = Array(line)
+            if let member = try? NewMember(body.span, isReplacement: false) {
+                try expect((1..<1 << 53).contains(member.id ?? 0), "a member without a valid id")
+            }
             if let request = try? LeaseRequest(reading: body.span) {
                 try expect(
                     Lease.ttlMilliseconds.contains(request.ttlMilliseconds), "\(request.ttlMilliseconds) ms")

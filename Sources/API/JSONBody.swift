@@ -22,4 +22,19 @@ extension JSONScanner {
         }
         self.init()
     }
+
+    /// The next token of a request's body.
+    mutating func nextToken(ofBody body: Span<UInt8>) throws(Refusal) -> JSONToken {
+        do {
+            return try next(in: body)
+        } catch {
+            throw .badJSON(at: error.offset, "\(error.problem.message)")
+        }
+    }
+}
+
+extension Refusal {
+    static func badJSON(at offset: Int, _ problem: String) -> Refusal {
+        Refusal(400, .badJSON, "At byte \(offset): \(problem).")
+    }
 }

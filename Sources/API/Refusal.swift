@@ -25,6 +25,10 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case notCaughtUp = "not_caught_up"
     case changeInProgress = "change_in_progress"
     case formatNotActive = "format_not_active"
+    case memberExists = "member_exists"
+    case quorumAtRisk = "quorum_at_risk"
+    case tooManyMembers = "too_many_members"
+    case tooStale = "too_stale"
     case wrongCluster = "wrong_cluster"
     case compacted
     case lengthRequired = "length_required"
@@ -38,6 +42,7 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case overloaded
     case idempotencyFull = "idempotency_full"
     case noMethod = "no_method"
+    /// Only nodes of the first release send it.
     case notImplemented = "not_implemented"
     case noLeader = "no_leader"
     case notReady = "not_ready"
@@ -108,6 +113,10 @@ public struct Refusal: Error, Equatable, Sendable {
     /// The maximum number of backups is in progress.
     public static let tooManyBackups = Refusal(
         429, .overloaded, "This node is already sending four backups; try again when one has ended.")
+    /// A local read has a limit for its age, and the leader cannot confirm this node's state.
+    public static let tooStale = Refusal(
+        503, .tooStale, "This node's state may be older than max-staleness, and no leader confirms it.")
+
     /// This node is shutting down.
     public static let shuttingDown = Refusal(503, .shuttingDown, "This node is shutting down.")
     /// The maximum number of connections is open.
@@ -158,11 +167,6 @@ public struct Refusal: Error, Equatable, Sendable {
     /// `413`: the body is too large.
     public static func tooLarge(bytesMax: Int) -> Refusal {
         Refusal(413, .tooLarge, "The content is larger than the \(bytesMax) bytes that this node takes.")
-    }
-
-    /// `501`: the API has this, but this version does not implement it.
-    public static func notImplemented(_ what: String) -> Refusal {
-        Refusal(501, .notImplemented, "\(what) is not built yet.")
     }
 
     /// `409`: a peer's message that is meant for another cluster or another receiver.

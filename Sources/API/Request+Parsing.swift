@@ -30,11 +30,6 @@ extension Request {
             self.init(.options(route), route)
             bodyBytesMax = limits.valueBytesMax
         } else {
-            guard route.isImplemented(for: head.method) else {
-                var method: [UInt8] = []
-                method.append(bytes: bytes.extracting(head.methodName))
-                throw Refusal.notImplemented("\(String(decoding: method, as: UTF8.self)) \(route.name)")
-            }
             self.init(Request.action(route, head.method), route)
             try read(head, in: bytes, limits: limits, scratch: &scratch)
         }
@@ -66,7 +61,8 @@ extension Request {
         case .openapi: .openapi
         case .dashboard: .dashboard
         case .token: .token
-        case .members: .members
+        case .members: method == .post ? .changeMembers : .members
+        case .member, .promote, .demote, .replace: .changeMembers
         case .leader: .transfer
         case .snapshot: .snapshot
         case .backup: .backup
@@ -74,8 +70,7 @@ extension Request {
         case .lease: method == .delete ? .revoke : .lease
         case .keepalive: .keepAlive
         case .watch: .watch
-        case .status, .member, .promote, .demote, .server:
-            .status
+        case .status, .server: .status
         }
     }
 
@@ -105,6 +100,9 @@ extension Request {
             try readManyFields(head)
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
             bodyBytesMax = min(bodyBytesMax, Request.objectBytesMax)
+        case .changeMembers:
+            if route != .members { try readMember(head, in: bytes) }
+            fallthrough
         case .transaction, .deleteRange:
             try readManyFields(head)
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
@@ -224,12 +222,21 @@ extension Request {
         expiryBits = Lease.id(decimal: bytes.extracting(head.path.lowerBound + 8..<end)) ?? 0
     }
 
+    private mutating func readMember(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
+        let rest = bytes.extracting(head.path).extracting(droppingFirst: "/cluster/members/".utf8.count)
+        guard let id = Lease.id(decimal: rest.extracting(first: rest.prefixWithoutSlash)) else {
+            throw Refusal(404, .memberNotFound, "A member's id is an integer from 1.")
+        }
+        expiryBits = id
+    }
+
     /// Reads the idempotency key. Quotes around it do not count.
     private mutating func readIdempotencyKey(
         _ field: Range<Int>, in bytes: Span<UInt8>
     ) throws(Refusal) {
         switch action {
-        case .put, .delete, .transaction, .deleteRange, .grant, .revoke: break
+        // A change of the members ignores it, since it is harmless to repeat.
+        case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers: break
         case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .transfer,
             .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .token, .options, .peer:
             throw Refusal.badRequest("Idempotency-Key is only for writes.")

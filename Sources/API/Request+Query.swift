@@ -6,7 +6,7 @@ internal import KeyValue
 /// The query parameters of all routes.
 private enum QueryParameter: UInt8, CaseIterable {
     case timeout, redirect, format, consistency, verbose
-    case ttl, lease, wait, after, minRevision
+    case ttl, lease, wait, after, minRevision, maxStaleness, force
     case prefix, start, end, limit, keys, delimiter, reverse, cursor, all
     case key, since, initial
 
@@ -22,6 +22,8 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .wait: "wait"
         case .after: "after"
         case .minRevision: "min-revision"
+        case .maxStaleness: "max-staleness"
+        case .force: "force"
         case .prefix: "prefix"
         case .start: "start"
         case .end: "end"
@@ -43,13 +45,15 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .timeout, .redirect:
             switch action {
             case .read, .put, .delete, .list, .members, .transfer, .backup, .transaction, .deleteRange,
-                .leases, .lease, .grant, .revoke, .keepAlive:
+                .leases, .lease, .grant, .revoke, .keepAlive, .changeMembers:
                 true
             case .live, .ready, .status, .metrics, .openapi, .dashboard, .snapshot, .watch, .token, .options,
                 .peer:
                 false
             }
-        case .consistency, .minRevision: action == .read || action == .list || action == .backup
+        case .force: action == .changeMembers
+        case .consistency, .minRevision, .maxStaleness:
+            action == .read || action == .list || action == .backup
         case .format: action == .read
         case .wait, .after: action == .read || action == .list
         case .ttl, .lease: action == .put
@@ -66,7 +70,9 @@ private enum QueryParameter: UInt8, CaseIterable {
     /// Whether it is a property of the request itself. Its value is then read without a copy.
     var isRequestProperty: Bool {
         switch self {
-        case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .minRevision: true
+        case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .minRevision, .maxStaleness,
+            .force:
+            true
         case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
             .since, .initial:
             false
@@ -78,6 +84,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         switch self {
         case .prefix, .start, .end, .delimiter, .cursor, .key: true
         case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .wait, .after, .minRevision,
+            .maxStaleness, .force,
             .limit, .keys, .reverse, .all, .since, .initial:
             false
         }
@@ -123,9 +130,13 @@ extension Request {
                     throw Refusal.badRequest("after is a revision, a number up to 9007199254740991.")
                 }
                 after = Revision(revision)
-            case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .minRevision:
+            case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .minRevision,
+                .maxStaleness, .force:
                 try read(name, value.span)
             }
+        }
+        if stalenessMax != nil, consistency != .local {
+            throw Refusal.badRequest("max-staleness goes with consistency=local.")
         }
         if let wait {
             details = .wait(WaitRequest(milliseconds: wait, after: after))
@@ -191,6 +202,12 @@ extension Request {
             } else if !value.equals("linearizable") {
                 throw Refusal.badRequest("consistency is linearizable or local.")
             }
+        case .force: isForced = try flag(value, of: name)
+        case .maxStaleness:
+            guard let time = milliseconds(value) else {
+                throw Refusal.badRequest("max-staleness is a time up to 24h, as in max-staleness=500ms.")
+            }
+            stalenessBits = UInt32(time)
         case .verbose:
             self = replacing(.ready(isVerbose: try flag(value, of: name)))
         case .minRevision:
@@ -259,6 +276,7 @@ extension Request {
             }
             list.delimiter = value
         case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .wait, .after, .minRevision,
+            .maxStaleness, .force,
             .cursor:
             break
         }

@@ -49,6 +49,8 @@ public enum RequestAction: Sendable, Equatable {
     case token
     /// `/cluster/members`
     case members
+    /// Adds, promotes, demotes, replaces or removes a member. The route says which.
+    case changeMembers
     /// `/cluster/leader`: transfers leadership to another member.
     case transfer
     /// `/cluster/snapshot`: takes a snapshot on this node.
@@ -84,7 +86,9 @@ public struct Request: Sendable {
     /// The client's timeout in milliseconds.
     public internal(set) var timeoutMilliseconds = Request.timeoutMillisecondsDefault
     public internal(set) var consistency = ReadConsistency.linearizable
-    /// A lease's id, or milliseconds if the highest bit is set. It is one word, because requests are copied.
+    /// Whether a change of the members may put the quorum at risk.
+    public internal(set) var isForced = false
+    /// A lease's or a member's id, or milliseconds if the highest bit is set. It is one word, because requests are copied.
     var expiryBits: UInt64 = 0
     static let ttlBit: UInt64 = 1 << 63
     /// The offset and the length of the idempotency key. The length is 0 if there is none.
@@ -99,6 +103,9 @@ public struct Request: Sendable {
     }
     /// The lease's id in the path; 0 if it is absent or invalid.
     public var lease: UInt64 { action == .put ? 0 : expiryBits }
+    /// The member's id in the path.
+    public var member: UInt64 { expiryBits }
+
     /// The idempotency key, without quotes around it.
     public var idempotencyKey: Range<Int>? {
         idempotencyKeyCount == 0
@@ -138,6 +145,10 @@ public struct Request: Sendable {
     /// Whether a follower may redirect the client. It may not with `redirect=no`, nor if the client may be
     /// unable to repeat the request (``isRepeatable(_:)``).
     public internal(set) var mayRedirect = true
+    /// `max-staleness`, or `.max` without it. It is small, because requests are copied.
+    var stalenessBits = UInt32.max
+    /// The maximum age of the state for a local read, in milliseconds.
+    public var stalenessMax: UInt64? { stalenessBits == .max ? nil : UInt64(stalenessBits) }
     /// The maximum length of the body in bytes.
     public internal(set) var bodyBytesMax = 0
 

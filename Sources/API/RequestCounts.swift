@@ -67,6 +67,7 @@ public struct RequestCounts: Sendable {
         case 504: 25
         case 505: 26
         case 507: 27
+        case 202: 28
         default: 0
         }
     }
@@ -100,6 +101,7 @@ extension Route {
         case .peer: 22
         case .server: 23
         case .token: 24
+        case .replace: 25
         }
     }
 }

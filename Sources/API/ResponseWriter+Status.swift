@@ -101,6 +101,8 @@ extension [UInt8] {
             append(literal: "},")
         }
         append(member: "\"term\":", status.term)
+        append(member: ",\"nextMemberId\":", status.nextMemberID)
+        if let format = status.format { append(format: format) }
         append(member: "},\"raft\":{\"commitIndex\":", status.commitIndex)
         append(member: ",\"appliedIndex\":", status.appliedIndex)
         append(member: ",\"firstIndex\":", status.firstIndex)
@@ -123,10 +125,11 @@ extension [UInt8] {
         append(member: ",\"reserveBytes\":", status.reserveBytes)
         append(literal: "},")
         append(members: status.members)
+        if let warnings = status.warnings { append(warnings: warnings) }
         append(UInt8(ascii: "}"))
     }
 
-    fileprivate mutating func append(members: [Status.Member]) {
+    mutating func append(members: [Status.Member]) {
         append(literal: "\"members\":[")
         for (index, member) in members.enumerated() {
             if index > 0 { append(UInt8(ascii: ",")) }
@@ -142,13 +145,13 @@ extension [UInt8] {
     }
 
     /// Appends a member of an object, unless its value is nil. `name` includes the quotes and the colon.
-    private mutating func append(member name: StaticString, _ number: UInt64?) {
+    mutating func append(member name: StaticString, _ number: UInt64?) {
         guard let number else { return }
         append(literal: name)
         append(decimal: number)
     }
 
-    private mutating func append(member: Status.Member) {
+    mutating func append(member: Status.Member) {
         append(literal: "{")
         append(place: Status.NodeAddress(id: member.id, url: member.url))
         append(literal: ",\"peerUrl\":")
@@ -170,6 +173,10 @@ extension [UInt8] {
                 append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: time / power % 10))
             }
         }
+        if member.isRising { append(literal: ",\"rising\":true") }
+        append(member: ",\"replaces\":", member.replaces)
+        if !member.hasStarted { append(literal: ",\"started\":false") }
+        append(member: ",\"format\":", member.format)
         append(literal: "}")
     }
 }

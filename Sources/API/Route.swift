@@ -8,23 +8,14 @@ public enum PeerCall: String, CaseIterable, Sendable, Equatable {
     case heartbeat
     case timeoutNow = "timeout-now"
     case readIndex = "read-index"
-    case snapshot, propose, announce
-
-    /// Whether this version implements it.
-    public var isImplemented: Bool {
-        switch self {
-        case .hello, .append, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex, .snapshot, .propose,
-            .announce:
-            true
-        }
-    }
+    case snapshot, propose, announce, join
 }
 
 /// The route of a request, by its path.
 public enum Route: Sendable, Equatable {
     case key, list, transaction, watch, leases, lease, keepalive
     case livez, healthz, readyz, status, metrics, openapi, dashboard, token
-    case members, member, promote, demote, leader, snapshot, backup
+    case members, member, promote, demote, replace, leader, snapshot, backup
     case peer(PeerCall)
     /// `OPTIONS *`.
     case server
@@ -51,6 +42,7 @@ public enum Route: Sendable, Equatable {
         case .member: "/cluster/members/{id}"
         case .promote: "/cluster/members/{id}/promote"
         case .demote: "/cluster/members/{id}/demote"
+        case .replace: "/cluster/members/{id}/replace"
         case .leader: "/cluster/leader"
         case .snapshot: "/cluster/snapshot"
         case .backup: "/backup"
@@ -59,15 +51,16 @@ public enum Route: Sendable, Equatable {
         }
     }
 
-    /// The value of the Allow field: the methods that this version implements.
+    /// The value of the Allow field.
     public var allow: StaticString {
         switch self {
         case .key: "GET, HEAD, PUT, DELETE, OPTIONS"
         case .list, .lease: "GET, HEAD, DELETE, OPTIONS"
-        case .leases: "GET, HEAD, POST, OPTIONS"
+        case .leases, .members: "GET, HEAD, POST, OPTIONS"
         case .transaction, .keepalive, .leader, .snapshot, .peer: "POST, OPTIONS"
-        case .member, .promote, .demote: "OPTIONS"
-        case .members, .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup,
+        case .promote, .demote, .replace: "POST, OPTIONS"
+        case .member: "DELETE, OPTIONS"
+        case .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup,
             .token:
             "GET, HEAD, OPTIONS"
         case .server: "GET, HEAD, PUT, POST, DELETE, OPTIONS"
@@ -85,25 +78,12 @@ public enum Route: Sendable, Equatable {
         case .key: return method != .post
         case .list, .lease: return method != .post && method != .put
         case .leases, .members: return method != .put && method != .delete
-        case .transaction, .keepalive, .promote, .demote, .leader, .snapshot, .peer: return method == .post
+        case .transaction, .keepalive, .promote, .demote, .replace, .leader, .snapshot, .peer:
+            return method == .post
         case .member: return method == .delete
         case .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup, .token:
             return method == .get || method == .head
         case .server: return false
-        }
-    }
-
-    /// Whether this version implements the method. Otherwise, the response is `501` `not_implemented`.
-    public func isImplemented(for method: Method) -> Bool {
-        switch self {
-        case .key, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .leader, .snapshot,
-            .server:
-            true
-        case .list, .transaction, .token: true
-        case .members, .backup, .watch: method == .get || method == .head
-        case .peer(let call): call.isImplemented
-        case .leases, .lease, .keepalive: true
-        case .member, .promote, .demote: false
         }
     }
 }
@@ -137,6 +117,7 @@ extension Route {
         if call.equals("heartbeat") { return .peer(.heartbeat) }
         if call.equals("hello") { return .peer(.hello) }
         if call.equals("announce") { return .peer(.announce) }
+        if call.equals("join") { return .peer(.join) }
         if call.equals("vote") { return .peer(.vote) }
         if call.equals("pre-vote") { return .peer(.preVote) }
         if call.equals("timeout-now") { return .peer(.timeoutNow) }
@@ -155,6 +136,7 @@ extension Route {
         if id == 0 { return nil }
         if id == rest.count { return .member }
         let action = rest.extracting(id..<rest.count)
+        if action.equals("/replace") { return .replace }
         if action.equals("/promote") { return .promote }
         return action.equals("/demote") ? .demote : nil
     }

@@ -44,6 +44,12 @@ public struct Status: Sendable, Equatable {
         /// The number of entries that it lacks, if `matchIndex` is known.
         public var lag: UInt64?
         public var roundTripMicroseconds: UInt64?
+        /// A learner that becomes a voter when it has caught up, and the member that leaves then.
+        public var isRising = false
+        public var replaces: UInt64?
+        public var hasStarted = true
+        /// The newest format that it reads.
+        public var format: UInt64?
 
         public init(id: UInt64, url: String, peerURL: String, isVoter: Bool = true, isSelf: Bool = false) {
             self.id = id
@@ -57,7 +63,7 @@ public struct Status: Sendable, Equatable {
     public var node: NodeAddress
     public var version: String
     public var uptimeSeconds: UInt64 = 0
-    /// `leader`, `follower`, `candidate` or `learner`.
+    /// `leader`, `follower`, `candidate`, `learner` or `removed`.
     public var role: String
     /// The condition of the node's disk and state.
     public var condition = NodeCondition.healthy
@@ -91,6 +97,9 @@ public struct Status: Sendable, Equatable {
     public var reserveBytes: UInt64 = 0
 
     public var members: [Member] = []
+    public var nextMemberID: UInt64?
+    public var format: FormatStatus?
+    public var warnings: [StatusWarning]?
 
     public init(node: NodeAddress, version: String, role: String) {
         self.node = node

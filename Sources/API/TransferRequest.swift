@@ -19,36 +19,24 @@ public struct TransferRequest: Sendable, Equatable {
         var scanner = scanner
         let start = scanner.position
         var id: UInt64?
-        guard try next(&scanner, body) == .objectStart else {
-            throw bad(at: start, "an object such as {\"id\":2} was expected")
+        guard try scanner.nextToken(ofBody: body) == .objectStart else {
+            throw .badJSON(at: start, "an object such as {\"id\":2} was expected")
         }
         while true {
-            guard case .name(let name) = try next(&scanner, body) else {
+            guard case .name(let name) = try scanner.nextToken(ofBody: body) else {
                 // The scanner throws if anything follows the object.
-                _ = try next(&scanner, body)
+                _ = try scanner.nextToken(ofBody: body)
                 return id
             }
             guard name.equals("id", in: body) else {
-                throw bad(at: name.range.lowerBound, "the only name allowed here is id")
+                throw .badJSON(at: name.range.lowerBound, "the only name allowed here is id")
             }
-            guard id == nil else { throw bad(at: name.range.lowerBound, "the name id is given twice") }
+            guard id == nil else { throw .badJSON(at: name.range.lowerBound, "the name id is given twice") }
             let place = scanner.position
-            guard case .number(let digits) = try next(&scanner, body),
+            guard case .number(let digits) = try scanner.nextToken(ofBody: body),
                 let number = integer(digits, in: body), number > 0
-            else { throw bad(at: place, "a member's id was expected: an integer from 1") }
+            else { throw .badJSON(at: place, "a member's id was expected: an integer from 1") }
             id = number
         }
-    }
-
-    private static func next(_ scanner: inout JSONScanner, _ body: Span<UInt8>) throws(Refusal) -> JSONToken {
-        do {
-            return try scanner.next(in: body)
-        } catch {
-            throw bad(at: error.offset, "\(error.problem.message)")
-        }
-    }
-
-    private static func bad(at offset: Int, _ what: String) -> Refusal {
-        Refusal(400, .badJSON, "At byte \(offset): \(what).")
     }
 }

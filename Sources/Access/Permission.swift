@@ -29,7 +29,7 @@ public enum Permission: Equatable, Sendable {
         case .deleteRange: self.init(request.listing?.watchedKeys, .write)
         case .watch: self.init(request.watch?.keys, .read)
         case .grant, .lease, .keepAlive, .revoke: self = .leases
-        case .leases, .members, .transfer, .snapshot, .backup, .peer: self = .admin
+        case .leases, .members, .changeMembers, .transfer, .snapshot, .backup, .peer: self = .admin
         case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options:
             self = .anyToken
         }

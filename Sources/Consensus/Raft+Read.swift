@@ -61,6 +61,9 @@ extension Raft {
         startRound(into: &out)
     }
 
+    /// Makes the next tick send heartbeats, so that the leader soon knows which members answer.
+    public mutating func advanceHeartbeat() { leadership?.nextHeartbeat = now }
+
     /// Sends a heartbeat to all peers, which is a read round too.
     ///
     /// Pending reads join the round once the leader has committed an entry of its own term. Before that it

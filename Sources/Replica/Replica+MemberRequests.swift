@@ -67,6 +67,8 @@ extension Replica {
             PendingMemberRequest(
                 request: request, isForced: isForced, requester: requester, deadline: deadline,
                 patienceEnd: now + settings.electionTimeout, round: round, commit: raft.commit))
+        raft.advanceHeartbeat()
+        step(.tick(now: now))
     }
 
     /// Proposes, refuses or expires the waiting requests, in the order of their arrival.

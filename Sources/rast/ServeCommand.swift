@@ -13,7 +13,8 @@ struct ServeCommand: ParsableCommand {
         commandName: "serve",
         abstract: "Run one node.",
         discussion: """
-            Without --peers, the node is a cluster of one. On SIGTERM it transfers leadership, serves \
+            Without --peers and --join, a new node is a cluster of one. \
+            On SIGTERM it transfers leadership, serves \
             requests for --drain-time, finishes the last ones for at most 5 s, and exits with 0. A further \
             SIGTERM, at least 1 s later, skips the rest. On SIGHUP it reads the options again, and takes \
             over those that can change while it runs.
@@ -25,13 +26,15 @@ struct ServeCommand: ParsableCommand {
             EXAMPLES:
               rast serve --id 1 --listen 127.0.0.1:8001 --data data/1 \\
                 --peers 1=http://127.0.0.1:8001,2=http://127.0.0.1:8002,3=http://127.0.0.1:8003
+              rast serve --join http://127.0.0.1:8001 --role voter --listen 127.0.0.1:8004 --data data/4
             """)
 
     @Option(
         help: """
-            The node's id, a positive integer. "hostname" takes the number that ends the host name, plus 1.
+            The node's id, a positive integer. "hostname" takes the number that ends the host name, plus 1. \
+            Without it: 1, or with --join the id that the cluster assigns.
             """)
-    var id = "1"
+    var id: String?
     @Option(
         help: ArgumentHelp(
             "The listen address: all addresses of a name, or of this machine with \"*:8001\".",
@@ -118,6 +121,7 @@ struct ServeCommand: ParsableCommand {
             "How long to serve requests after SIGTERM, while /readyz sends load balancers elsewhere.",
             valueName: "time"))
     var drainTime = Self.text(ProcessSettings().drainTime)
+    @OptionGroup(title: "Members") var members: ServeMemberOptions
     @OptionGroup(title: "Security") var security: ServeSecurityOptions
     @Option(
         help: ArgumentHelp("The log level: trace, debug, info, notice, warning or error.", valueName: "level")
@@ -171,7 +175,8 @@ struct ServeCommand: ParsableCommand {
         var url: BaseURL?
         if let advertise { url = try BaseURL(advertise, for: "--advertise") }
         var configuration = try Server.NodeConfiguration(
-            node: try Server.NodeConfiguration.nodeID(id == "hostname" ? try hostNumber() : id, for: "--id"),
+            node: try Server.NodeConfiguration.nodeID(
+                id == "hostname" ? try hostNumber() : id ?? "1", for: "--id"),
             listen: address, advertise: url,
             peers: try peers.map(Server.NodeConfiguration.peers) ?? [], data: data,
             security: try security.settings())
@@ -203,6 +208,7 @@ struct ServeCommand: ParsableCommand {
         }
         configuration.process.logLevel = level
         configuration.process.drainTime = try time(drainTime, for: "--drain-time", min: 0)
+        try members.apply(to: &configuration, hasID: id != nil)
         try configuration.check()
         return configuration
     }

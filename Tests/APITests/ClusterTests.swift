@@ -60,7 +60,6 @@ func edges() throws {
     #expect(try ParsedRequest("GET /openapi.yaml").request.action == .openapi)
     #expect(try ParsedRequest("GET /").request.action == .dashboard)
     #expect(try ParsedRequest("GET /watch?prefix=a").request.action == .watch)
-    #expect(try refusal("POST /cluster/members", "Content-Length: 0|")?.code == .notImplemented)
     #expect(try ParsedRequest("GET /kv/a?min-revision=9").request.revisionMin == Revision(9))
     #expect(try ParsedRequest("GET /kv?min-revision=9&consistency=local").request.revisionMin == Revision(9))
     #expect(try refusal("PUT /kv/a?min-revision=9", "Content-Length: 0|")?.code == .unknownParameter)

@@ -36,16 +36,13 @@ func redirectText() throws {
 @Test("OPTIONS names only methods that work")
 func allowed() throws {
     for (path, methods) in [
-        ("/cluster/members", "GET, HEAD, OPTIONS"), ("/cluster/members/4", "OPTIONS"),
-        ("/cluster/members/4/promote", "OPTIONS"), ("/leases", "GET, HEAD, POST, OPTIONS"),
+        ("/cluster/members", "GET, HEAD, POST, OPTIONS"), ("/cluster/members/4", "DELETE, OPTIONS"),
+        ("/cluster/members/4/promote", "POST, OPTIONS"), ("/leases", "GET, HEAD, POST, OPTIONS"),
     ] {
         guard case .options(let route) = try ParsedRequest("OPTIONS \(path)").request.action else {
             throw Unfinished()
         }
         #expect(try response { $0.appendOptions(route, to: &$1) }["Allow"] == methods)
-    }
-    for line in ["POST /cluster/members", "DELETE /cluster/members/4", "POST /cluster/members/4/promote"] {
-        #expect(try refusal(line, "Content-Length: 0|")?.status == 501)
     }
 }
 

@@ -26,6 +26,7 @@ private let routes: [(String, Route, Set<String>)] =
         ("/cluster/members/4", .member, ["DELETE"]),
         ("/cluster/members/4/promote", .promote, ["POST"]),
         ("/cluster/members/4/demote", .demote, ["POST"]),
+        ("/cluster/members/4/replace", .replace, ["POST"]),
         ("/cluster/leader", .leader, ["POST"]),
         ("/cluster/snapshot", .snapshot, ["POST"]),
         ("/backup", .backup, ["GET", "HEAD"]),
@@ -45,15 +46,8 @@ func methods(index: Int) throws {
             #expect(refused?.code == .methodNotAllowed)
             #expect(refused?.status == 405)
             #expect(refused?.allowing == route)
-        } else if route.isImplemented(
-            for: method == "GET"
-                ? .get
-                : method == "HEAD" ? .head : method == "PUT" ? .put : method == "POST" ? .post : .delete)
-        {
-            #expect(refused == nil)
         } else {
-            #expect(refused?.code == .notImplemented)
-            #expect(refused?.status == 501)
+            #expect(refused == nil)
         }
     }
     for method in ["TRACE", "get", "LINK"] {
@@ -63,12 +57,9 @@ func methods(index: Int) throws {
     #expect(parsed.request.action == .options(route))
     let allowed = try response { $0.appendOptions(route, to: &$1) }
     #expect(allowed.status == 204)
-    let works = methods.filter {
-        route.isImplemented(for: $0 == "POST" ? .post : $0 == "DELETE" ? .delete : .get)
-    }
     #expect(
         Set(allowed["Allow"]?.split(separator: ", ").map(String.init) ?? [])
-            == works.union(["OPTIONS"]))
+            == methods.union(["OPTIONS"]))
     #expect(allowed["Content-Length"] == nil)
 }
 

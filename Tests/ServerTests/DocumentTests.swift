@@ -4,25 +4,23 @@ import HTTP
 import Testing
 
 @Suite struct DocumentTests {
-    /// The methods of each path, and whether the document marks them as reserved.
-    private static func documented(_ text: String) -> [String: [String: Bool]] {
-        var paths: [String: [String: Bool]] = [:]
+    /// The methods of each path.
+    private static func documented(_ text: String) -> [String: [String]] {
+        var paths: [String: [String]] = [:]
         var path: String?
-        var method: String?
+
         var isInside = false
         for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
             if !line.hasPrefix(" ") && !line.hasPrefix("#") && !line.isEmpty { isInside = line == "paths:" }
             guard isInside else { continue }
             if line.hasPrefix("  /"), line.hasSuffix(":") {
                 path = String(line.dropFirst(2).dropLast())
-                method = nil
-                path.map { paths[$0] = [:] }
+                path.map { paths[$0] = [] }
             } else if let here = path, line.hasPrefix("    "), !line.hasPrefix("     ") {
                 let name = String(line.dropFirst(4).prefix { $0 != ":" })
-                method = ["get", "head", "put", "post", "delete"].contains(name) ? name.uppercased() : nil
-                method.map { paths[here]?[$0] = line.contains("[reserved]") }
-            } else if let path, let method, line.contains("tags: [reserved]") {
-                paths[path]?[method] = true
+                if ["get", "head", "put", "post", "delete"].contains(name) {
+                    paths[here]?.append(name.uppercased())
+                }
             }
         }
         return paths
@@ -34,7 +32,8 @@ import Testing
 
     private static let routes: [Route] = [
         .key, .list, .transaction, .watch, .leases, .lease, .keepalive, .livez, .healthz, .readyz, .status,
-        .metrics, .openapi, .dashboard, .members, .member, .promote, .demote, .leader, .snapshot, .backup,
+        .metrics, .openapi, .dashboard, .members, .member, .promote, .demote, .replace, .leader, .snapshot,
+        .backup,
         .token, .peer(.propose),
     ]
 
@@ -44,11 +43,9 @@ import Testing
         let paths = Self.documented(try TestClient(node.port).ask("GET", "/openapi.yaml").text)
         #expect(Set(paths.keys) == Set(Self.routes.map { "\($0.name)" }))
         for route in Self.routes {
-            let documented = paths["\(route.name)"] ?? [:]
+            let documented = paths["\(route.name)"] ?? []
             for (name, method) in Self.methods {
-                #expect((documented[name] != nil) == route.takes(method), "\(name) \(route.name)")
-                guard let isReserved = documented[name] else { continue }
-                #expect(isReserved != route.isImplemented(for: method), "\(name) \(route.name)")
+                #expect(documented.contains(name) == route.takes(method), "\(name) \(route.name)")
             }
             let path = "\(route.name)".replacing("{call}", with: "propose").replacing("{key}", with: "a")
                 .replacing("{id}", with: "7")

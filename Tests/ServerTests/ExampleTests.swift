@@ -114,7 +114,6 @@ import Testing
         try play.ask("getKey", at: ["key": "a"], gives: 400, like: "", query: "tll=1")
         try play.ask("getKey", at: ["key": "a"], gives: 403, like: "", fields: "Origin: http://elsewhere\r\n")
         try play.ask("status", gives: 405, like: "", method: "POST")
-        try play.ask("addMember", gives: 501, like: "")
         let text = Content.bytes("text/plain", [0x61])
         try play.ask(
             "putKey", at: ["key": "a"], with: text, gives: 415, like: "", fields: "Content-Encoding: gzip\r\n"
@@ -159,6 +158,14 @@ import Testing
         try play.ask("snapshot", gives: 200, like: "", masked: ["bytes"])
         let leader = Content.bytes("application/json", Array("{\"id\":9}".utf8))
         try play.ask("transferLeadership", with: leader, gives: 404, like: "")
+        let json = Content.example("application/json")
+        try play.ask("addMember", with: json, gives: 201, like: "")
+        try play.ask("addMember", with: json, gives: 200, like: "")
+        try play.ask("promoteMember", at: ["id": "4"], gives: 409, like: "")
+        try play.ask("replaceMember", at: ["id": "3"], with: json, gives: 202, like: "")
+        try play.ask("demoteMember", at: ["id": "4"], gives: 200)
+        try play.ask("removeMember", at: ["id": "4"], gives: 200, like: "")
+        try play.ask("removeMember", at: ["id": "4"], gives: 404, like: "")
     }
 
     private func watches(_ play: ExamplePlayer, port: UInt16) throws {

@@ -3,6 +3,7 @@ internal import API
 public import Consensus
 public import KeyValue
 public import Network
+internal import Wire
 
 /// A node's settings.
 public struct NodeConfiguration: Sendable {
@@ -12,6 +13,14 @@ public struct NodeConfiguration: Sendable {
     public var advertise: BaseURL
     /// The members that `--peers` names, including this node, sorted by id.
     public var peers: [Peer]
+    /// Whether `--peers` is given.
+    let hasNamedPeers: Bool
+    public var advertisePeer: BaseURL?
+    public var join: JoinSettings?
+    /// The members in the response to `join`, at a start without data.
+    var joinedMembers: ReportedMembers?
+    /// No newer format is activated.
+    public var heldFormat: FormatVersion?
     public var data: String
     public var heartbeat = Defaults.heartbeat
     public var electionTimeout = Defaults.electionTimeout
@@ -86,6 +95,7 @@ public struct NodeConfiguration: Sendable {
         self.node = node
         self.listen = listen
         self.data = data
+        hasNamedPeers = !peers.isEmpty
         let own = peers.first { $0.id == node }
         self.security = security
         var url = own?.url ?? BaseURL(listen.locallyReachable)
@@ -180,6 +190,7 @@ public struct NodeConfiguration: Sendable {
             throw UsageError("--allow-host expects names such as kv.example.com, not \"\(host)\".")
         }
         try security.check()
+        if let join { try check(join) }
         if let port = security.peerListen?.port, port == 0 || port == listen.port {
             throw UsageError("--peer-listen expects a port of its own, neither 0 nor that of --listen.")
         }
@@ -190,7 +201,7 @@ public struct NodeConfiguration: Sendable {
     /// these hosts are always allowed.
     var acceptedPlaces: OriginPolicy? {
         if allowedOrigins.isEmpty && allowedHosts.isEmpty { return nil }
-        let own = [advertise, peer(node)?.url ?? advertise].map(\.place.host)
+        let own = [advertise, peerURL].map(\.place.host)
         return OriginPolicy(origins: allowedOrigins, hosts: allowedHosts.isEmpty ? [] : allowedHosts + own)
     }
 

@@ -11,6 +11,7 @@ internal import Wire
 extension Core {
     /// Opens the log.
     mutating func start() {
+        peers.update(to: replica.contacts)
         journal.start(format: replica.logFormat, into: &buffers.operations)
         disk.carryOut(&buffers.operations)
     }
@@ -31,6 +32,7 @@ extension Core {
         reportLostRequests()
         reportDiskSpace()
         replica.iterationEnded()
+        if replica.contacts.version != peers.contactsVersion { peers.update(to: replica.contacts) }
         replica.takeEffects(into: &buffers.effects)
         for effect in buffers.effects { carryOut(effect) }
         buffers.effects.removeAll(keepingCapacity: true)
@@ -63,6 +65,7 @@ extension Core {
     mutating func publish() {
         state.isLeader = replica.raft.role == .leader
         state.otherLeader = state.isLeader ? nil : recentLeader
+        state.followsFirstRelease = !state.isLeader && followsFirstRelease
         state.lacksDiskSpace = replica.lacksDiskSpace
         state.format = replica.usableFormat
         state.revision = replica.store.revision
@@ -92,8 +95,7 @@ extension Core {
             self.reply(.written(reply, revision: revision), to: SlotToken(rawValue: ticket.rawValue))
         case .readable(let ticket): readable(ticket)
         case .failed(let ticket, let failure): failed(ticket, failure)
-        case .changedMembers(let ticket, _):
-            reply(.members(status.members), to: SlotToken(rawValue: ticket.rawValue))
+        case .changedMembers(let ticket, let result): changedMembers(ticket, result)
         case .send(let request): peers.send(request)
         case .answer(let exchange, let body): respond(to: exchange, body)
         case .refuse(let exchange, let refusal): refuse(exchange, refusal)
@@ -167,6 +169,6 @@ extension Core {
     private func waitingPlace(of id: NodeID) -> String {
         guard let place = peers.members.firstIndex(where: { $0.id == id }) else { return "\(id)" }
         let location = peers.locations[place]
-        return "http://\(location.place)" + (location.failure.map { " (\($0))" } ?? "")
+        return "\(peers.peerURL(at: place))" + (location.failure.map { " (\($0))" } ?? "")
     }
 }

@@ -78,7 +78,9 @@ extension Core {
     var hasWaitingRequests: Bool { replica.hasWaiting }
 
     /// Whether there is a member to which leadership should be transferred.
-    var leadsOthers: Bool { replica.raft.role == .leader && replica.raft.membership.all.count > 1 }
+    var leadsOthers: Bool {
+        replica.raft.role == .leader && replica.raft.membership.voters != [configuration.node]
+    }
 
     /// Transfers leadership to the best voter. Answers which one; nil if there is none, or this node does not
     /// lead.

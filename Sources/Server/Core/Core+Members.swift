@@ -10,6 +10,9 @@ struct MemberHealth {
     var quorum: QuorumMonitor
     /// Members that `--peers` does not name.
     var unnamed: [NodeID] = []
+    /// The configuration that `--peers` was last compared with, and the differences from it.
+    var comparedIndex = LogIndex.zero
+    var differences: [String] = []
     var checkedAt: UInt64 = 0
     /// While this node stops, the others may stop, too.
     var isStopping = false
@@ -36,12 +39,13 @@ extension Core {
         if health.checkedAt > 0, pause >= MemberHealth.pauseMin { health.members.excuse(pause) }
         health.checkedAt = now
         // Until it runs, a node reports the peers that its first start waits for.
-        guard replica.view.isRunning else { return }
+        guard replica.view.isRunning, !replica.isRemoved else { return }
+        reportOutdatedPeers()
         let membership = replica.raft.membership
         health.members.keepOnly(membership.all)
         for id in membership.all where id != configuration.node {
             guard let place = peers.members.firstIndex(where: { $0.id == id }) else {
-                reportUnnamed(id)
+                if membership.roster.format < .memberRecords, configuration.join == nil { reportUnnamed(id) }
                 continue
             }
             let answeredAt = replica.raft.leadership.map { answer(of: id, to: $0) } ?? peers.lastSeen(place)
@@ -66,7 +70,7 @@ extension Core {
             let reason = peers.locations[place].failure.map { ": \($0)" } ?? ""
             log.log(
                 .warning,
-                "node \(id) at http://\(peers.locations[place].place) has not answered \(since)\(reason)",
+                "node \(id) at \(peers.peerURL(at: place)) has not answered \(since)\(reason)",
                 limitedAs: kind)
         case .back(let id, let time):
             let pause = time.map { " again after \(Self.seconds($0))" } ?? ""
@@ -76,6 +80,29 @@ extension Core {
 
     private static func seconds(_ nanoseconds: UInt64) -> String {
         "\(nanoseconds / 1_000_000_000).\(nanoseconds / 100_000_000 % 10) s"
+    }
+
+    /// Logs how `--peers` differs from the members in the log, once for each difference.
+    private mutating func reportOutdatedPeers() {
+        let current = replica.raft.configuration
+        let roster = current.membership.roster
+        guard configuration.hasNamedPeers, current.index != health.comparedIndex else { return }
+        health.comparedIndex = current.index
+        var differences = roster.removed.filter { configuration.peer($0) != nil }.map {
+            "node \($0) was removed"
+        }
+        for record in roster.records where record.id != configuration.node {
+            let named = configuration.peer(record.id)?.url.description
+            if named == nil || record.overridesPeers && named != record.urls.peer {
+                differences.append("node \(record.id) is a member at \(record.urls.peer)")
+            }
+        }
+        if !differences.allSatisfy(health.differences.contains) {
+            log.notice(
+                "--peers differs from the members in the log, and the log wins: \(differences.joined(separator: "; "))"
+            )
+        }
+        health.differences = differences
     }
 
     /// An entry that was removed from `--peers` leaves a member in the log, which still counts.

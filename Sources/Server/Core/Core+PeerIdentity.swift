@@ -13,13 +13,25 @@ extension Core {
     ///
     /// `certificate` is the sender's only proof, already verified against the CA. It is nil if the sender has
     /// proved the secret, or if this node requires no proof.
-    func refusal(ofSender certificate: Certificate?, _ body: ByteSlice) -> API.Refusal? {
+    func refusal(ofSender certificate: Certificate?, _ call: PeerCall, _ body: ByteSlice) -> API.Refusal? {
+        var announced: String?
+        if call == .join || call == .announce {
+            let bytes = Array(body.bytes[body.range])
+            let join = try? JoinRequest(bytes.span)
+            if let join, let refusal = refusal(of: join) { return refusal }
+            announced = join?.urls.peer ?? (try? NodeReport(bytes.span))?.urls.peer
+        }
         let settings = configuration.security
         if settings.allowsInsecurePeers { return nil }
         guard let certificate else {
             // A single node with tokens has no reason to trust a local process, which may be a proxy.
             let isUnguarded = settings.authenticatesClients && !settings.authenticatesPeers
-            return isUnguarded && peers.members.count == 1 ? AccessControl.proofRequired : nil
+            return isUnguarded && peers.otherPlaces.isEmpty ? AccessControl.proofRequired : nil
+        }
+        // A node that joins or moves is not known at its address yet, so it proves that address.
+        if let url = announced.flatMap({ try? BaseURL($0, for: "peerUrl") }) {
+            if certificate.matches(host: url.place.host) { return nil }
+            return .forbidden("The certificate is not for \(url.place.host), which the node advertises.")
         }
         let sender = Self.sender(of: body)
         let hosts = peers.members.indices.filter { sender == nil || peers.members[$0].id == sender }

@@ -106,7 +106,7 @@ extension Core {
                 return
             }
             if peers.links[link].purpose == .replica(.quick), let time = peers.links[link].roundTrip {
-                meters.roundTrips[peers.place(ofLink: link)].observe(nanoseconds: time)
+                peers.members[peers.place(ofLink: link)].roundTrips.observe(nanoseconds: time)
             }
             replica.receivedResponse(
                 from: peers.links[link].peer, route: route, body: bytes.span.extracting(range))
@@ -260,6 +260,7 @@ extension PeerRoute {
         case .readIndex: self = .readIndex
         case .snapshot: self = .snapshot
         case .announce: self = .announce
+        case .join: self = .join
         case .propose: return nil
         }
     }

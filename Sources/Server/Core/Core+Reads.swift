@@ -14,6 +14,8 @@ struct WaitingRead: Sendable {
     let query: ReadQuery
     let revisionMin: Revision
     let isLocal: Bool
+    /// A local read for which the state was too old.
+    var wasStale = false
 }
 
 extension Core {
@@ -26,7 +28,13 @@ extension Core {
         }
         switch guarantee {
         case .confirmed(let isLocal): readAgain(query, isLocal: isLocal, for: ticket)
-        case .local(let revision):
+        case .bounded(let revision, let age) where !replica.isFresh(within: age):
+            let read = WaitingRead(
+                ticket: ticket, deadline: deadline, query: query, revisionMin: revision, isLocal: true,
+                wasStale: true)
+            replica.read(
+                for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline, onFollower: true)
+        case .local(let revision), .bounded(let revision, _):
             if replica.stateIntegrity == .trusted, revision <= replica.store.revision {
                 answer(query, isLocal: true, for: ticket)
                 return
@@ -83,7 +91,9 @@ extension Core {
             return
         }
         if repeatsCheck(token, ticket, after: failure) { return }
-        if let read = waitingReads.remove(token) { fail(read.ticket, failure) }
+        guard let read = waitingReads.remove(token) else { return }
+        if read.wasStale { return reply(.failed(.refused(.tooStale)), to: read.ticket) }
+        fail(read.ticket, failure)
     }
 
     /// Without a leader, it is not known whether the event exists that a watch resumes after. The watch waits

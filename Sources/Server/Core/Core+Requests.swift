@@ -61,9 +61,11 @@ extension Core {
             transferLeadership(to: member, for: request.ticket, until: deadline)
         case .forward(let bytes, let leader, let timeout):
             forward(bytes, to: leader, timeout: timeout, for: request.ticket)
+        case .changeMembers(let change, let isForced):
+            changeMembers(change, isForced: isForced, for: Ticket(request.ticket), until: deadline)
         case .cancelForwarding(let leader): cancelForwarding(to: leader, for: request.ticket)
         case .peer(let call, let body, let number, let certificate):
-            if let refusal = refusal(ofSender: certificate, body) {
+            if let refusal = refusal(ofSender: certificate, call, body) {
                 return reply(.peerRefusal(refusal, number: number), to: request.ticket)
             }
             takePeerRequest(call, body, Exchange(request.ticket, number: number))
@@ -129,16 +131,15 @@ extension Core {
     func noLeader(_ reason: NoLeaderReason) -> NoLeader {
         var reachable: [UInt64] = []
         var missing: [UInt64] = []
-        for (place, member) in peers.members.enumerated() where member.id != configuration.node {
-            if isPresent(member.id), peers.locations[place].isAccepting != false {
-                reachable.append(member.id.rawValue)
+        let members = replica.latestMembership
+        for id in members.all where id != configuration.node && members.isVoter(id) {
+            let place = peers.members.firstIndex { $0.id == id }
+            if let place, isPresent(id), peers.locations[place].isAccepting != false {
+                reachable.append(id.rawValue)
             } else {
-                missing.append(member.id.rawValue)
+                missing.append(id.rawValue)
             }
         }
-        // Members that --peers does not name any more count, too.
-        missing += replica.raft.membership.all.filter { id in !peers.members.contains { $0.id == id } }
-            .map(\.rawValue)
         return NoLeader(
             reason: reason, reachable: reachable, missing: missing,
             lastLeader: replica.view.lastLeader?.rawValue)

@@ -14,6 +14,7 @@ extension Core {
             node: Status.NodeAddress(
                 id: configuration.node.rawValue, url: configuration.advertise.description),
             version: version, role: isLearner(in: view) ? "learner" : view.role.statusName)
+        if replica.isRemoved { status.role = "removed" }
         status.condition = NodeCondition(view)
         status.uptimeSeconds = (now - meters.startedAt) / 1_000_000_000
         status.clusterID = view.cluster?.description
@@ -39,6 +40,15 @@ extension Core {
         status.reserveBytes = diskReserve
         status.logBytes = diskSpace.usage.logBytes
         status.members = view.members.map { member($0, of: view) }
+        status.nextMemberID = replica.nextMemberID.rawValue
+        status.format = Status.FormatStatus(
+            active: replica.activeFormat.rawValue, supported: FormatVersion.newest.rawValue,
+            heldBackBy: replica.holders(of: .newest).map {
+                .init(id: $0.id.rawValue, reason: $0.cause.rawValue)
+            })
+        status.warnings = replica.warnings.map {
+            .init(code: $0.code, member: $0.member?.rawValue, message: $0.message, command: $0.command)
+        }
         return status
     }
 
@@ -50,10 +60,18 @@ extension Core {
 
     private func member(_ member: Replica.MemberView, of view: Replica.View) -> Status.Member {
         let place = peers.members.firstIndex { $0.id == member.id }
+        let members = replica.latestMembership
+        let record = members.roster[member.id]
+        let logged = record.flatMap { try? BaseURL($0.urls.client, for: "url") }
         var row = Status.Member(
-            id: member.id.rawValue, url: place.map { peers.members[$0].url.description } ?? "",
-            peerURL: configuration.peer(member.id)?.url.description ?? "", isVoter: member.isVoter,
+            id: member.id.rawValue, url: (place.map { peers.members[$0].url } ?? logged)?.description ?? "",
+            peerURL: record?.urls.peer ?? place.map { peers.peerURL(at: $0).description } ?? "",
+            isVoter: member.isVoter,
             isSelf: member.id == configuration.node)
+        row.isRising = members.rising.contains(member.id)
+        row.replaces = record?.replaces?.rawValue
+        row.hasStarted = record?.hasStarted ?? true
+        row.format = (row.isSelf ? FormatVersion.newest : replica.contacts[member.id]?.reads)?.rawValue
         row.isHealthy = member.isHealthy
         row.isFull = member.isFull
         row.matchIndex = member.match?.rawValue
@@ -72,7 +90,7 @@ extension Core {
         func add(_ name: String, isOK: Bool, _ detail: String) {
             checks.append(API.Readiness.Check(name, isOK: isOK, detail: detail))
         }
-        let hasLeader = view.leader != nil
+        let hasLeader = view.leader != nil && !replica.isRemoved
         add("leader", isOK: hasLeader, hasLeader ? "" : NoLeaderReason(view.unavailability).rawValue)
         let lag = view.commit > view.applied ? view.commit - view.applied : 0
         add("applied", isOK: lag <= 1_000, lag <= 1_000 ? "" : "\(lag) committed entries are not applied yet")
@@ -98,8 +116,9 @@ extension Core {
         metrics.commits = meters.commits
         metrics.applies = meters.applies
         metrics.loops = meters.loops
-        for (place, member) in peers.members.enumerated() where member.id != configuration.node {
-            metrics.peers.append(.init(id: member.id.rawValue, roundTrips: meters.roundTrips[place]))
+        for place in peers.otherPlaces {
+            let member = peers.members[place]
+            metrics.peers.append(.init(id: member.id.rawValue, roundTrips: member.roundTrips))
         }
         for member in view.members where member.id != configuration.node {
             guard let isHealthy = member.isHealthy else { continue }

@@ -70,8 +70,8 @@ struct Core: ~Copyable {
         try disk.start(on: directory)
         let reader = try ReaderThread(of: directory, results: results, wake: wake)
         let worker = try SnapshotThread(on: directory, beside: disk, results: results, wake: wake)
-        let resolver = Resolver { place, addresses in
-            results.put(.addresses(ofPeerAt: Int(place), addresses))
+        let resolver = Resolver { token, addresses in
+            results.put(.addresses(ofPeerAt: SlotToken(rawValue: token), addresses))
             wake.notify()
         }
         peers = PeerLinks(
@@ -82,7 +82,7 @@ struct Core: ~Copyable {
         replica.progress.stopwatch = { monotonicNanoseconds() }
         journal = recovered.journal
         diskSpace = DiskSpaceRecord(usage: directory.usage())
-        meters = CoreMeters(members: configuration.peers.count)
+        meters = CoreMeters()
         health = MemberHealth(configuration)
         now = monotonicNanoseconds()
         self.configuration = configuration
@@ -97,6 +97,11 @@ struct Core: ~Copyable {
         var settings = Replica.Settings(
             node: configuration.node, peers: configuration.peers.map(\.id),
             url: Array(configuration.advertise.description.utf8))
+        settings.peerURL = configuration.peerURL.description
+        settings.namedURLs = configuration.peers.map { ($0.id, $0.url.description) }
+        settings.isJoining = configuration.join != nil
+        settings.joinedMembers = configuration.joinedMembers
+        settings.heldFormat = configuration.heldFormat
         settings.heartbeat = configuration.heartbeat
         settings.electionTimeout = configuration.electionTimeout
         settings.snapshotBytes = configuration.snapshotBytes
@@ -133,7 +138,7 @@ struct Core: ~Copyable {
 /// The results of other threads.
 enum BackgroundResult: Sendable {
     /// The addresses of the host name of the peer at this place in ``PeerLinks/members``.
-    case addresses(ofPeerAt: Int, [SocketAddress])
+    case addresses(ofPeerAt: SlotToken, [SocketAddress])
     case usage(DiskUsage)
     /// Entries were read for a peer.
     case entries([EntryBlock], for: NodeID)

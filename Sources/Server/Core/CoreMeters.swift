@@ -16,17 +16,16 @@ struct CoreMeters {
     var loops = Histogram()
     /// The time that this iteration has taken to apply entries, in nanoseconds.
     var applying: UInt64 = 0
-    /// One for each member.
-    var roundTrips: [Histogram]
+
     private(set) var leaderChanges: UInt64 = 0
     private var leader: NodeID?
     /// The batches that this leader has proposed and not committed: the last index of each, and the time.
     private var proposed: Deque<(index: LogIndex, at: UInt64)> = []
 
-    init(members: Int) {
+    init() {
         startedAt = monotonicNanoseconds()
         startedAtSeconds = UInt64(max(0, wallClockSeconds()))
-        roundTrips = Array(repeating: Histogram(), count: members)
+
     }
 
     mutating func noteLeader(_ leader: NodeID?) {

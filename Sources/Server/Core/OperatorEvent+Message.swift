@@ -43,7 +43,7 @@ extension OperatorEvent {
         case .otherCluster, .conflictingClusters, .clustersMatch, .readmitsRolledBack, .setsDataAside:
             mismatchMessage
         case .lostData:
-            "this node is new or has lost its data: it copies everything from the leader, then votes"
+            "this node is new or has lost its data: it copies everything from the leader"
         case .diskStalls:
             "the disk has completed nothing for two seconds: leadership is transferred if possible"
         case .majorityDiskFull(let lack): Self.message(othersLackSpace: lack)
@@ -73,7 +73,7 @@ extension OperatorEvent {
             caught up
             """
         case .admits(let node, isMember: true):
-            "node \(node) has lost its data: it becomes a learner, and a voter again once it has caught up"
+            "node \(node) is new or has lost its data: it becomes a learner, and gets its role once it has caught up"
         case .admitted:
             "this node follows as a learner: it votes again once it has caught up and was promoted"
         case .rejoined: "this node has all entries up to the one that readmitted it"

@@ -60,9 +60,9 @@ struct PeerLink: ~Copyable {
         var unwrittenBytes: Int { body.reduce(0) { $0 + $1.count } }
     }
 
-    let peer: NodeID
+    private(set) var peer: NodeID
     let purpose: Purpose
-    let url: BaseURL
+    private(set) var url: BaseURL
     private(set) var state = LinkState.disconnected(until: 0)
     private(set) var socket = Descriptor.none
     private(set) var security = LinkSecurity()
@@ -221,6 +221,14 @@ struct PeerLink: ~Copyable {
     }
 
     // Connecting ------------------------------------------------------------------------------------------
+
+    /// Makes a disconnected link lead to another peer or address, without the back-off of the previous one.
+    mutating func retarget(to peer: NodeID, at url: BaseURL) {
+        self.peer = peer
+        self.url = url
+        state = .disconnected(until: 0)
+        timing = Timing()
+    }
 
     mutating func beginResolving() { state = .resolving }
 

@@ -10,7 +10,8 @@ extension PeerLinks {
         guard case .disconnected(let until) = links[link].state, until <= now else { return }
         links[link].beginResolving()
         let place = place(ofLink: link)
-        if locations[place].needsLookup, resolver.ask(locations[place].place, for: UInt64(place)) {
+        let token = SlotToken(slot: UInt32(place), generation: members[place].generation)
+        if locations[place].needsLookup, resolver.ask(locations[place].place, for: token.rawValue) {
             locations[place].beginLookup(at: now)
         }
         if !locations[place].waitsForLookup(at: now) {
@@ -21,7 +22,9 @@ extension PeerLinks {
     }
 
     /// The addresses of the member at this place were looked up. Connections that wait for them are made.
-    mutating func resolved(_ place: Int, _ addresses: [SocketAddress]) {
+    mutating func resolved(_ token: SlotToken, _ addresses: [SocketAddress]) {
+        let place = Int(token.slot)
+        guard token.generation == members[place].generation else { return }
         let (name, id) = (locations[place].place.host, members[place].id)
         switch locations[place].resolved(addresses, at: now) {
         case .none: break
@@ -103,7 +106,7 @@ extension PeerLinks {
     mutating func keepConnected() {
         if now < reconnectAt { return }
         reconnectAt = now + 250_000_000
-        for place in members.indices where members[place].id != node {
+        for place in otherPlaces {
             connectIfDue(link(at: place, .replica(.votes)))
         }
     }
@@ -125,7 +128,8 @@ extension PeerLinks {
     mutating func identify(_ link: Int, headBytes: Int) {
         links[link].isIdentified = true
         let (place, peer) = (place(ofLink: link), links[link].peer)
-        guard let found = links[link].respondingNode(headBytes: headBytes) else { return }
+        // A node that waits to join has no id yet.
+        guard let found = links[link].respondingNode(headBytes: headBytes), found != NodeID(0) else { return }
         if found == peer {
             locations[place].otherNode = nil
             return

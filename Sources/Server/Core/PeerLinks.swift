@@ -10,13 +10,18 @@ internal import Wire
 /// The peers, and one connection to each for every ``PeerLink/Purpose``.
 struct PeerLinks: ~Copyable {
     struct PeerAddress: Sendable {
-        let id: NodeID
+        var id: NodeID
         /// Where clients reach it: as `--peers` says, until it says so itself.
         var url: BaseURL
+        /// Rises with each new address at this place, so that a late lookup is ignored.
+        var generation: UInt32 = 0
+        var roundTrips = Histogram()
     }
 
-    /// Sorted by id. The connections of the one at `place` are `links[place * Purpose.all.count + number]`.
-    private(set) var members: [PeerAddress] = []
+    /// The connections of the one at `place` are `links[place * Purpose.all.count + number]`.
+    var members: [PeerAddress] = []
+    /// The version of the replica's contacts that ``members`` has.
+    var contactsVersion: UInt64 = 0
     /// By place in ``members``.
     var locations: [PeerLocation] = []
     let node: NodeID
@@ -54,14 +59,8 @@ struct PeerLinks: ~Copyable {
         node = configuration.node
         electionTimeout = configuration.electionTimeout.nanoseconds
         source = configuration.listen.literal.flatMap { $0.isUnspecified ? nil : $0 }
-        for peer in configuration.peers {
-            let url = peer.id == configuration.node ? configuration.advertise : peer.url
-            members.append(PeerAddress(id: peer.id, url: url))
-            locations.append(PeerLocation(peer.url.place))
-            for purpose in PeerLink.Purpose.all {
-                _ = links.insert(PeerLink(peer: peer.id, purpose: purpose, url: peer.url))
-            }
-        }
+        addPlace(for: node, at: configuration.peerURL)
+        members[0].url = configuration.advertise
     }
 
     // Members ---------------------------------------------------------------------------------------------

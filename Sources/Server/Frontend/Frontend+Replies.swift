@@ -87,6 +87,7 @@ extension Frontend {
             status.watchers = UInt64(watches.table.count)
             respond(slot) { $0.append(status, to: &$1) }
         case .readiness(let checks): respondReadiness(slot, checks)
+        case .memberChange(let response): respond(slot) { $0.append(response, to: &$1) }
         case .members(let members): respond(slot) { $0.append(members: members, to: &$1) }
         case .metrics(let metrics): if !postpones(slot) { respondMetrics(slot, metrics) }
         case .snapshotStored(let index, let bytes):

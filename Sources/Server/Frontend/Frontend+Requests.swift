@@ -6,6 +6,7 @@ internal import DequeModule
 internal import HTTP
 internal import KeyValue
 internal import Network
+internal import Replica
 internal import Wire
 
 extension Frontend {
@@ -98,7 +99,7 @@ extension Frontend {
         // Responses go out in the order of the requests.
         if !connections[slot].peerRequests.isEmpty { return .wait }
         if action == .members || action.isForLeader && !connections[slot].current.request.mayRedirect,
-            let leader = forwardingTarget(slot)
+            let leader = forwardingTarget(slot), action != .changeMembers || !core.followsFirstRelease
         {
             // (The leader knows more about the members, so such a request is always forwarded.)
             forward(slot, to: leader, body)
@@ -124,6 +125,7 @@ extension Frontend {
             let arrival = Instant(nanoseconds: connections[slot].current.startedAt)
             readFromLeader(.keepAlive(lease: lease, since: arrival), slot)
         case .transfer: transferLeadership(slot, body)
+        case .changeMembers: changeMembers(slot, body)
         case .snapshot: request(.takeSnapshot, for: slot)
         case .members: request(.members, for: slot)
         case .ready: request(.readiness, for: slot)
@@ -195,6 +197,16 @@ extension Frontend {
         }
     }
 
+    private mutating func changeMembers(_ slot: Int, _ body: ByteSlice) {
+        let (asked, bytes) = (connections[slot].current.request, body.bytes)
+        do throws(API.Refusal) {
+            let change = try MemberRequest(asked, body: bytes.span.extracting(body.range))
+            request(.changeMembers(change, isForced: asked.isForced), for: slot)
+        } catch {
+            refuse(slot, error)
+        }
+    }
+
     private mutating func transferLeadership(_ slot: Int, _ body: ByteSlice) {
         let bytes = body.bytes
         do throws(API.Refusal) {
@@ -250,6 +262,10 @@ extension Frontend {
     private mutating func read(_ query: ReadQuery, _ slot: Int) {
         let revision = connections[slot].current.request.revisionMin
         if connections[slot].current.request.consistency == .local {
+            if let limit = connections[slot].current.request.stalenessMax {
+                return request(
+                    .read(query, .bounded(atLeast: revision, age: .milliseconds(limit))), for: slot)
+            }
             request(.read(query, .local(atLeast: revision)), for: slot)
             return
         }
@@ -338,7 +354,8 @@ extension RequestAction {
     var isServedBeyondLimit: Bool {
         switch self {
         case .live, .ready, .status, .metrics, .peer, .options(.peer): true
-        case .read, .list, .put, .delete, .openapi, .dashboard, .members, .transfer, .snapshot, .backup,
+        case .read, .list, .put, .delete, .openapi, .dashboard, .members, .transfer, .changeMembers,
+            .snapshot, .backup,
             .watch, .options, .transaction, .deleteRange, .leases, .lease, .grant, .revoke, .keepAlive,
             .token:
             false
@@ -350,6 +367,7 @@ extension RequestAction {
         switch self {
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke: true
         case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .transfer,
+            .changeMembers,
             .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .token, .options, .peer:
             false
         }
@@ -358,7 +376,8 @@ extension RequestAction {
     /// Whether only the leader executes it.
     fileprivate var isForLeader: Bool {
         switch self {
-        case .put, .delete, .transaction, .deleteRange, .transfer, .leases, .lease, .grant, .revoke,
+        case .put, .delete, .transaction, .deleteRange, .transfer, .changeMembers, .leases, .lease, .grant,
+            .revoke,
             .keepAlive:
             true
         case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .snapshot,

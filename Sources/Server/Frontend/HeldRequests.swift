@@ -103,7 +103,7 @@ extension RequestAction {
     fileprivate var isHeld: Bool {
         [
             .read, .list, .put, .delete, .transaction, .deleteRange, .leases, .lease, .grant, .revoke,
-            .keepAlive,
+            .keepAlive, .changeMembers,
         ].contains(self)
     }
 }

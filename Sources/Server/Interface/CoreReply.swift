@@ -51,6 +51,7 @@ enum CoreResult: Sendable {
     indirect case status(Status)
     indirect case readiness([API.Readiness.Check])
     indirect case members([Status.Member])
+    indirect case memberChange(MemberChangeResponse)
     indirect case metrics(API.Metrics)
     case snapshotStored(index: UInt64, bytes: UInt64)
 

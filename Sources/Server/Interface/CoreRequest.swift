@@ -3,6 +3,7 @@ internal import API
 internal import Consensus
 internal import KeyValue
 internal import Network
+internal import Replica
 internal import TLS
 internal import Wire
 
@@ -40,6 +41,8 @@ enum CoreOperation: Sendable {
     case takeSnapshot
     /// Leadership goes to this member, or to any that has caught up; answered by `.members`.
     case transferLeadership(to: NodeID?)
+    /// Answered by `.memberChange`.
+    indirect case changeMembers(MemberRequest, isForced: Bool)
 
     /// A client's request that the leader is to execute, as HTTP; answered by `.leaderResponse`, or by
     /// `.notForwarded`.
@@ -99,6 +102,8 @@ enum ReadGuarantee: Sendable {
     case linearizable(atLeast: Revision, requestsReadIndex: Bool)
     /// It is this node's own, from this revision on.
     case local(atLeast: Revision)
+    /// It is this node's own if that is at most so old. Otherwise the leader is asked (rule 31).
+    case bounded(atLeast: Revision, age: Interval)
     /// An earlier reply to the same request had the guarantee, and its response was postponed.
     case confirmed(isLocal: Bool)
 }

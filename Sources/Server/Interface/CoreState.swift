@@ -11,6 +11,8 @@ struct CoreState: Sendable {
     var isLeader = false
     /// The leader, if it is another node and was heard within the election timeout.
     var otherLeader: NodeID?
+    /// That leader cannot change the members.
+    var followsFirstRelease = false
     /// Writes are refused for lack of disk space, here or on a majority of the members.
     var lacksDiskSpace = false
     /// The newest format that requests may use.

@@ -82,7 +82,7 @@ struct NodeCredentials: Sendable {
             let trust = try TrustStore(file: authority)
             let context = try TLSContext.server(certificate: path, key: key, clientCAs: [authority])
             try trust.check(context)
-            let url = configuration.peer(configuration.node)?.url ?? configuration.advertise
+            let url = configuration.peerURL
             try Self.check(context, in: path, covers: url, of: "--peers", configuration)
             (peerListener, peerTrust) = (context, trust)
         }
@@ -98,7 +98,7 @@ struct NodeCredentials: Sendable {
         guard let certificate = context.certificate, !certificate.matches(host: host) else { return }
         // A single node redirects nobody. If it listens at all addresses, its names are not known.
         let listensEverywhere = configuration.listen != configuration.listen.locallyReachable
-        if configuration.peers.count == 1, url.isLoopback,
+        if configuration.peers.count == 1, configuration.join == nil, url.isLoopback,
             listensEverywhere || certificate.matches(host: "localhost")
         {
             return

@@ -95,7 +95,9 @@ final class PeerHandshake: @unchecked Sendable {
         }
     }
 
-    /// Sends a request, and reads its response of at most 16 KiB.
+    private static let responseBytesMax = 64 << 10
+
+    /// Sends a request, and reads its response.
     func exchange(_ request: [UInt8]) throws(HandshakeFailure) -> (head: ResponseHead, bytes: [UInt8]) {
         var outbound = SendBuffer()
         outbound.bytes = request
@@ -104,6 +106,8 @@ final class PeerHandshake: @unchecked Sendable {
         while true {
             switch inbound.receive(from: socket, tls: security.tls, pool: &pool) {
             case .nothing: try wait(toWrite: false)
+            case .full where inbound.count < Self.responseBytesMax:
+                inbound.reserve(Self.responseBytesMax, pool: &pool)
             case .full, .ended, .broken: throw HandshakeFailure(reason: "it closes the connection")
             case .received:
                 let bytes = Array(inbound.bytes[inbound.unread])
@@ -128,7 +132,7 @@ final class PeerHandshake: @unchecked Sendable {
     }
 
     /// The `detail` of a problem object, as printable text for the log.
-    private static func detail(_ problem: [UInt8]) -> String {
+    static func detail(_ problem: [UInt8], status: Int = 403) -> String {
         var scanner = JSONScanner()
         var text: [UInt8] = []
         while let token = try? scanner.next(in: problem.span), token != .end {
@@ -139,6 +143,6 @@ final class PeerHandshake: @unchecked Sendable {
             break
         }
         let printable = text.filter { (0x20...0x7E).contains($0) }.prefix(400)
-        return "it responds with 403: \(String(decoding: printable, as: UTF8.self))"
+        return "it responds with \(status): \(String(decoding: printable, as: UTF8.self))"
     }
 }

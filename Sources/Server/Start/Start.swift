@@ -30,7 +30,7 @@ public func serve(
         let writer = try LogWriter(form: logFormat, level: configuration.process.logLevel)
         defer { writer.close() }
         var log = Logger(label: "rast") { _ in LogBackend(writer) }
-        log[metadataKey: "node"] = "\(configuration.node)"
+        if configuration.join?.hasID != false { log[metadataKey: "node"] = "\(configuration.node)" }
         let security = try NodeSecurity(configuration, log)
         let reloader = ConfigurationReloader(configuration, source, writer, security, log)
         let directory = try DataDirectory.open(configuration.data, logger: log)
@@ -74,6 +74,19 @@ extension Node {
             entrance = try Entrance(listener, configuration, reloader.security.credentials, log)
         } catch {
             throw StartFailure("\(error).")
+        }
+        var log = log
+        if let join = configuration.join {
+            if let owner = try directory.owner() {
+                if !join.hasID { configuration.node = owner }
+            } else {
+                let joining = ClusterJoin(
+                    configuration: configuration, settings: join, credentials: reloader.security.credentials,
+                    log: log)
+                (configuration.node, configuration.joinedMembers) = try joining.run(at: entrance)
+            }
+            configuration.peers = [.init(id: configuration.node, url: configuration.peerURL)]
+            log[metadataKey: "node"] = "\(configuration.node)"
         }
         let recovered = try recover(configuration, in: directory, entrance, log)
         directory.closeToOthers()
@@ -136,7 +149,7 @@ extension Node {
         var logAt = monotonicNanoseconds() + 2_000_000_000
         return try RecoveredNode(
             node: configuration.node, settings: journalSettings(configuration), in: directory,
-            isRepairable: configuration.peers.count > 1, log
+            isRepairable: configuration.peers.count > 1 || configuration.join != nil, log
         ) { file, offset, count in
             progress.advance(by: count)
             let now = monotonicNanoseconds()

@@ -34,10 +34,10 @@ final class StartResponder: Sendable {
     ///   - entrance: a duplicate of the node's source of connections.
     ///   - node: this node's id.
     ///   - limits: the limits of requests, with the accepted origins.
-    ///   - progress: the progress that is reported.
+    ///   - progress: the progress that is reported; nil while the node waits to join its cluster.
     /// - Throws: `SystemError` if there can be no poller or thread.
     init(
-        at entrance: consuming Entrance, node: UInt64, limits: RequestLimits, _ progress: StartProgress
+        at entrance: consuming Entrance, node: UInt64, limits: RequestLimits, _ progress: StartProgress?
     ) throws(SystemError) {
         let poller = try Poller()
         try entrance.register(with: poller)
@@ -82,11 +82,11 @@ final class StartResponder: Sendable {
         private var scratch: [UInt8] = []
         private let node: UInt64
         private let limits: RequestLimits
-        private let progress: StartProgress
+        private let progress: StartProgress?
 
         init(
             _ entrance: consuming Entrance, _ poller: consuming Poller, node: UInt64,
-            limits: RequestLimits, _ progress: StartProgress
+            limits: RequestLimits, _ progress: StartProgress?
         ) {
             self.entrance = entrance
             self.poller = poller
@@ -180,7 +180,9 @@ final class StartResponder: Sendable {
                 limits.originPolicy?.fields(commonFields, for: head, in: bytes) ?? commonFields, options)
             // Some clients see no response without it (``Frontend/refuse(_:_:closing:)``).
             if head.expectation == .continue { MessageWriter.appendContinue(to: &out) }
-            let detail = "this node reads its data, and has come to \(progress.percent) %"
+            let detail =
+                progress.map { "this node reads its data, and has come to \($0.percent) %" }
+                ?? "this node waits to join its cluster"
             do throws(API.Refusal) {
                 if !hasTLS, limits.schemes == .https { throw .tlsRequired }
                 let request = try Request(head, in: bytes, limits: limits, scratch: &scratch)

@@ -102,6 +102,7 @@ final class Nemesis {
             pause(Array(cluster.ids.shuffled(using: &random).prefix(cluster.ids.count / 2 + 1)), fault)
         case .slowDisk, .failedSync, .fullDisk, .corruptLog, .corruptSnapshot, .divergeState, .loseData:
             try disk(fault, id)
+        case .demote, .remove, .replace: try members(fault, id)
         default: try kill([id], fault)
         }
     }

@@ -13,6 +13,8 @@ enum NemesisFault: String, CaseIterable {
     case corruptSnapshot = "damageSnapshot"
     case divergeState = "wrongState"
     case loseData = "wipe"
+    // Members.
+    case demote, remove, replace
 
     var affectsNetwork: Bool {
         switch self {
@@ -27,6 +29,7 @@ extension NemesisFault {
     var needsRecovery: Bool {
         switch self {
         case .slowDisk, .failedSync, .fullDisk, .corruptLog, .corruptSnapshot, .divergeState, .loseData: true
+        case .demote, .remove, .replace: true
         default: false
         }
     }
@@ -35,6 +38,9 @@ extension NemesisFault {
         switch self {
         case .slowDisk, .failedSync: TestCluster.canTrace
         case .fullDisk: cluster.hasOwnDisks
+        case .demote: cluster.nodes.count > 1
+        // A member that is added by request is reached at its own address, which passes the proxies by.
+        case .remove, .replace: cluster.nodes.count > 2 && !(cluster.networkFaults is FaultProxy)
         case .ring: cluster.nodes.count > 3
         default: !affectsNetwork || cluster.networkFaults != nil
         }

@@ -85,6 +85,17 @@ final class TestCluster {
             Self.program, arguments(id) + more, environment: environment, log: self[id].log)
     }
 
+    /// Starts a node with these flags in place of `--id` and `--peers`.
+    func start(_ id: Int, only flags: [String]) throws {
+        try #require(nodes[id - 1].process == nil, "node \(id) is already running")
+        let own = [
+            "--listen", "\(self[id].host):\(self[id].port)", "--data", self[id].data, "--parent",
+            "\(getpid())",
+        ]
+        nodes[id - 1].process = try ChildProcess(
+            Self.program, ["serve"] + own + flags + options, log: self[id].log)
+    }
+
     /// Starts all nodes that are not running.
     func start() throws { for node in nodes where node.process == nil { try start(node.id) } }
 

@@ -23,10 +23,10 @@ extension Store {
         appliedIndex = index
         let answerBytesMax = IdempotencyKey.answerBytesMax
         guard let idempotencyKey = entry.idempotencyKey else {
-            return apply(half, command, entry.at, answerBytesMax: answerBytesMax)
+            return apply(half, command, entry.at, hasResults: true, answerBytesMax: answerBytesMax)
         }
         return apply(idempotencyKey, entry.at) {
-            $0.apply(half, command, entry.at, answerBytesMax: answerBytesMax)
+            $0.apply(half, command, entry.at, hasResults: true, answerBytesMax: answerBytesMax)
         }
     }
 }

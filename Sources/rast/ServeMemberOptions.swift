@@ -1,0 +1,46 @@
+// The options of `rast serve` for joining a cluster, and for upgrades.
+internal import ArgumentParser
+internal import Consensus
+internal import Server
+
+struct ServeMemberOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Join the cluster of the member at this peer URL, or of several.", valueName: "list"))
+    var join: String?
+    @Option(
+        help: ArgumentHelp(
+            "With --join: whether a new member votes once it has caught up. Without it: learner.",
+            valueName: "learner|voter"))
+    var role: String?
+    @Option(
+        help: ArgumentHelp(
+            "The node's URL for peers. Without it: its URL in --peers, or else that for clients.",
+            valueName: "url"))
+    var advertisePeer: String?
+    @Option(
+        help: ArgumentHelp(
+            "Activate no newer format, so that a downgrade stays possible.", valueName: "number"))
+    var holdFormat: UInt64?
+
+    /// `hasID`: whether `--id` is given.
+    func apply(to configuration: inout Server.NodeConfiguration, hasID: Bool) throws(UsageError) {
+        if let advertisePeer {
+            configuration.advertisePeer = try BaseURL(advertisePeer, for: "--advertise-peer")
+        }
+        if holdFormat == 0 { throw UsageError("--hold-format expects a format, from 1 on.") }
+        configuration.heldFormat = holdFormat.map { FormatVersion($0) }
+        if let role, role != "learner", role != "voter" {
+            throw UsageError("--role expects learner or voter, not \"\(role)\".")
+        }
+        guard let join else {
+            if role == "learner" { throw UsageError("--role learner needs --join: --peers names voters.") }
+            return
+        }
+        var urls: [BaseURL] = []
+        for text in join.split(separator: ",", omittingEmptySubsequences: false) {
+            urls.append(try BaseURL(String(text), for: "--join"))
+        }
+        configuration.join = JoinSettings(urls: urls, isVoter: role == "voter", hasID: hasID)
+    }
+}

@@ -17,6 +17,9 @@ public enum PeerChannel: UInt8, Hashable, Sendable, CaseIterable {
     case appends, votes, quick
     /// Chunks of snapshots, which are large and not urgent.
     case snapshots
+    /// `announce`. The first release sends its `404` before the responses to earlier requests, so no other
+    /// request may share this connection.
+    case announcements
 }
 
 /// A request to a peer. `head` and `body` together are the HTTP body.

@@ -100,8 +100,16 @@ struct MemberPlanner {
             guard existing != nil, members.roster.removed.contains(old) else { throw .notFound(old) }
             return .done
         }
-        if let existing, existing == old || existing != wanted ?? existing || members.isVoter(existing) {
+        if let existing, existing == old || existing != wanted ?? existing {
             throw .urlTaken(urls.peer, by: existing)
+        }
+        if let existing, members.isVoter(existing) {
+            // The newest member has joined as an additional voter before this request. Any other URL is a mistake.
+            guard existing == members.all.last, members.voters.count % 2 == 0 else {
+                throw .urlTaken(urls.peer, by: existing)
+            }
+            try change(.remove(old), of: old)
+            return .done
         }
         let new = existing ?? wanted ?? freeID
         for record in members.roster.records {

@@ -111,6 +111,10 @@ extension Replica {
             effects.append(.failed(ticket, unavailableFailure))
             return
         }
+        // The named peers may be a cluster that has acknowledged later writes.
+        if let conflict = clusterConflict {
+            return effects.append(.failed(ticket, .noLeader(conflict)))
+        }
         guard waiting.readsCount < settings.readsMax else {
             effects.append(.failed(ticket, .overloaded))
             return
@@ -175,7 +179,11 @@ extension Replica {
             effects.append(.failed(ticket, .diskFull))
             return nil
         }
-        if let failure = checkMemory(for: growth, replacing: key, idempotencyKey) {
+        // Most writes fit. This test of plain fields saves them a call that copies the whole replica.
+        let taken = store.memoryBytes + max(waiting.growthBytes, proposalBytes)
+        if taken + growth.bytes + growth.answerBytes > settings.storeBytesMax,
+            let failure = checkMemory(for: growth, replacing: key, idempotencyKey)
+        {
             effects.append(.failed(ticket, failure))
             return nil
         }
@@ -208,6 +216,7 @@ extension Replica {
     var isServing: Bool { isRunning && !isClosing && !hasDiskFailed && stateIntegrity == .trusted }
 
     /// The reason why this node accepts no writes beside the named peers.
+    @inline(__always)
     var clusterConflict: Unavailability? {
         switch clusterIdentity {
         case .consistent: nil
@@ -220,6 +229,8 @@ extension Replica {
     var knownLeader: NodeID? {
         guard isRunning, let leader = raft.leader else { return nil }
         if leader == settings.node { return leader }
+        // The leader takes no forwarded requests from a removed node.
+        if contacts.isRemoved { return nil }
         guard let heard = raft.lastLeaderContact, now - heard <= settings.electionTimeout else { return nil }
         return leader
     }

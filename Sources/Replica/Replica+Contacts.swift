@@ -12,7 +12,8 @@ public struct ContactList: Sendable {
     /// The newest configuration that a peer has reported. It only helps to find nodes: no quorum uses it.
     var reported: ReportedMembers?
     var nextRoundAt = Instant(nanoseconds: 0)
-    var isRemovalLogged = false
+    /// Whether this node knows that it is no longer a member.
+    public internal(set) var isRemoved = false
 
     /// Unknown nodes become contacts only below this number.
     static let countMax = 2 * MemberRequest.membersMax
@@ -39,10 +40,7 @@ extension Replica {
     }
 
     /// Whether this node knows that it is no longer a member.
-    public var isRemoved: Bool {
-        knownConfiguration.membership.roster.removed.contains(settings.node)
-            && !latestMembership.contains(settings.node)
-    }
+    public var isRemoved: Bool { contacts.isRemoved }
 
     /// The nodes in `--peers`, without those that were removed since.
     var namedPeers: [NodeID] {
@@ -73,8 +71,10 @@ extension Replica {
         contacts.all = all
         contacts.version += 1
         bootstrap.setPeers(all.map(\.id))
-        if isRemoved, !contacts.isRemovalLogged { effects.append(.report(.members(.removed))) }
-        contacts.isRemovalLogged = isRemoved
+        let isRemoved =
+            known.membership.roster.removed.contains(settings.node) && !latest.contains(settings.node)
+        if isRemoved, !contacts.isRemoved { effects.append(.report(.members(.removed))) }
+        contacts.isRemoved = isRemoved
     }
 
     /// Sends `announce` to each contact once a second, and more often while it is unknown or has no data.
@@ -82,15 +82,14 @@ extension Replica {
         guard now >= contacts.nextRoundAt else { return }
         contacts.nextRoundAt = now + .milliseconds(250)
         updateContacts()
-        // The first release sends its `404` before the response to an earlier vote that waits for its disk.
-        guard settings.newestFormat > .first, raft.role != .candidate else { return }
+        guard settings.newestFormat > .first else { return }
         for at in contacts.all.indices where contacts.all[at].nextAskAt <= now {
             let contact = contacts.all[at]
             let isKnown = contact.isFirstRelease || contact.report?.cluster != nil
             contacts.all[at].nextAskAt = now + .milliseconds(isKnown ? 1_000 : 250)
             contacts.all[at].asked(at: now)
             let request = PeerRequest(
-                to: contact.id, channel: .votes, route: .announce, head: ownReport.encoded)
+                to: contact.id, channel: .announcements, route: .announce, head: ownReport.encoded)
             effects.append(.send(request))
         }
         proposeRosterIfDue()

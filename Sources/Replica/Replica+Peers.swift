@@ -70,7 +70,7 @@ extension Replica {
                 effects.append(.report(.refusedPeer(peer, "a response for another node or cluster")))
                 return
             }
-            // `announce` may wait behind a vote for a slow disk, although the address is right.
+            // An address that answers heartbeats or votes stays, even if an `announce` is lost.
             if route != .append, let at = contacts.position(of: peer) { contacts.all[at].answered() }
             step(.received(envelope.message, exchange: Exchange(0)))
             if case .heard = envelope.message.body, raft.role == .leader, envelope.message.term == raft.term {
@@ -92,7 +92,7 @@ extension Replica {
         switch channel {
         case .appends: if isRunning { step(.connectionLost(to: peer)) }
         case .snapshots: abandonChunk(to: peer)
-        case .votes, .quick: return
+        case .votes, .quick, .announcements: return
         }
     }
 

@@ -35,6 +35,7 @@ struct Rast: ParsableCommand {
             ListCommand.self, WatchCommand.self, TxnCommand.self,
             LockCommand.self, StatusCommand.self, HealthCommand.self, TransferLeaderCommand.self,
             MembersCommand.self, CertCommand.self, TokenCommand.self, BackupCommand.self, RestoreCommand.self,
+            RecoverCommand.self,
             LogCommand.self,
             BenchCommand.self, SimulateCommand.self,
         ])

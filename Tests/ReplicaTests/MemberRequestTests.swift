@@ -123,6 +123,13 @@ struct MemberRequestTests {
         #expect(network.membership.voters == [one, three] && network.members[2].replica.isReady)
     }
 
+    @Test("only an additional voter can replace another one")
+    func replaceByVoter() throws {
+        var network = try TestNetwork.led(4)
+        #expect(network.change(.replace(three, by: nil, urls(4))) == .success(.done))
+        #expect(network.change(.replace(two, by: nil, urls(4))) == .failure(.urlTaken("http://4", by: four)))
+    }
+
     @Test("a leader that removes itself answers first, and then transfers leadership")
     func leaderLeaves() throws {
         var network = try TestNetwork.led(3)

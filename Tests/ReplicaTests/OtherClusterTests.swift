@@ -44,6 +44,8 @@ struct OtherClusterTests {
         #expect(member.replica.view.clusterIdentity == .conflicting([NodeID(2)]))
         #expect(!member.replica.isReady)
         #expect(write(&member, ticket: 1) == .noLeader(.otherCluster))
+        member.read(ticket: 2)
+        #expect(member.effects.failure(of: 2) == .noLeader(.otherCluster))
     }
 
     @Test("it keeps asking that peer, and accepts writes again when the peer responds that it is empty")

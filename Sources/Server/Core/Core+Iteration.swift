@@ -64,10 +64,12 @@ extension Core {
     /// Takes over what frontends are to know.
     mutating func publish() {
         state.isLeader = replica.raft.role == .leader
-        state.otherLeader = state.isLeader ? nil : recentLeader
-        state.followsFirstRelease = !state.isLeader && followsFirstRelease
+        state.isRemoved = replica.contacts.isRemoved
+        state.otherLeader = state.isLeader || state.isRemoved ? nil : recentLeader
+
         state.lacksDiskSpace = replica.lacksDiskSpace
         state.format = replica.usableFormat
+        state.followsFirstRelease = state.format == .first && followsFirstRelease
         state.revision = replica.store.revision
         state.historyFloor = replica.store.history.floor
         // The entries that were just applied may be stamped by another clock, with a later time.

@@ -123,7 +123,8 @@ struct PeerLink: ~Copyable {
     var hasCapacity: Bool {
         switch state {
         // A vote request that is a moment late still counts; a heartbeat does not.
-        case .disconnected: purpose == .replica(.votes) && flights.count < 4
+        case .disconnected:
+            (purpose == .replica(.votes) || purpose == .replica(.announcements)) && flights.count < 4
         case .resolving, .dialing, .securing, .open:
             outbound.count + unwrittenBytes < Self.unsentBytesMax && flights.count < Self.flightsMax
         }

@@ -154,7 +154,7 @@ struct PeerLinks: ~Copyable {
         // Another address may be better.
         case _ where !links[link].isOpen: max(1_000_000_000, 2 * electionTimeout)
         case .replica(.appends): max(5_000_000_000, 2 * electionTimeout)
-        case .replica(.votes), .replica(.quick): 2 * electionTimeout
+        case .replica(.votes), .replica(.quick), .replica(.announcements): 2 * electionTimeout
         // The last chunk is answered when the peer has read the snapshot back and installed it.
         case .replica(.snapshots): 60_000_000_000
         // Requests with a waiting client are checked when its time is over (`disconnectIfSilent`). This limit

@@ -87,7 +87,7 @@ extension Frontend {
             guard connections[slot].isWaiting else { continue }
             if now < request.retryAt {
                 held.requests.append(request)
-            } else if hasLeader {
+            } else if hasLeader || core.isRemoved {
                 connections[slot].state = .body
                 makeRunnable(slot)
             } else {

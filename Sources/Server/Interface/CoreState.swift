@@ -9,6 +9,8 @@ internal import Wire
 /// It decides how a request is handled, never whether it may be executed: the core checks that itself.
 struct CoreState: Sendable {
     var isLeader = false
+    /// This node is no longer a member, so no leader will contact it.
+    var isRemoved = false
     /// The leader, if it is another node and was heard within the election timeout.
     var otherLeader: NodeID?
     /// That leader cannot change the members.

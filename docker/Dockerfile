@@ -1,20 +1,20 @@
 # The container image of rast. Run from the root of the project:
 #
 #     docker build -f docker/Dockerfile -t rast .
-#     docker run --rm -p 127.0.0.1:8001:8001 -v rast:/data rast        # a cluster of one
+#     docker run --rm -p 127.0.0.1:8001:8001 -v rast:/data rast        # one node, without security
 #
-# For a cluster of three: docker/compose.yaml, docker/kubernetes.
+# For a secured cluster of three: docker/compose.yaml, docker/kubernetes.
 
 FROM swift:6.3-bookworm AS build
 
 # The packages of scripts/setup that the base image lacks.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends libdeflate-dev pkg-config zlib1g-dev \
+    && apt-get install --yes --no-install-recommends libdeflate-dev libssl-dev pkg-config zlib1g-dev \
     && rm -rf /var/lib/apt/lists/*
 
-# Remove the shared library, so that libdeflate is linked statically, like the Swift libraries.
-RUN rm /usr/lib/*/libdeflate.so
+# Remove the shared libraries, so that libdeflate and OpenSSL are linked statically, like the Swift libraries.
+RUN rm /usr/lib/*/libdeflate.so /usr/lib/*/libssl.so /usr/lib/*/libcrypto.so
 
 WORKDIR /rast
 # Packages have a separate layer, because they change less often than the sources.
@@ -32,11 +32,13 @@ LABEL org.opencontainers.image.title="rast" \
     org.opencontainers.image.licenses="Apache-2.0"
 
 COPY --from=build /out/rast /usr/local/bin/rast
+# Client commands trust the public CAs unless they get --cacert. OpenSSL looks for them here.
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /usr/lib/ssl/cert.pem
 
-# The binary includes the Swift libraries and libdeflate. The base image has the others, zlib1g and libstdc++6. Running
-# the binary here proves that none is missing.
+# The binary includes the Swift libraries, libdeflate and OpenSSL. The base image has the others, zlib1g and libstdc++6.
+# Running the binary here proves that none is missing. A new volume gets the owner of the folder that it is mounted on.
 RUN rast --version \
-    && install -d -o 10001 -g 10001 -m 0750 /data
+    && install -d -o 10001 -g 10001 -m 0750 /data /secrets
 
 # A numeric user, because Kubernetes' runAsNonRoot cannot check names. Only /data is written.
 USER 10001:10001

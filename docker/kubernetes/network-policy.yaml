@@ -1,5 +1,5 @@
-# Anyone who reaches port 8001 can read and write everything, and can impersonate a node. So this policy admits only the
-# nodes, and pods of this namespace with the label rast-client. It needs a cluster network that enforces policies.
+# In addition to tokens, admits only the nodes, and pods of this namespace with the label rast-client. It needs a
+# cluster network that enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -20,4 +20,4 @@ spec:
             matchLabels:
               rast-client: "true"
       ports:
-        - port: http
+        - port: https

@@ -9,9 +9,9 @@ spec:
   selector:
     app.kubernetes.io/name: rast
   ports:
-    - name: http
+    - name: https
       port: 8001
-      targetPort: http
+      targetPort: https
 ---
 # DNS names of the nodes for each other.
 apiVersion: v1
@@ -27,6 +27,6 @@ spec:
   selector:
     app.kubernetes.io/name: rast
   ports:
-    - name: http
+    - name: https
       port: 8001
-      targetPort: http
+      targetPort: https

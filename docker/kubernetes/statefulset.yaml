@@ -1,4 +1,5 @@
-# Three nodes: rast-0, rast-1 and rast-2 are nodes 1, 2 and 3.
+# Three nodes: rast-0, rast-1 and rast-2 are nodes 1, 2 and 3. They need the secrets rast-tls and rast-tokens, which
+# docs/operations/containers.md creates.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -6,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: rast
 spec:
-  # --peers defines the cluster, so `kubectl scale` cannot change its size.
+  # `kubectl scale` does not change the members of the cluster.
   replicas: 3
   serviceName: rast-peers
   # Start all nodes at once, because none is ready before a majority runs.
@@ -68,9 +69,13 @@ spec:
             - --data=/data
             # Names that end in `svc` resolve in all namespaces, with any cluster domain.
             - >-
-              --peers=1=http://rast-0.rast-peers.$(NAMESPACE).svc:8001,2=http://rast-1.rast-peers.$(NAMESPACE).svc:8001,3=http://rast-2.rast-peers.$(NAMESPACE).svc:8001
-            # Peers are not authenticated yet, so network-policy.yaml excludes others.
-            - --insecure-peers
+              --peers=1=https://rast-0.rast-peers.$(NAMESPACE).svc:8001,2=https://rast-1.rast-peers.$(NAMESPACE).svc:8001,3=https://rast-2.rast-peers.$(NAMESPACE).svc:8001
+            - --tls-cert=/tls/tls.crt
+            - --tls-key=/tls/tls.key
+            - --peer-tls-cert=/tls/tls.crt
+            - --peer-tls-key=/tls/tls.key
+            - --peer-tls-ca=/tls/ca.crt
+            - --tokens=/tokens/tokens.json
             # Clients outside, for example with `kubectl port-forward`, cannot resolve the leader's name.
             - --redirect=no
             # A pod gets new connections for a moment after SIGTERM, until the service no longer names it.
@@ -80,14 +85,20 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            # For client commands in the pod.
+            - name: RAST_ENDPOINTS
+              value: https://localhost:8001
+            - name: RAST_CACERT
+              value: /tls/ca.crt
           ports:
-            - name: http
+            - name: https
               containerPort: 8001
           # A node responds while it loads its data. The other probes start after the first success, within ten minutes.
           startupProbe:
             httpGet:
               path: /livez
-              port: http
+              port: https
+              scheme: HTTPS
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
@@ -95,7 +106,8 @@ spec:
           livenessProbe:
             httpGet:
               path: /livez
-              port: http
+              port: https
+              scheme: HTTPS
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -103,7 +115,8 @@ spec:
           readinessProbe:
             httpGet:
               path: /readyz
-              port: http
+              port: https
+              scheme: HTTPS
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
@@ -122,6 +135,23 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            # Without subPath, Kubernetes updates these files when a secret changes, and the node reloads them.
+            - name: tls
+              mountPath: /tls
+              readOnly: true
+            - name: tokens
+              mountPath: /tokens
+              readOnly: true
+      volumes:
+        # Mode 288 is 0440: the files belong to root, and the node reads them through fsGroup.
+        - name: tls
+          secret:
+            secretName: rast-tls
+            defaultMode: 288
+        - name: tokens
+          secret:
+            secretName: rast-tokens
+            defaultMode: 288
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -65,6 +65,8 @@ struct ParsingTests {
         #expect(read("\(one)\n\n\(two)") == [one, two])
         #expect(read("\(one)\nAA==\n") == [one + "AA=="])
         #expect(read("\(one)\n\u{1}\(two)") == ["\(one)\n\u{1}\(two)"])
+        #expect(read("# the secret of the cluster\n\(one)") == [one])
+        #expect(read("-----BEGIN PRIVATE KEY-----\n\(one)")?.count == 1)
         #expect(read("short" + String(repeating: "\n", count: 20)) == nil && read("") == nil)
     }
 }

@@ -1,5 +1,6 @@
 // The shared secret: a node takes a message once, on its own connection, and unchanged.
 import Access
+import Glibc
 import Server
 import Testing
 
@@ -52,6 +53,38 @@ import Testing
         #expect(client.isClosed())
         #expect(
             try node.ask("OPTIONS /raft/hello", as: nil, field("Challenge", challenge.field)).status == 403)
+    }
+
+    @Test("a node that drains accepts new connections of peers")
+    func draining() throws {
+        let files = try SecurityFiles()
+        try files.write("peer-secret-file", String(decoding: secret, as: UTF8.self))
+        let node = try TestNode(files.flags("peer-secret-file") + ["--drain-time", "10m"])
+        kill(node.process, SIGTERM)
+        try until { try node.ask("GET /readyz", as: nil).status == 503 }
+        let (client, session) = try connect(to: node, PeerSession.challenge(secret: secret, binding: nil))
+        #expect(try client.ask("POST", "/raft/vote", body, proof(session)).has("Rast-Proof"))
+        withExtendedLifetime((node, files)) {}
+    }
+
+    @Test("a refusal never overtakes the response to a forwarded write")
+    func order() throws {
+        let cluster = try TestCluster(electionTimeout: 3_000)
+        let leader = try cluster.leader()
+        let node = cluster.nodes[leader]
+        let id = try #require(try node.ask("GET /status", as: nil).text.firstMatch(of: /[0-9a-f]{32}/)).0
+        let write = """
+            {"cluster":"\(id)","from":\((leader + 1) % 3 + 1),"boot":1,"to":\(leader + 1),"term":1}
+            PUT /kv/a HTTP/1.1\r\nHost: leader\r\nContent-Length: 1\r\n\r\n1
+            """
+        let fields = "HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-ndjson\r\nContent-Length:"
+        let client = try TestClient(node.port)
+        try client.send(
+            "POST /raft/propose \(fields) \(write.utf8.count)\r\n\r\n\(write)POST /raft/propose \(fields) 99999999\r\n\r\n"
+        )
+        #expect([nil, 200].contains(try? client.response().status))
+        try until { try node.ask("GET /kv/a", as: nil).text == "1" }
+        withExtendedLifetime(cluster) {}
     }
 
     @Test("a relay between two TLS sessions, and a reflected challenge, make no session")

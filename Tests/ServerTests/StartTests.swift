@@ -85,7 +85,7 @@ import Testing
             node: NodeID(1), listen: place, advertise: nil,
             peers: try Server.NodeConfiguration.peers("1=http://127.0.0.1:1,2=http://10.1.2.3:1"), data: "x")
         #expect(throws: UsageError.self) { try configuration.check() }
-        configuration.isInsecurePeersAllowed = true
+        configuration.security.allowsInsecurePeers = true
         try configuration.check()
         configuration.heartbeat = .milliseconds(300)
         #expect(throws: UsageError.self) { try configuration.check() }

@@ -27,7 +27,7 @@ final class TestCluster {
         while monotonicNanoseconds() < deadline {
             var leaders: Set<String> = []
             for node in nodes {
-                let text = try TestClient(node.port).ask("GET", "/status").text
+                let text = try TestClient(node.port).ask("GET", "/status", nil, bearer("root")).text
                 leaders.insert(
                     text.split(separator: "\"leader\":{\"id\":").dropFirst().first.map(String.init) ?? "")
             }

@@ -71,6 +71,7 @@ import Testing
             #expect(try node.ask("GET \(path)", as: nil).status == 200)
         }
         #expect(try node.ask("OPTIONS /kv/a", as: nil).status == 204)
+        #expect(try node.ask("GET /livez", as: nil, "Content-Length: 900000\r\n").status == 413)
         let basic = #"WWW-Authenticate: Basic realm="rast", charset="UTF-8""#
         let refused = try node.ask("GET /kv/a?unknown", as: nil)
         #expect(refused.has(#"WWW-Authenticate: Bearer realm="rast""#) && refused.has(basic))

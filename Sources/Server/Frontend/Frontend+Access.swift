@@ -102,12 +102,17 @@ extension Frontend {
 
     /// Answers `OPTIONS` on a route of peers. With a challenge, it begins the connection's session.
     mutating func respondToChallenge(_ slot: Int, _ route: Route) {
-        guard let peer = connections[slot].security, let secrets = access.credentials.secrets,
-            let field = connections[slot].field(named: "rast-challenge")
-        else {
-            // A node keeps this connection for the next election.
-            if case .success = connections[slot].security?.peerCertificate { markAsPeer(slot) }
+        let field = connections[slot].field(named: "rast-challenge")
+        if field == nil, connections[slot].security?.tls == nil {
             return respond(slot) { $0.appendOptions(route, to: &$1) }
+        }
+        // A node that drains closes the connections of clients, but still needs new ones of peers.
+        let writer = ResponseWriter(
+            responses.commonFields, ResponseOptions(connections[slot].current.parser.head))
+        guard let peer = connections[slot].security, let secrets = access.credentials.secrets, let field
+        else {
+            markAsPeer(slot)
+            return respond(slot) { writer.appendOptions(route, to: &$1) }
         }
         guard !connections[slot].isPeer, let challenge = PeerChallenge(field: field[...]),
             let accepted = PeerSession.accept(
@@ -117,7 +122,8 @@ extension Frontend {
             return refuse(slot, AccessControl.secretRequired, closing: true)
         }
         peer.session = accepted.session
-        respond(slot) { $0.append(challenge: accepted.answer.field, to: &$1) }
+        markAsPeer(slot)
+        respond(slot) { writer.append(challenge: accepted.answer.field, to: &$1) }
     }
 
     /// Checks the proof of a peer's complete request. Without a valid one, the connection ends.

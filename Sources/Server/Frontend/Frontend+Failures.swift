@@ -38,6 +38,11 @@ extension Frontend {
 
     /// Answers with a refusal. `closing`: nothing more can be read on the connection.
     mutating func refuse(_ slot: Int, _ refusal: API.Refusal, closing: Bool = false) {
+        // A peer would take the refusal for the response to an earlier request, which may be applied.
+        guard connections[slot].peerRequests.isEmpty else {
+            count(slot, status: refusal.status)
+            return stopReading(slot)
+        }
         var isUnreadable = true
         if !closing, let head = connections[slot].head {
             isUnreadable = connections[slot].remainder(head) == .unreadable
@@ -78,16 +83,8 @@ extension Frontend {
     /// The response is written, perhaps before the request was complete.
     private mutating func endProblem(_ slot: Int, from start: Int, isUnreadable: Bool) {
         count(slot, from: start)
+        if isUnreadable { return stopReading(slot) }
         flushLater(slot)
-        if isUnreadable {
-            endLong(slot)
-            connections[slot].current.clear()
-            connections[slot].inbound.discard(to: &pool)
-            updateMemory(slot)
-            connections[slot].closesWhenSent = true
-            connections[slot].state = .head
-            return
-        }
         guard let head = connections[slot].head,
             case .missing(let bytes) = connections[slot].remainder(head)
         else {
@@ -97,6 +94,17 @@ extension Frontend {
         finishRequest(slot)
         connections[slot].state = .discarding(bytes: bytes)
         setDeadline(slot, after: configuration.headTime)
+    }
+
+    /// Drops the request under way, and ends the connection after the responses that are written.
+    private mutating func stopReading(_ slot: Int) {
+        flushLater(slot)
+        endLong(slot)
+        connections[slot].current.clear()
+        connections[slot].inbound.discard(to: &pool)
+        updateMemory(slot)
+        connections[slot].closesWhenSent = true
+        connections[slot].state = .head
     }
 
     // Counting --------------------------------------------------------------------------------------------

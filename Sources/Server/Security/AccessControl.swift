@@ -29,6 +29,9 @@ struct AccessControl {
         caller.token = nil
         caller.permission = nil
         let audience = Audience(of: route, head.method, areMetricsOpen: settings.areMetricsOpen)
+        if head.method == .options || audience == .probes || audience == .visitors && route != nil {
+            try Self.limitBody(head)
+        }
         if audience == .peers { return try admit(peer: caller, head, in: bytes) }
         if caller.tls == nil, settings.requiresTLS { throw .tlsRequired }
         if audience == .probes { return }
@@ -43,6 +46,15 @@ struct AccessControl {
         }
         try renewToken(of: caller, hash: Crypto.sha256(secret))
         if isExpired(caller.token) { throw .expiredToken }
+    }
+
+    /// Callers without a proof must not take the memory that peers need.
+    private static func limitBody(_ head: borrowing RequestHead) throws(Refusal) {
+        let bytesMax = 1 << 10
+        switch head.framing {
+        case .none, .length(...bytesMax): return
+        case .length, .chunked: throw .tooLarge(bytesMax: bytesMax)
+        }
     }
 
     /// Looks a token up in the current file. An expired one is noted too, for the audit log.

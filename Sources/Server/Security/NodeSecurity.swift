@@ -11,6 +11,10 @@ struct NodeSecurity: Sendable {
         let settings = configuration.security
         credentials = try CredentialWatcher(configuration, log)
         audit = try settings.auditFile.map { try AuditLog(path: $0, log) }
+        if settings.allowsPlainHTTP, settings.clientTLS.authority != nil {
+            log.warning(
+                "--allow-plain-http admits clients without a certificate: remove it when all use HTTPS")
+        }
         if settings.allowsInsecurePeers, settings.authenticatesPeers || settings.authenticatesClients {
             log.warning(
                 """

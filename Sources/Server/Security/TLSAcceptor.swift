@@ -51,6 +51,10 @@ private final class HandshakeLoop: @unchecked Sendable {
     private struct Handshake {
         let connection: AcceptedConnection
         let acceptedAt: UInt64
+
+        /// From then on it yields its place if all are taken. So stalled connections keep nobody out, and a
+        /// burst of real ones waits in the kernel's queue. A real client sends its first bytes at once.
+        var yieldsAt: UInt64 { acceptedAt + (connection.security.tls == nil ? 50_000_000 : 500_000_000) }
     }
 
     private var listener: Listener
@@ -66,9 +70,6 @@ private final class HandshakeLoop: @unchecked Sendable {
     /// Few, so that handshakes which have begun are completed first.
     private static let acceptsMax = 16
     private static let sweepTime: UInt64 = 50_000_000
-    /// When all places are taken, a handshake of this age yields its place. So silent connections keep nobody
-    /// out, and a burst of real ones waits in the kernel's queue.
-    private static let graceTime: UInt64 = 500_000_000
     /// The type of a TLS record with a handshake (RFC 8446 §5.1). No HTTP request begins with it.
     private static let handshakeRecord: UInt8 = 22
 
@@ -131,8 +132,8 @@ private final class HandshakeLoop: @unchecked Sendable {
     private var slots: [Int] { (0..<handshakes.limit).filter { handshakes.isTaken($0) } }
 
     private func removeOldest() -> Bool {
-        guard let oldest = slots.min(by: { handshakes[$0].acceptedAt < handshakes[$1].acceptedAt }),
-            handshakes[oldest].acceptedAt + Self.graceTime <= monotonicNanoseconds()
+        guard let oldest = slots.min(by: { handshakes[$0].yieldsAt < handshakes[$1].yieldsAt }),
+            handshakes[oldest].yieldsAt <= monotonicNanoseconds()
         else { return false }
         log.warning("\(configuration.handshakesMax) TLS handshakes are unfinished: the oldest are closed")
         return handshakes.remove(handshakes.token(at: oldest)) != nil

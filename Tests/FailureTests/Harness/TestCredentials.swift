@@ -37,7 +37,9 @@ struct TestCredentials: Sendable {
     func path(_ name: String) -> String { "\(folder)/\(name)" }
 
     func issue(_ name: String, hosts: [String], days: Int = 365) throws {
-        let arguments = ["cert", "create-node", folder, "--name", name, "--days", "\(days)", "--force"]
+        let arguments = [
+            "cert", "create-node", folder, "--name", name, "--days", "\(days)", "--force", "--new-key",
+        ]
         let run = try ProgramRun(TestCluster.program, arguments + Set(hosts).flatMap { ["--host", $0] })
         try #require(run.end == 0, "\(run)")
     }

@@ -34,6 +34,10 @@ def status(node):
     return json.loads(ask(f"{urls[node]}/status")[2])
 
 
+def present_leader():
+    return wait_until("a leader", lambda: status(1)["cluster"].get("leader"))["id"]
+
+
 def kill(node):
     """Kills a node. Its process id is in the lock file of the data directory."""
     os.kill(int(pathlib.Path(data.name, str(node), "lock").read_text().split()[0]), signal.SIGKILL)
@@ -164,8 +168,9 @@ def unreachable(visitor, page, phone, leader, follower):
 
 def run(visitor):
     wait_until("three nodes with a leader", lambda: all(ask(f"{url}/readyz")[0] == 200 for url in urls.values()))
-    first = status(1)["cluster"]["leader"]["id"]
-    page_keys.run(visitor, first)
+    page_keys.run(visitor, present_leader())
+    # On a busy machine, the large writes above can cause an election.
+    first = present_leader()
     answers(visitor, first)
     others = [node for node in urls if node != first]
     pages = members(visitor, first, others[0])

@@ -28,7 +28,7 @@ public struct NodeStatus: Sendable {
             peerURL = member["peerUrl"]?.string ?? url
             isRising = member["rising"]?.boolean ?? false
             replaces = member["replaces"]?.number
-            hasStarted = member["started"]?.boolean ?? true
+            hasStarted = member["started"]?.boolean != false || member["healthy"]?.boolean == true
             isVoter = member["role"]?.string != "learner"
             isHealthy = member["healthy"]?.boolean
             isFull = member["full"]?.boolean
@@ -206,7 +206,8 @@ public struct ClusterView: Sendable {
                     : response.isSuccess ? "its answer is no status of rast" : response.errorText
                 // A TLS port answers plain HTTP with 400.
                 if response.isDenied || response.status == 400 {
-                    denial = ClientDenial(text: "\(endpoint): \(response.errorText)", exitStatus: 1)
+                    denial = ClientDenial(
+                        text: "\(endpoint): \(response.errorText)", exitStatus: response.isDenied ? 1 : 3)
                 }
             case .failure(let failure):
                 (status, document, errorText) = (nil, nil, failure.reason)

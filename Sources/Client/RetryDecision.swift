@@ -26,6 +26,9 @@ enum RetryDecision {
                 return
             }
             self = .redirect(endpoint, target: target)
+        case 400 where response.problem?.code == "tls_required":
+            // While nodes change to TLS one by one, the endpoints may list them with both schemes.
+            self = .retry(.rejected, afterSeconds: 0)
         case 429, 503:
             // Without a code of rast, a proxy responded. It may have forwarded the request before.
             let code = response.problem?.code

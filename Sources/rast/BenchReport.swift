@@ -51,10 +51,10 @@ struct BenchReport {
         let what =
             plan.reads <= 0
             ? "writes" : plan.reads >= 1 ? "\(kind) reads" : "writes and \(share) % \(kind) reads"
-        let pace = plan.rate.map { "\(grouped(UInt64($0))) a second" } ?? "as fast as they are answered"
+        let rate = plan.rate.map { "\(grouped(UInt64($0))) a second" } ?? "as fast as they are answered"
         let depth = plan.pipeline > 1 ? " with \(plan.pipeline) requests under way" : ""
         let first =
-            "\(decimal(seconds, digits: 1)) s of \(what), \(pace), "
+            "\(decimal(seconds, digits: 1)) s of \(what), \(rate), "
             + "over \(plan.connections) connections\(depth)"
         let second =
             "\(grouped(UInt64(plan.keys))) keys (\(plan.distribution.rawValue)) with \(plan.valueBytes) "

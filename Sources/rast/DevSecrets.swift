@@ -30,12 +30,12 @@ struct DevSecrets {
         headerFile = folder.file("admin.header")
         let hashes = folder.file("tokens.json")
         if !CertificateFolder.exists(hashes) || !CertificateFolder.exists(tokenFile) {
-            let secret = "rast_" + randomDigits(bytes: 32)
-            let token = AccessToken(
-                name: "admin", hash: Crypto.sha256(Array(secret.utf8)),
-                grants: [Grant(prefix: [], mayRead: true, mayWrite: true)], isAdmin: true, expires: nil)
-            try AtomicFile.replace(
-                hashes, with: String(decoding: TokenFile.text(of: [token]), as: UTF8.self), mode: 0o600)
+            let editor = TokenFileEditor(path: hashes)
+            // The secret of an earlier admin token is lost.
+            if CertificateFolder.exists(hashes), try editor.read().contains(where: { $0.name == "admin" }) {
+                try editor.remove(name: "admin")
+            }
+            let secret = try editor.create(name: "admin", grants: [], isAdmin: true, expires: nil)
             try AtomicFile.replace(tokenFile, with: secret + "\n", mode: 0o600)
         }
         let (certificate, key) = (folder.certificate("node"), folder.key("node"))

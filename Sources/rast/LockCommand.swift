@@ -96,7 +96,9 @@ struct LockError: Error {
     var status: Int32 = 3
 
     static func refused(_ response: ClientResponse) -> LockError {
-        LockError(reason: "\(response.endpoint): \(response.errorText)", status: response.isDenied ? 1 : 3)
+        LockError(
+            reason: "\(response.endpoint): \(response.errorText)",
+            status: response.isDenied ? 1 : 3)
     }
 
     static let leaseEnded = LockError(reason: "the lease has ended: the lock is lost.")

@@ -38,6 +38,9 @@ struct MembersListCommand: ParsableCommand {
         var client = try MembersClient(options)
         let response = try client.send(.get)
         try client.report(nil, response)
+        if response.members.allSatisfy({ $0.isHealthy == nil }) {
+            printError("\(response.endpoint) has no report of a leader, so the list may be out of date.")
+        }
     }
 }
 

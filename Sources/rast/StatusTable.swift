@@ -81,10 +81,29 @@ struct StatusTable {
         return clean("Cluster \(id)" + (view.format.map { ", \($0)" } ?? ""))
     }
 
-    private var warnings: [String] {
-        view.warnings.flatMap { warning in
-            ["Warning: \(clean(warning.message))"] + (warning.command.map { ["  \(clean($0))"] } ?? [])
+    /// Only the operator knows which cluster has the right data, so the text describes each.
+    private var mixedClusters: [String] {
+        let statuses = view.rows.compactMap(\.status)
+        let ids = Set(statuses.compactMap(\.clusterID)).sorted()
+        guard ids.count > 1 || statuses.contains(where: { $0.condition == "other_cluster" }) else {
+            return []
         }
+        let groups = ids.map { id in
+            let nodes = statuses.filter { $0.clusterID == id }
+            return "  \(clean(id)): \(nodes.map { "node \($0.id)" }.joined(separator: ", ")), "
+                + "revision \(nodes.map(\.revision).max() ?? 0)"
+        }
+        let advice =
+            "Warning: The nodes hold data of different clusters. Keep the one with the right data. "
+            + "Stop the other nodes, move their data directories away, and start them again."
+        return [advice] + groups
+    }
+
+    private var warnings: [String] {
+        mixedClusters
+            + view.warnings.flatMap { warning in
+                ["Warning: \(clean(warning.message))"] + (warning.command.map { ["  \(clean($0))"] } ?? [])
+            }
     }
 
     /// Why a member, or an endpoint that no member names, has not responded to this client.

@@ -105,6 +105,13 @@ final class CredentialsTests {
         #expect(try errorSending(read, in: client(wrong, server(ok))) == nil)
     }
 
+    @Test("a node that has changed to TLS is reached by the next endpoint")
+    func bothSchemes() throws {
+        let refusal = ScriptedServer.problem("400 Bad Request", "tls_required")
+        var client = try client(server(refusal, host: nil), server(ok))
+        #expect(try client.send(write("x")).isSuccess)
+    }
+
     @Test("a denial is final, and says nothing about an earlier attempt")
     func denial() throws {
         let denied = ScriptedServer.problem("401 Unauthorized", "unauthorized")

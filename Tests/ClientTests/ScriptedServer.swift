@@ -160,7 +160,8 @@ final class ScriptedServer: Sendable {
     }
 
     private func receive(from connection: SocketStream, into request: inout [UInt8]) -> Bool {
-        var buffer = [UInt8](repeating: 0, count: 65_536)
+        // A session reads until its buffer is full or the socket is empty, which would block here.
+        var buffer = [UInt8](repeating: 0, count: tls == nil ? 65_536 : 1)
         guard case .bytes(let count) = buffer.withUnsafeMutableBytes(connection.read) else { return false }
         request += buffer[..<count]
         return true

@@ -15,7 +15,7 @@ extension Failures {
         private func run(
             _ command: String, _ status: Int32, _ words: String, _ responses: (Int, String)...
         ) throws -> [String] {
-            let server = try CannedServer(responses + (responses.isEmpty ? [(0, "")] : []))
+            let server = try CannedServer(responses)
             defer { server.end() }
             try ShellSession().run(
                 "COLUMNS=40 rast \(command) --endpoints \(server.url) --timeout 30s", status, words)
@@ -57,9 +57,10 @@ extension Failures {
                 ("add 4", "--url"), ("add n4:1", "--url expects"), ("promote 0", "ID expects"),
                 ("replace 1 --url http://n4 --wait x", "--wait expects"),
             ] {
-                #expect(try run("members \(command)", 2, words).isEmpty)
+                #expect(try run("members \(command)", 2, words, (200, "{}")).isEmpty)
             }
             try run("members demote 1", 1, "upgrade all nodes", (404, #"{"code":"not_found"}"#))
+            try run("members", 0, "may be out of date", (200, members()))
             try run("members", 1, "did not answer with members", (200, "<html>"))
         }
 
@@ -77,6 +78,8 @@ extension Failures {
                   rast members remove 3
                 """
             try run("status", 0, text, (200, status))
+            let foreign = status.replacing(#""role""#, with: #""condition":"other_cluster","role""#)
+            try run("status", 0, "again.\n  c: node 1, revision 0", (200, foreign))
         }
     }
 }

@@ -150,7 +150,9 @@ struct MembersReplaceCommand: ParsableCommand {
         if response.status == 202, let id = response.members.first(where: { $0.replaces == old })?.id {
             var text = "Member \(id) replaces member \(old) once it has caught up."
             if response.members.contains(where: { $0.id == id && !$0.hasStarted }) {
-                text += "\n" + new.startAdvice(id: id, joining: response.members.filter { $0.id != old })
+                // The old member is the last choice, because the command should also work after the swap.
+                let contacts = response.members.sorted { $0.id != old && $1.id == old }
+                text += "\n" + new.startAdvice(id: id, joining: contacts)
             }
             if limit == 0 { return try client.report(text, response) }
             writeText(text + "\nWaiting for it. Ctrl-C does not cancel the replacement.\n", to: STDERR_FILENO)

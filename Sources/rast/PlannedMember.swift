@@ -13,7 +13,7 @@ struct NewMemberOptions: ParsableArguments {
     var newID: String?
 
     /// `words`: an id and a URL that were given without their options.
-    func checked(with words: [String] = []) throws -> NewMember {
+    func checked(with words: [String] = []) throws -> PlannedMember {
         let ids = words.filter { $0.allSatisfy(\.isNumber) } + [newID].compactMap { $0 }
         let urls = words.filter { !$0.allSatisfy(\.isNumber) } + [url].compactMap { $0 }
         guard urls.count == 1, ids.count <= 1 else {
@@ -27,13 +27,13 @@ struct NewMemberOptions: ParsableArguments {
                 throw UsageError("\(option) expects \(error).")
             }
         }
-        return NewMember(
+        return PlannedMember(
             id: try ids.first.map(memberID), endpoint: try endpoint(urls[0], "--url"),
             peer: try peerUrl.map { try endpoint($0, "--peer-url") })
     }
 }
 
-struct NewMember {
+struct PlannedMember {
     var id: UInt64?
     let endpoint: Endpoint
     let peer: Endpoint?

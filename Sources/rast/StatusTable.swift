@@ -94,7 +94,8 @@ struct StatusTable {
                 + "revision \(nodes.map(\.revision).max() ?? 0)"
         }
         let advice =
-            "Warning: The nodes hold data of different clusters. Keep the one with the right data. "
+            "Warning: The nodes hold data of different clusters. Check the endpoints and --peers first. "
+            + "If all nodes should form one cluster, keep those with the right data. "
             + "Stop the other nodes, move their data directories away, and start them again."
         return [advice] + groups
     }

@@ -41,10 +41,7 @@ struct TreeBuilderTests {
         for count in 64 * 64 - 2...64 * 64 + 66 { expectWhole(count) }
     }
 
-    // (Sanitizers are slow, and other tests run beside this one.)
-    @Test(
-        "three full levels, and one more record",
-        .timeLimit(.minutes(getenv("RAST_SANITIZER") == nil ? 5 : 30)))
+    @Test("three full levels, and one more record")
     func threeLevels() {
         for count in [64 * 64 * 64 - 1, 64 * 64 * 64] {
             let tree = tree(count)

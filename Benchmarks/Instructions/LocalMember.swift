@@ -138,9 +138,11 @@ struct LocalMember {
         case .storeVote(let hardState): journal.store(hardState, into: &operations)
         case .storeIdentity(let cluster): journal.store(identity: cluster, into: &operations)
         case .clearCorruption: journal.clearCorruption(into: &operations)
+        case .storeFormat(let format): journal.store(format: format, into: &operations)
         case .learnURL, .report: break
         case .failed, .refuse, .load, .takeSnapshot, .snapshotted, .compact, .loadChunk, .receiveChunk,
-            .openSnapshot, .installSnapshot, .release, .rejoined, .storeDataLoss, .setDataAside:
+            .openSnapshot, .installSnapshot, .release, .rejoined, .storeDataLoss, .setDataAside,
+            .changedMembers:
             throw UnexpectedResult.effect("\(effect)")
         }
     }

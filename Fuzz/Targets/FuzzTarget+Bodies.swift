@@ -10,7 +10,7 @@ extension FuzzTarget {
         var index: UInt64 = 0
         for line in bytes.split(separator: 0x0A) {
             let body = Array(line)
-            if let member = try? NewMember(body.span, isReplacement: false) {
+            if let member = try? MemberBody(body.span, isReplacement: false) {
                 try expect((1..<1 << 53).contains(member.id ?? 0), "a member without a valid id")
             }
             if let request = try? LeaseRequest(reading: body.span) {

@@ -277,7 +277,7 @@ private struct FuzzedMember {
                 sentRequests.append((peerRequest.to, peerRequest.route))
                 if sentRequests.count > 16 { sentRequests.removeFirst() }
             case .replied, .readable, .failed, .answer, .refuse, .learnURL, .load, .report, .snapshotted,
-                .compact, .release, .rejoined, .storeDataLoss, .setDataAside:
+                .compact, .release, .rejoined, .storeDataLoss, .setDataAside, .storeFormat, .changedMembers:
                 continue
             }
         }

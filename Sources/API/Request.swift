@@ -88,7 +88,8 @@ public struct Request: Sendable {
     public internal(set) var consistency = ReadConsistency.linearizable
     /// Whether a change of the members may put the quorum at risk.
     public internal(set) var isForced = false
-    /// A lease's or a member's id, or milliseconds if the highest bit is set. It is one word, because requests are copied.
+    /// A lease's or a member's id, or milliseconds if the highest bit is set. It is one word, because
+    /// requests are copied.
     var expiryBits: UInt64 = 0
     static let ttlBit: UInt64 = 1 << 63
     /// The offset and the length of the idempotency key. The length is 0 if there is none.

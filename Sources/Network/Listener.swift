@@ -153,6 +153,13 @@ public struct Listener: ~Copyable, Sendable {
         return .none
     }
 
+    /// Refuses further connections, also at all duplicates. Those that were not accepted yet are reset.
+    public func stopListening() {
+        for raw in sockets.isEmpty ? [descriptor.raw] : sockets.map({ $0.descriptor.raw }) {
+            _ = shutdown(raw, Int32(SHUT_RD))
+        }
+    }
+
     private mutating func accept(from socket: Int32) -> AcceptResult {
         let accepted = linux_accept(socket)
         if accepted >= 0 {

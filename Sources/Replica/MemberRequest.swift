@@ -104,7 +104,8 @@ struct MemberPlanner {
             throw .urlTaken(urls.peer, by: existing)
         }
         if let existing, members.isVoter(existing) {
-            // The newest member has joined as an additional voter before this request. Any other URL is a mistake.
+            // The newest member has joined as an additional voter before this request.
+            // Any other URL is a mistake.
             guard existing == members.all.last, members.voters.count % 2 == 0 else {
                 throw .urlTaken(urls.peer, by: existing)
             }

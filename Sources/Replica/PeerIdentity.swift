@@ -61,6 +61,12 @@ extension Replica {
 
     private var currentClusterIdentity: ClusterIdentity {
         guard let mine = bootstrap.cluster else { return .consistent }
+        // No configuration is committed without a sole voter. If a peer has a later one, this disk is older.
+        if raft.membership.voters == [settings.node], !bootstrap.hasLostData,
+            knownConfiguration.index > raft.configuration.index
+        {
+            return .checking(knownConfiguration.membership.voters.filter { $0 != settings.node })
+        }
         let peers = namedPeers
         let named = peers.count
         var (foreign, silent, own): ([NodeID], [NodeID], Int) = ([], [], 1)

@@ -4,14 +4,14 @@ internal import Wire
 
 /// A member that prevents the activation of a format.
 public struct FormatHolder: Hashable, Sendable, CustomStringConvertible {
-    public enum Cause: String, Hashable, Sendable {
+    public enum Obstacle: String, Hashable, Sendable {
         case oldVersion = "old_version"
         case holdFormat = "hold_format"
         case unreachable
     }
 
     public let id: NodeID
-    public let cause: Cause
+    public let cause: Obstacle
 
     public var description: String {
         switch cause {

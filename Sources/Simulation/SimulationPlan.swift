@@ -12,12 +12,12 @@ public struct SimulationPlan: Hashable, Sendable {
     /// Whether the members are changed whatever the seed. Otherwise they are in every eighth run.
     public var changesMembers = false
     /// A deliberate bug in the simulator, to test its checks.
-    public var sabotage: Sabotage?
+    public var bug: InjectedBug?
 
-    public init(seed: UInt64, nodes: Int, sabotage: Sabotage? = nil) {
+    public init(seed: UInt64, nodes: Int, bug: InjectedBug? = nil) {
         self.seed = seed
         self.nodes = nodes
-        self.sabotage = sabotage
+        self.bug = bug
     }
 
     /// The plan of a seed in a series: mostly three or five nodes, sometimes four or one.
@@ -45,7 +45,7 @@ public struct SimulationPlan: Hashable, Sendable {
             words += Fault.injected.filter { faults.contains($0) }.map { "--fault \($0)" }
             if faults == .none { words.append("--fault none") }
         }
-        if let sabotage { words.append("--sabotage \(sabotage.rawValue)") }
+        if let bug { words.append("--sabotage \(bug.rawValue)") }
         return words.joined(separator: " ")
     }
 }

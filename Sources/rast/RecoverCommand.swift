@@ -46,7 +46,7 @@ struct RecoverCommand: ParsableCommand {
         try writeLine(
             """
 
-            Node \(survivor.node) is now the only member of the new cluster \(cluster), at revision \(revision).
+            Node \(survivor.node) is the only member of the new cluster \(cluster), at revision \(revision).
             A copy of the old data is in \(survivor.copyPath).
             Start it without --peers, and then new members with empty directories:
               rast serve --id \(survivor.node) --data \(shellWord(data)) --listen HOST:PORT

@@ -49,8 +49,9 @@ struct SimulateCommand: ParsableCommand {
     @Flag(help: "Stop at the first failure.")
     var untilFailure = false
 
-    @Option(help: "Inject a bug, to test that the checks find it: \(Self.sabotages).")
-    var sabotage: String?
+    @Option(
+        name: .customLong("sabotage"), help: "Inject a bug, to test that the checks find it: \(Self.bugs).")
+    var bug: String?
 
     @Flag(help: "Print every event.")
     var trace = false
@@ -58,15 +59,15 @@ struct SimulateCommand: ParsableCommand {
     @Flag(help: "Print the hash of each trace. It is equal in every process.")
     var traceHash = false
 
-    private static let sabotages = Sabotage.allCases.map(\.rawValue).joined(separator: ", ")
+    private static let bugs = InjectedBug.allCases.map(\.rawValue).joined(separator: ", ")
     private static let faults = Fault.injected.map { "\($0)" }.joined(separator: ", ")
 
     func validate() throws {
         if let nodes, !(1...9).contains(nodes) {
             throw ValidationError("--nodes expects 1 to 9, not \(nodes)")
         }
-        if let sabotage, Sabotage(rawValue: sabotage) == nil {
-            throw ValidationError("--sabotage expects one of \(Self.sabotages), not \(sabotage)")
+        if let bug, InjectedBug(rawValue: bug) == nil {
+            throw ValidationError("--sabotage expects one of \(Self.bugs), not \(bug)")
         }
         for name in fault where name != "none" && Fault(named: name) == nil {
             throw ValidationError("--fault expects 'none' or one of \(Self.faults), not \(name)")
@@ -104,7 +105,7 @@ struct SimulateCommand: ParsableCommand {
         var plan = members ? SimulationPlan.changingMembers(seed: seed) : .mixed(seed: seed)
         if let nodes { plan.nodes = nodes }
         plan.milliseconds = UInt64((minutes * 60_000).rounded())
-        plan.sabotage = sabotage.flatMap { Sabotage(rawValue: $0) }
+        plan.bug = bug.flatMap { InjectedBug(rawValue: $0) }
         if !fault.isEmpty {
             plan.faults = .none
             for name in fault { if let fault = Fault(named: name) { plan.faults.insert(fault) } }

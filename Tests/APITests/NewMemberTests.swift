@@ -7,10 +7,10 @@ struct NewMemberTests {
     @Test("a new member is read in any order, and a replacement needs only its URL")
     func valid() throws {
         let body = Array(#" {"role":"voter", "peerUrl":"p", "url":"http:\/\/a", "id":4} "#.utf8)
-        let member = try NewMember(body.span, isReplacement: false)
+        let member = try MemberBody(body.span, isReplacement: false)
         #expect(member.id == 4 && member.url == "http://a" && member.peerURL == "p" && member.isVoter)
-        #expect(throws: Refusal.self) { try NewMember(body.span, isReplacement: true) }
-        let replacement = try NewMember(Array(#"{"url":"u"}"#.utf8).span, isReplacement: true)
+        #expect(throws: Refusal.self) { try MemberBody(body.span, isReplacement: true) }
+        let replacement = try MemberBody(Array(#"{"url":"u"}"#.utf8).span, isReplacement: true)
         #expect(replacement.id == nil && replacement.peerURL == nil)
     }
 
@@ -23,7 +23,7 @@ struct NewMemberTests {
         ])
     func invalid(body: String) {
         let refusal = #expect(throws: Refusal.self) {
-            try NewMember(Array(body.utf8).span, isReplacement: false)
+            try MemberBody(Array(body.utf8).span, isReplacement: false)
         }
         #expect(refusal?.code == .badJSON)
     }

@@ -23,7 +23,7 @@ struct AdmissionTests {
         let net = try net(3)
         for member in net.members {
             #expect(member.replica.raft.configuration.index > .zero)
-            #expect(member.replica.raft.membership == Membership(voters: [NodeID(1), NodeID(2), NodeID(3)]))
+            #expect(member.replica.raft.membership.voters == [NodeID(1), NodeID(2), NodeID(3)])
         }
     }
 

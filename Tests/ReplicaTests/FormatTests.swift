@@ -1,4 +1,4 @@
-// A format is activated when all members allow it, and is never given to a node that cannot read it (rule 29).
+// A format is activated when all members allow it, and never reaches a node that cannot read it (rule 29).
 import Consensus
 import Replica
 import Testing
@@ -17,8 +17,8 @@ struct FormatTests {
 
     @Test(
         "one member holds the format back, and is named",
-        arguments: [FormatHolder.Cause.holdFormat, .oldVersion])
-    func heldBack(cause: FormatHolder.Cause) throws {
+        arguments: [FormatHolder.Obstacle.holdFormat, .oldVersion])
+    func heldBack(cause: FormatHolder.Obstacle) throws {
         var network = try TestNetwork.led(3) {
             guard $0.node == NodeID(3) else { return }
             if cause == .holdFormat { $0.heldFormat = .first } else { $0.newestFormat = .first }

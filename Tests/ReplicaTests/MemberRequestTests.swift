@@ -138,6 +138,18 @@ struct MemberRequestTests {
         #expect(network.leader ?? 0 > 0 && network.membership.all == [two, three])
     }
 
+    @Test("a founder with a disk from before the others joined takes no writes once they have reached it")
+    func olderFounder() throws {
+        var network = try TestNetwork.led(1)
+        var older = network.members[0]
+        _ = network.change(.add(two, urls(2), isVoter: true))
+        try network.join(2)
+        older.effects = []
+        network.members[0] = older
+        network.advance(2_000)
+        #expect(network.members[0].replica.clusterIdentity == .checking([two]))
+    }
+
     @Test("impossible requests change nothing")
     func refusals() throws {
         var network = try TestNetwork.led(1)

@@ -36,7 +36,7 @@ extension NodeConfiguration {
             try security.check(peer: "The member", at: url)
             guard peerURL.isLoopback, !url.isLoopback else { continue }
             throw UsageError(
-                "The members could not reach this node at \(peerURL): give its address with --listen or --advertise."
+                "Other machines cannot reach \(peerURL): give an address with --listen or --advertise."
             )
         }
     }

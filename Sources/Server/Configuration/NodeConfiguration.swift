@@ -102,8 +102,8 @@ public struct NodeConfiguration: Sendable {
         if security.peerListen != nil {
             // `--peers` names the address for peers then.
             url = BaseURL(
-                listen == listen.locallyReachable ? listen : HostPort(host: url.place.host, port: listen.port)
-            )
+                listen == listen.locallyReachable
+                    ? listen : HostPort(host: url.place.host, port: listen.port), isSecure: url.isSecure)
         }
         self.advertise = advertise ?? security.clientURL(from: url)
         if !peers.isEmpty && own == nil {

@@ -16,7 +16,7 @@ extension MemberRequest {
         } else if request.route == .member {
             self = .remove(id)
         } else {
-            let new = try NewMember(body, isReplacement: request.route == .replace)
+            let new = try MemberBody(body, isReplacement: request.route == .replace)
             let urls: MemberURLs
             do throws(UsageError) {
                 urls = MemberURLs(

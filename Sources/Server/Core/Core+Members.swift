@@ -98,8 +98,9 @@ extension Core {
             }
         }
         if !differences.allSatisfy(health.differences.contains) {
+            let text = differences.joined(separator: "; ")
             log.notice(
-                "--peers differs from the members in the log, and the log wins: \(differences.joined(separator: "; "))"
+                "--peers differs from the members in the log, and the log wins: \(text)"
             )
         }
         health.differences = differences

@@ -36,7 +36,7 @@ extension Core {
         let sender = Self.sender(of: body)
         let hosts = peers.members.indices.filter { sender == nil || peers.members[$0].id == sender }
             .map { peers.locations[$0].place.host }
-        // A message without a sender is malformed. Only members are told so.
+        // A message without a sender is malformed. Only members learn that.
         if hosts.contains(where: certificate.matches(host:)) { return nil }
         let claimed = sender.map { "node \($0)" } ?? "a member"
         let refusal = API.Refusal.forbidden(

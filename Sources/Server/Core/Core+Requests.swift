@@ -107,7 +107,7 @@ extension Core {
     private func explain(_ failure: RequestFailure) -> CoreFailure {
         switch failure {
         case .notLeader(let leader):
-            return .notLeader(leader, url: peers.url(of: leader), noLeader(.notLeading))
+            return .notLeader(leader, url: peers.redirectURL(of: leader), noLeader(.notLeading))
         case .noLeader(.closing): return .refused(.shuttingDown)
         case .noLeader(let unavailability):
             // A restarted member waits for an election. (The cluster's id does not tell it from a first

@@ -73,9 +73,9 @@ extension OperatorEvent {
             caught up
             """
         case .admits(let node, isMember: true):
-            "node \(node) is new or has lost its data: it becomes a learner, and gets its role once it has caught up"
+            "node \(node) is new or has lost its data: it becomes a learner, and copies all data"
         case .admitted:
-            "this node follows as a learner: it votes again once it has caught up and was promoted"
+            "this node follows as a learner: it votes only once it has caught up and was promoted"
         case .rejoined: "this node has all entries up to the one that readmitted it"
         case .divergedState, .stateRepaired, .divergedPeer, .noStateMajority: stateMessage
         case .members(let event): event.message

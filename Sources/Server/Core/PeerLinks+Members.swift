@@ -23,10 +23,8 @@ extension PeerLinks {
             retarget(place, to: Self.vacant, at: peerURL(at: place))
         }
         for contact in contacts.all {
-            guard let place = locate(contact) else { continue }
-            if let text = contact.clientURL, let url = try? BaseURL(text, for: "url") {
-                members[place].url = url
-            }
+            guard locate(contact) != nil, let url = contact.clientURL else { continue }
+            learnURL(of: contact.id, Array(url.utf8))
         }
     }
 
@@ -53,8 +51,7 @@ extension PeerLinks {
             return members.count - 1
         }
         retarget(place, to: contact.id, at: url)
-        members[place].url = url
-        members[place].roundTrips = Histogram()
+        members[place] = PeerAddress(id: contact.id, url: url, generation: members[place].generation)
         return place
     }
 

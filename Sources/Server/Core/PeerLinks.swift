@@ -13,6 +13,8 @@ struct PeerLinks: ~Copyable {
         var id: NodeID
         /// Where clients reach it: as `--peers` says, until it says so itself.
         var url: BaseURL
+        /// Whether `url` is from the member or the log.
+        var isURLConfirmed = false
         /// Rises with each new address at this place, so that a late lookup is ignored.
         var generation: UInt32 = 0
         var roundTrips = Histogram()
@@ -67,11 +69,17 @@ struct PeerLinks: ~Copyable {
 
     func url(of node: NodeID) -> BaseURL? { members.first { $0.id == node }?.url }
 
+    /// The URL for a redirect. With `--peer-listen`, an entry in `--peers` names a port that refuses clients.
+    func redirectURL(of node: NodeID) -> BaseURL? {
+        members.first { $0.id == node && ($0.isURLConfirmed || handshakes.settings.peerListen == nil) }?.url
+    }
+
     mutating func learnURL(of node: NodeID, _ url: [UInt8]) {
         guard let place = members.firstIndex(where: { $0.id == node }),
             let learned = try? BaseURL(String(decoding: url, as: UTF8.self), for: "url")
         else { return }
         members[place].url = learned
+        members[place].isURLConfirmed = true
     }
 
     func link(to peer: NodeID, _ purpose: PeerLink.Purpose) -> Int? {

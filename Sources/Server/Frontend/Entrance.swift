@@ -6,6 +6,9 @@ struct Entrance: ~Copyable {
     var listener: Listener
     /// If there is one, it alone accepts from the listener.
     let acceptor: TLSAcceptor?
+    /// When the last connection was accepted, and whether new ones are refused.
+    var acceptedAt: UInt64 = 0
+    var isClosed = false
 
     init(
         _ listener: consuming Listener, _ configuration: NodeConfiguration, _ credentials: CredentialWatcher,

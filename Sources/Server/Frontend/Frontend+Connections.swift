@@ -47,6 +47,7 @@ extension Frontend {
     private mutating func add(
         _ socket: consuming Descriptor, _ security: ConnectionSecurity?, polledBy poller: borrowing Poller
     ) {
+        entrance.acceptedAt = now
         let count = connections.count - forwardedCount
         let isReserved = count >= configuration.connectionsMax
         if count >= configuration.connectionsMax + ReservedConnections.countMax, !closeSilentReserved() {

@@ -41,9 +41,11 @@ extension Frontend {
             guard noLeader.reason == .election || noLeader.reason == .notLeading, noLeader.hasQuorum else {
                 return false
             }
-        case .notLeader:
+        case .notLeader(_, let url, _):
             // The leader is known by now. A client that may not be redirected is forwarded to it.
-            if connections[slot].origin != nil || connections[slot].current.request.mayRedirect {
+            // Another one waits until the URL is known too.
+            if connections[slot].origin != nil || connections[slot].current.request.mayRedirect && url != nil
+            {
                 return false
             }
         case .timedOut, .storeFull, .refused: return false

@@ -29,6 +29,8 @@ enum Shutdown {
 extension Node {
     /// How long requests in flight may take.
     private static let finishTime: UInt64 = 5_000_000_000
+    /// How long a connection that was accepted last may take to send its request.
+    private static let firstRequestTime: UInt64 = 100_000_000
     /// Signals this soon after one are repetitions: `timeout` signals a process, and then its group.
     private static let repeatTime: UInt64 = 1_000_000_000
 
@@ -98,6 +100,8 @@ extension Node {
                 transferLeadership()
                 return
             }
+            if !frontend.entrance.isClosed { closeEntrance() }
+            if now < min(until, frontend.entrance.acceptedAt + Self.firstRequestTime) { return }
             if core.leadsOthers { log.warning("leadership could not be transferred") }
             if core.hasWaitingRequests || frontend.hasRequestsInFlight {
                 log.warning("5 s have passed: requests that are still in flight get no response")
@@ -106,6 +110,17 @@ extension Node {
             core.stopJournal()
         case .closingJournal(let until): if now >= until { shutdown = .over }
         }
+    }
+
+    /// A proxy repeats a write elsewhere if its connection is refused or gets `503`, but not if it
+    /// ends without a response. So the node takes the waiting connections, and then refuses new ones.
+    private mutating func closeEntrance() {
+        _ = frontend.acceptConnections(polledBy: poller)
+        frontend.entrance.listener.stopListening()
+        frontend.entrance.isClosed = true
+        // It may not be registered: with TLS, or while descriptors are short.
+        try? poller.remove(frontend.entrance.listener.descriptor)
+        listensAgainAt = nil
     }
 
     /// Transfers leadership if this node leads. Consensus gives a transfer up after an election timeout. A

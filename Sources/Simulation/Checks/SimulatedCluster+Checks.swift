@@ -191,7 +191,7 @@ extension SimulatedCluster {
         } catch {
             throw Violation("start: node \(node.id) cannot start a second time: \(error)")
         }
-        guard isEqual(read, state) || sabotage == .forgetTail || sabotage == .forgetVote else {
+        guard isEqual(read, state) || bug == .forgetTail || bug == .forgetVote else {
             throw Violation("start: not all of \(state) would survive: \(difference(node, read))")
         }
     }
@@ -313,7 +313,7 @@ extension SimulatedCluster {
 
     /// A node sends the cluster's id only once it is durable, and all nodes have the same id.
     func check(_ hello: Hello, leaving node: SimulatedNode) throws(Violation) {
-        guard let cluster = hello.cluster, sabotage != .skipFolderSync else { return }
+        guard let cluster = hello.cluster, bug != .skipFolderSync else { return }
         if node.announcedCluster?.generation == node.generation, node.announcedCluster?.id == cluster {
             return
         }

@@ -150,7 +150,7 @@ extension SimulatedCluster {
         if let last = node.process?.replica.raft.log.last, last.index != before {
             attempts[number].proposed = EntryID(term: last.term, index: before?.next ?? last.index)
         }
-        if sabotage == .writeTwice, case .put = call.action, call.condition == .none {
+        if bug == .writeTwice, case .put = call.action, call.condition == .none {
             submit(call, nil, to: node, Ticket(UInt64(1 << 40)), deadline)
         }
         try endIterationSoon(node)
@@ -169,7 +169,7 @@ extension SimulatedCluster {
         }
         switch call.action {
         case .read:
-            if sabotage == .readWithoutRound {
+            if bug == .readWithoutRound {
                 send(response: read(node, key), to: ticket)
             } else {
                 node.process?.replica.read(
@@ -295,11 +295,11 @@ extension SimulatedCluster {
             .formatNotActive:
             retry(client, at: anyNode(&client.random))
         case .timedOut(.unknown):
-            if sabotage == .claimApplied { return claimApplied(client) }
-            if sabotage == .claimNotApplied { return finish(client, .refused) }
+            if bug == .claimApplied { return claimApplied(client) }
+            if bug == .claimNotApplied { return finish(client, .refused) }
             unknown(client)
         case .timedOut(.notApplied):
-            if sabotage == .claimApplied { return claimApplied(client) }
+            if bug == .claimApplied { return claimApplied(client) }
             finish(client, client.mayBeApplied ? .unknown : .refused)
         }
     }

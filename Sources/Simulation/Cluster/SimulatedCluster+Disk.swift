@@ -101,7 +101,7 @@ extension SimulatedCluster {
         switch action {
         case .write(let file, let offset, let slices, let isSynced):
             node.disk.write(file, at: Int(offset), slices)
-            if isSynced, sabotage != .skipSync { node.disk.sync(file) }
+            if isSynced, bug != .skipSync { node.disk.sync(file) }
         case .prepare(let file, let offset, let bytes):
             if offset == 0 { node.disk.truncate(file, to: Int(bytes)) }
             node.disk.writeZeros(file, at: Int(offset), count: Int(bytes))
@@ -110,7 +110,7 @@ extension SimulatedCluster {
         case .remove(let file): node.disk.remove(file)
         case .keep(let file): node.disk.keep(file)
         case .syncFolder(let folder):
-            if sabotage != .skipFolderSync { node.disk.sync(folder) }
+            if bug != .skipFolderSync { node.disk.sync(folder) }
         }
     }
 

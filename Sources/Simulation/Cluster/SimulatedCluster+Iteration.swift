@@ -114,10 +114,10 @@ extension SimulatedCluster {
         case .refuse(let exchange, let refusal): refuse(Int(exchange.rawValue), refusal, from: node)
         case .persist(let write, let slices, let first, let last):
             node.process?.journal.append(slices, first: first, last: last, write: write)
-            if sabotage == .acknowledgeBeforeSync { node.process?.replica.persisted(write) }
+            if bug == .acknowledgeBeforeSync { node.process?.replica.persisted(write) }
         case .storeVote(let hardState):
             node.process?.journal.store(hardState, into: &node.operations)
-            if sabotage == .voteBeforeSync { node.process?.replica.stored(hardState) }
+            if bug == .voteBeforeSync { node.process?.replica.stored(hardState) }
         case .storeIdentity(let cluster):
             node.process?.journal.store(identity: cluster, into: &node.operations)
         case .storeFormat(let format): node.process?.journal.store(format: format, into: &node.operations)

@@ -91,7 +91,7 @@ extension SimulatedCluster {
         guard !node.isUp, node.health != .unusable else { return }
         try checkMissingFolders(of: node)
         let read: RecoveryResult
-        let disk = StartingDisk(node.disk, failingAfter: hasFaults ? readFaults.next() : nil, sabotage)
+        let disk = StartingDisk(node.disk, failingAfter: hasFaults ? readFaults.next() : nil, bug)
         do throws(RecoveryError) {
             read = try recoverWithNewIncarnation(node, from: disk)
             node.loadsDifferentState = false
@@ -112,7 +112,7 @@ extension SimulatedCluster {
         // Rule 2: each start has a higher incarnation number than any earlier start that sent a message.
         guard
             read.recovered.incarnation > node.lastActiveIncarnation || node.health != .healthy
-                || sabotage == .keepBoot
+                || bug == .keepIncarnation
         else {
             throw Violation(
                 "incarnation: node \(node.id) starts again as incarnation \(read.recovered.incarnation)")
@@ -180,7 +180,7 @@ extension SimulatedCluster {
     private func origin(_ node: SimulatedNode, _ read: RecoveryResult) -> Replica.RecoveredState {
         let recovered = read.recovered
         var incarnation = recovered.incarnation
-        if sabotage == .keepBoot {
+        if bug == .keepIncarnation {
             incarnation = node.incarnationStep ?? incarnation
             node.incarnationStep = incarnation
         }
@@ -189,7 +189,7 @@ extension SimulatedCluster {
             snapshot: read.snapshot,
             base: recovered.base, runs: recovered.runs, commit: recovered.commit, tail: recovered.tail,
             replay: read.replay, isCorrupted: recovered.corruption != nil, hasLostData: recovered.hasLostData)
-        sabotage?.spoil(&origin, of: node.health, in: clusterID)
+        bug?.spoil(&origin, of: node.health, in: clusterID)
         return origin
     }
 
@@ -224,7 +224,7 @@ extension SimulatedCluster {
             node.loadsDifferentState ? store.withOtherHash : store, checkpointsEvery: Self.checkpointInterval)
         // A snapshot covers committed entries only.
         var log = table.records(upTo: snapshot?.id.index ?? .zero)
-        let skips = sabotage == .skipEntry
+        let skips = bug == .skipEntry
         let (journal, recovered) = try Journal.recover(
             node: node.id, settings: settings, snapshot: snapshot?.id,
             corrupted: newest.corrupted.map(\.id), incarnationStep: Incarnation(incarnationStep), from: disk
@@ -269,7 +269,7 @@ extension SimulatedCluster {
     private static let nothing = Array(#"{"at":0,"none":true}"#.utf8)
 }
 
-extension Sabotage {
+extension InjectedBug {
     func spoil(
         _ origin: inout Replica.RecoveredState, of health: SimulatedNode.DataHealth, in cluster: ClusterID?
     ) {
@@ -288,12 +288,12 @@ extension Sabotage {
             origin.tail.append(
                 EntryBlock(
                     first: block.first, bytes: Array(block.bytes[..<end]), starts: block.starts.dropLast()))
-        case .ignoreDamage: origin.isCorrupted = false
-        case .reviveWiped:
+        case .ignoreCorruption: origin.isCorrupted = false
+        case .voteAfterDataLoss:
             origin.hasLostData = false
             if health == .lostData { origin.cluster = cluster }
         case .acknowledgeBeforeSync, .voteBeforeSync, .readWithoutRound, .writeTwice, .claimNotApplied,
-            .claimApplied, .skipSync, .skipFolderSync, .skipEntry, .keepBoot, .endListAtError,
+            .claimApplied, .skipSync, .skipFolderSync, .skipEntry, .keepIncarnation, .endListAtError,
             .loseUnreadableSnapshot:
             return
         }

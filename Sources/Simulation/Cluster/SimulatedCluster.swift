@@ -20,7 +20,7 @@ public final class SimulatedCluster {
     var trace: Trace
     let nodes: [SimulatedNode]
     var table = EntryTable()
-    var sabotage: Sabotage? { plan.sabotage }
+    var bug: InjectedBug? { plan.bug }
 
     // The network.
     /// By sender and then receiver: whether the link is cut.

@@ -32,7 +32,7 @@ final class SimulatedNode {
     var loadsDifferentState = false
     /// The node's state has diverged, and is not repaired yet.
     var hasDivergedState = false
-    /// The incarnation of the first start, for ``Sabotage/keepBoot``.
+    /// The incarnation of the first start, for ``InjectedBug/keepIncarnation``.
     var incarnationStep: Incarnation?
 
     // The disk's queue. The first operation is in progress.

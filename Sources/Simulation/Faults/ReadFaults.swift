@@ -34,19 +34,19 @@ final class StartingDisk: Storage {
     let disk: SimulatedDisk
     /// The number of reads before the failed one; nil if none fails.
     private var left: Int?
-    private let sabotage: Sabotage?
+    private let bug: InjectedBug?
     /// This folder is empty, because its volume is not mounted yet.
     private let missing: Folder?
     private(set) var hasFailed = false
 
     init(
-        _ disk: SimulatedDisk, failingAfter left: Int? = nil, _ sabotage: Sabotage? = nil,
+        _ disk: SimulatedDisk, failingAfter left: Int? = nil, _ bug: InjectedBug? = nil,
         without missing: Folder? = nil
     ) {
         self.disk = disk
         self.missing = missing
         self.left = left
-        self.sabotage = sabotage
+        self.bug = bug
     }
 
     func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] {
@@ -61,7 +61,7 @@ final class StartingDisk: Storage {
 
     func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? {
         guard fails() else { return try disk.read(file, offset: offset, count: count) }
-        if case .snapshot = file, sabotage == .loseUnreadableSnapshot { return [] }
+        if case .snapshot = file, bug == .loseUnreadableSnapshot { return [] }
         throw Self.failure
     }
 
@@ -73,7 +73,7 @@ final class StartingDisk: Storage {
     }
 
     private func listNothing() throws(DiskFailure) -> [(file: File, bytes: UInt64)] {
-        if sabotage == .endListAtError { return [] }
+        if bug == .endListAtError { return [] }
         throw Self.failure
     }
 
@@ -86,7 +86,7 @@ extension SimulatedCluster {
     func checkMissingFolders(of node: SimulatedNode) throws(Violation) {
         // A corrupted file that is not needed any more is found again without the snapshot.
         let corrupting: [Fault] = [.bitRotted, .bitRottedWhileRunning, .logLost]
-        guard node.health == .healthy, node.generation % 16 == 4, sabotage == nil,
+        guard node.health == .healthy, node.generation % 16 == 4, bug == nil,
             corrupting.allSatisfy({ counts.counts[$0.rawValue] == 0 })
         else { return }
         for folder in [Folder.snapshot, .log] {

@@ -15,6 +15,8 @@ extension SimulatedCluster {
         let chosen = nodes[random.index(nodes.count)]
         for node in hasFaults ? [chosen] : nodes {
             let isOld = node.installation.format == .first
+            // Restarts all the time would leave no time for a leader of mixed versions.
+            if hasFaults, random.happens(600_000) { continue }
             guard isOld || hasFaults && random.happens(200_000) && node.disk.format == .first else {
                 continue
             }

@@ -36,7 +36,7 @@ extension Nemesis {
         effects.add(fault, "all are voters again, after s", Clock.now - start)
     }
 
-    /// Begins a change, restarts a node a few milliseconds later, and then repeats the change until it is done.
+    /// Begins a change, restarts a node a few milliseconds later, and repeats the change until it is done.
     private func change(at id: Int, _ method: String, _ path: String, _ body: String = "") throws {
         let victim = random.next() % 2 == 0 ? leader() : draw(cluster.ids)
         var call = HTTPCall(

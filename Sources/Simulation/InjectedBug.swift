@@ -1,8 +1,8 @@
 // Deliberate bugs (mutations) in the simulator's shell, to test the checks.
 
 /// A deliberate bug in the code that connects members with their disks and network. The checks must detect
-/// each one.
-public enum Sabotage: String, CaseIterable, Hashable, Sendable {
+/// each one. The raw values are the released names for `--sabotage`.
+public enum InjectedBug: String, CaseIterable, Hashable, Sendable {
     /// Entries are reported as durable before the disk has written them.
     case acknowledgeBeforeSync
     /// A vote is reported as durable before the disk has written it.
@@ -20,9 +20,9 @@ public enum Sabotage: String, CaseIterable, Hashable, Sendable {
     /// A refused write is reported as applied.
     case claimApplied
     /// A node that has lost its data gets the cluster's id, and may vote.
-    case reviveWiped
+    case voteAfterDataLoss = "reviveWiped"
     /// A node with a corrupted log is started as a healthy one.
-    case ignoreDamage
+    case ignoreCorruption = "ignoreDamage"
     /// File syncs do nothing.
     case skipSync
     /// Directory syncs do nothing.
@@ -30,7 +30,7 @@ public enum Sabotage: String, CaseIterable, Hashable, Sendable {
     /// A restart skips one committed entry.
     case skipEntry
     /// A restart keeps the old incarnation number.
-    case keepBoot
+    case keepIncarnation = "keepBoot"
     /// A start treats a failed directory read as the end of the directory.
     case endListAtError
     /// A start treats an unreadable snapshot as corrupted.

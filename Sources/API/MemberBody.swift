@@ -2,7 +2,7 @@
 internal import JSON
 
 /// The member that a request names. Its URLs are not checked yet.
-public struct NewMember: Sendable, Equatable {
+public struct MemberBody: Sendable, Equatable {
     /// Only a replacement may lack it.
     public private(set) var id: UInt64?
     public private(set) var url = ""

@@ -2,39 +2,39 @@
 import Simulation
 import Testing
 
-@Suite("Sabotage")
-struct SabotageTests {
+@Suite("Injected bugs")
+struct InjectedBugTests {
     /// The maximum number of seeds until the bug is detected.
-    private static func seedsMax(_ sabotage: Sabotage) -> UInt64 {
-        switch sabotage {
+    private static func seedsMax(_ bug: InjectedBug) -> UInt64 {
+        switch bug {
         case .acknowledgeBeforeSync, .voteBeforeSync, .skipSync, .skipFolderSync, .writeTwice: 4
-        case .readWithoutRound, .claimNotApplied, .claimApplied, .ignoreDamage, .skipEntry: 20
+        case .readWithoutRound, .claimNotApplied, .claimApplied, .ignoreCorruption, .skipEntry: 20
         case .forgetTail, .endListAtError: 40
-        case .forgetVote, .reviveWiped, .keepBoot, .loseUnreadableSnapshot: 150
+        case .forgetVote, .voteAfterDataLoss, .keepIncarnation, .loseUnreadableSnapshot: 150
         }
     }
 
-    @Test("each deliberate bug is detected within its number of seeds", arguments: Sabotage.allCases)
-    func isNoticed(sabotage: Sabotage) {
-        for seed in 1...Self.seedsMax(sabotage) {
+    @Test("each deliberate bug is detected within its number of seeds", arguments: InjectedBug.allCases)
+    func isNoticed(bug: InjectedBug) {
+        for seed in 1...Self.seedsMax(bug) {
             var plan = SimulationPlan.mixed(seed: seed)
             plan.milliseconds = 30_000
-            plan.sabotage = sabotage
+            plan.bug = bug
             let report = SimulatedCluster(plan, isTraced: false).run()
             guard let violation = report.violation else { continue }
             // The same seed must succeed without the bug.
-            plan.sabotage = nil
+            plan.bug = nil
             #expect(
                 SimulatedCluster(plan, isTraced: false).run().violation == nil, "seed \(seed), \(violation)")
             return
         }
-        Issue.record("\(sabotage) was not detected in \(Self.seedsMax(sabotage)) seeds")
+        Issue.record("\(bug) was not detected in \(Self.seedsMax(bug)) seeds")
     }
 
     @Test("shrinking finds a shorter run with the same failure, and prints its command")
     func shrinking() throws {
         var plan = SimulationPlan.mixed(seed: 6)
-        plan.sabotage = .acknowledgeBeforeSync
+        plan.bug = .acknowledgeBeforeSync
         let report = SimulatedCluster(plan).run()
         let violation = try #require(report.violation)
         let shorter = try #require(Shrinker.shortest(from: report))

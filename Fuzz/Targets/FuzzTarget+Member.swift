@@ -299,6 +299,7 @@ private struct FuzzedMember {
     }
 
     private static func isReadable(_ route: PeerRoute, _ bytes: [UInt8]) -> Bool {
+        if route == .announce { return (try? NodeReport(bytes.span)) != nil }
         if route == .hello { return (try? Hello(bytes.span)) != nil }
         guard let (envelope, entries) = try? Envelope.request(route, bytes.span) else { return false }
         guard case .append(let append) = envelope.message.body else { return true }

@@ -34,7 +34,7 @@ extension Raft {
     }
 
     /// Whether that peer's disk is full; nil if it has not reported in this term.
-    private func isDiskFull(of peer: NodeID) -> Bool? {
+    func isDiskFull(of peer: NodeID) -> Bool? {
         guard let leadership, let at = leadership.position(of: peer) else { return nil }
         return leadership.peers[at].isFull
     }

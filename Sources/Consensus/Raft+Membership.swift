@@ -177,7 +177,7 @@ extension Raft {
             if let time = peer.forgetAt { peer.isRemoved && time <= now } else { false }
         }
         guard !membership.rising.isEmpty, leadership?.transfer == nil else { return }
-        for id in membership.rising where isCaughtUp(id) {
+        for id in membership.rising where isCaughtUp(id) && isDiskFull(of: id) != true {
             guard let next = try? changed(by: .promote(id)) else { continue }
             appendConfiguration(next, into: &out)
             return

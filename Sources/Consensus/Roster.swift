@@ -25,6 +25,8 @@ public struct MemberRecord: Hashable, Sendable {
     public var hasStarted: Bool
     /// The member that leaves in the same change in which this rising learner becomes a voter.
     public var replaces: NodeID?
+    /// An incarnation of the disk with which the member was last admitted; nil if it has its first one.
+    public var admitted: Incarnation?
 
     public init(
         id: NodeID, urls: MemberURLs, overridesPeers: Bool = false, hasStarted: Bool = true,
@@ -35,6 +37,13 @@ public struct MemberRecord: Hashable, Sendable {
         self.overridesPeers = overridesPeers
         self.hasStarted = hasStarted
         self.replaces = replaces
+    }
+
+    /// Whether the incarnation belongs to a disk that another one has replaced. The first incarnation of a
+    /// disk is random up to 2^52, and each start adds at most 2^14.
+    func supersedes(_ incarnation: Incarnation) -> Bool {
+        guard let admitted else { return false }
+        return max(admitted, incarnation).rawValue - min(admitted, incarnation).rawValue > 1 << 40
     }
 }
 
@@ -63,6 +72,12 @@ public struct Roster: Hashable, Sendable {
             guard let newValue else { return }
             records.insert(newValue, at: records.firstIndex { $0.id > id } ?? records.count)
         }
+    }
+
+    /// Whether the member has been admitted with another disk than that of this incarnation.
+    public func supersedes(_ incarnation: Incarnation, of id: NodeID) -> Bool {
+        for at in records.indices where records[at].id == id { return records[at].supersedes(incarnation) }
+        return false
     }
 
     /// The roster after the members have changed from `before` to `after`.

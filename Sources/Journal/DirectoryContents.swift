@@ -10,7 +10,7 @@ struct DirectoryContents {
     /// All snapshots, valid or not, and drafts.
     private(set) var snapshots: [File] = []
     private(set) var cluster: ClusterID?
-    /// The format in `rast.json`.
+    /// The highest format in `rast.json` and the segment headers.
     private(set) var format = FormatVersion.first
     /// The cluster's id is in segment headers, but not in the file `rast.json`.
     private(set) var mustStoreIdentity = false
@@ -157,6 +157,7 @@ struct DirectoryContents {
         }
         guard head.segment == number else { throw .inconsistent(segment: number, offset: 0) }
         cluster = head.cluster
+        format = max(format, head.format)
         incarnation = max(incarnation, head.incarnation)
         return head
     }

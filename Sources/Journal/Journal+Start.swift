@@ -95,10 +95,11 @@ extension Journal {
         let end = UInt64(pageBytes) + bytes
         let size = max(settings.firstSegmentBytes, end + mustFit, files.spare?.prepared ?? 0)
         prepareSpare(upTo: size, into: &operations)
-        let head = SegmentHead(
+        var head = SegmentHead(
             cluster: cluster, node: node, incarnation: incarnation, segment: number, after: after,
             durable: durable,
             base: base)
+        head.format = format
         var page: [UInt8] = []
         page.reserveCapacity(pageBytes)
         head.encode(into: &page)

@@ -40,6 +40,8 @@ public struct Contact: Sendable {
     /// The newest format that the peer reads; nil until it has answered.
     public var reads: FormatVersion? { isFirstRelease ? .first : report?.reads }
 
+    var allows: FormatVersion? { isFirstRelease ? .first : report?.allows }
+
     func isSilent(at now: Instant, for time: Interval) -> Bool {
         unansweredSince.map { now - $0 >= time } ?? false
     }
@@ -56,6 +58,12 @@ public struct Contact: Sendable {
 
     /// The peer has answered `announce`. Without a report, it does not know that route.
     mutating func answered(with report: NodeReport?) {
+        // Another program, or an empty node, at the old address must not hold back a move.
+        if report?.cluster == nil, record != nil, let claim, !isClaimTried, claim.urls.peer != peerURL,
+            claim.urls.peer != record?.urls.peer
+        {
+            return
+        }
         answered()
         self.report = report
         self.report?.members = nil

@@ -220,6 +220,8 @@ public enum OperatorEvent: Hashable, Sendable {
 /// An event about the cluster's format, or this node's place in the cluster.
 public enum MemberEvent: Hashable, Sendable {
     case formatActive(FormatVersion)
+    /// This node has no data and reaches no named peer, but the node at this URL takes it for a member.
+    case expected(by: String)
     /// This node has learned that it was removed.
     case removed
 }

@@ -9,7 +9,11 @@ struct Freshness: Sendable {
     /// The oldest heartbeat whose commit index was not applied when the next one arrived.
     private var awaited: (commit: LogIndex, at: Instant)?
 
+    /// After a pause of this process, heartbeats may have waited in their socket for as long.
+    var distrustedUntil = Instant(nanoseconds: 0)
+
     mutating func heard(commit: LogIndex, applied: LogIndex, at now: Instant) {
+        guard now >= distrustedUntil else { return }
         currentAt = time(applied: applied)
         if awaited.map({ $0.commit <= applied }) ?? true { awaited = (commit, now) }
     }

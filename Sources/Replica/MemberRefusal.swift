@@ -82,6 +82,8 @@ public enum MemberRefusal: Error, Hashable, Sendable, CustomStringConvertible {
         case .formatNotActive(let format, let holders):
             "This request needs format \(format), which is not active yet: "
                 + (holders.isEmpty ? "try again" : holders.map(\.description).joined(separator: "; "))
+                + (holders.contains { $0.cause == .unreachable }
+                    ? ". If it is lost, remove it with --force" : "")
         }
     }
 }

@@ -95,7 +95,11 @@ struct MemberPlanner {
     ) throws(MemberRefusal) -> MemberOutcome {
         // A request with only the URL for clients is repeated after the node has announced its peer URL.
         let sharing = members.roster.records.filter { $0.urls.client == urls.peer }
-        let existing = owner(of: urls) ?? (sharing.count == 1 ? sharing.first?.id : nil)
+        // The node may also spell its address differently, which only its id reveals.
+        let byID = members.roster.records.first {
+            $0.id == wanted && ($0.replaces == old || !members.contains(old))
+        }
+        let existing = byID?.id ?? owner(of: urls) ?? (sharing.count == 1 ? sharing.first?.id : nil)
         guard members.contains(old) else {
             guard existing != nil, members.roster.removed.contains(old) else { throw .notFound(old) }
             return .done

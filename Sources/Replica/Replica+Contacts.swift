@@ -121,7 +121,12 @@ extension Replica {
         {
             contacts.all.append(Contact(request.node, named: nil))
         }
-        guard let at = contacts.position(of: request.node) else { return }
+        if bootstrap.cluster == nil, !bootstrap.hasLostData, request.configuration > .zero,
+            contacts.all.allSatisfy({ $0.isSilent(at: now, for: settings.electionTimeout) })
+        {
+            effects.append(.report(.members(.expected(by: request.urls.peer))))
+        }
+        guard let at = contacts.position(of: request.node), !isSuperseded(request) else { return }
         let contact = contacts.all[at]
         if isSameCluster { contacts.all[at].claimed(request) }
         guard request.incarnation != contact.report?.incarnation else { return }
@@ -129,8 +134,14 @@ extension Replica {
         if isSameCluster, request.incarnation != contact.claim?.incarnation { contacts.nextRoundAt = now }
     }
 
+    /// Whether the report is from a disk that was replaced. A later configuration may have admitted it.
+    private func isSuperseded(_ report: NodeReport) -> Bool {
+        report.cluster != nil && report.configuration <= raft.configuration(at: raft.commit).index
+            && raft.membership.roster.supersedes(report.incarnation, of: report.node)
+    }
+
     mutating func receivedReport(_ report: NodeReport, from peer: NodeID) {
-        guard report.node == peer, let at = contacts.position(of: peer),
+        guard report.node == peer, !isSuperseded(report), let at = contacts.position(of: peer),
             report.cluster == nil || bootstrap.cluster == nil || report.cluster == bootstrap.cluster
         else { return }
         let isNew = contacts.all[at].report != report

@@ -44,10 +44,19 @@ extension Replica {
     /// An activation need not be committed for this: no entry after it is committed without it.
     public var usableFormat: FormatVersion { raft.leadership != nil ? logFormat : formats.ofLeader }
 
+    /// The members, and named nodes that are about to be admitted and have asked for an older format.
+    private var formatVoters: [NodeID] {
+        raft.membership.all
+            + namedPeers.filter {
+                !raft.membership.contains($0) && (contacts[$0]?.allows ?? .newest) < .newest
+                    && isAnswering($0)
+            }
+    }
+
     /// The members that prevent the activation of `format`, as far as this node knows.
     public func holders(of format: FormatVersion) -> [FormatHolder] {
         guard logFormat < format, activeFormat < format else { return [] }
-        return raft.membership.all.compactMap { id in
+        return formatVoters.compactMap { id in
             guard let report = currentReport(of: id) else {
                 let isOld = contacts[id]?.isFirstRelease == true && isAnswering(id)
                 return FormatHolder(id: id, cause: isOld ? .oldVersion : .unreachable)
@@ -78,23 +87,38 @@ extension Replica {
         return peer.incarnation == report.incarnation ? report : nil
     }
 
-    /// The roster by the members' reports, without waiting for the member `leaving`.
-    func reportedRoster(without leaving: NodeID? = nil) -> Roster {
-        let members = raft.membership.all.filter { $0 != leaving }
+    /// The roster by the members' reports, without waiting for the `ignored` ones.
+    func reportedRoster(without ignored: [NodeID] = []) -> Roster {
+        let members = formatVoters.filter { !ignored.contains($0) }
         let reports = members.compactMap(currentReport)
         var roster = raft.membership.roster
         if reports.count == members.count, let common = reports.map(\.allows).min() {
             roster.format = max(roster.format, common)
         }
         guard roster.format >= .memberRecords else { return roster }
-        for report in reports {
-            var record = roster[report.node] ?? MemberRecord(id: report.node, urls: report.urls)
-            if record.urls.peer != report.urls.peer { record.overridesPeers = true }
-            record.urls = report.urls
+        for report in reports where raft.membership.contains(report.node) {
+            let urls = reachableURLs(in: report)
+            var record = roster[report.node] ?? MemberRecord(id: report.node, urls: urls)
+            if record.urls.peer != urls.peer { record.overridesPeers = true }
+            record.urls = urls
+            if !record.hasStarted { record.admitted = record.admitted ?? report.incarnation }
             record.hasStarted = true
             roster[report.node] = record
         }
         return roster
+    }
+
+    /// A node that listens at all addresses advertises loopback by default. That must not replace an address
+    /// at which other machines reach it.
+    private func reachableURLs(in report: NodeReport) -> MemberURLs {
+        func isLoopback(_ url: String) -> Bool {
+            let host = url.drop { $0 != "/" }
+            return ["//127.", "//localhost:", "//[::1]:"].contains { host.hasPrefix($0) }
+        }
+        let known = contacts[report.node]?.peerURL ?? raft.membership.roster[report.node]?.urls.peer
+        guard isLoopback(report.urls.peer), let known, !isLoopback(known), raft.membership.all.count > 1
+        else { return report.urls }
+        return MemberURLs(client: report.urls.client, peer: known)
     }
 
     /// On the leader: proposes a newer format, or changed addresses.
@@ -109,7 +133,7 @@ extension Replica {
         if next != raft.membership { step(.changeMembership(.become(next, isForced: false))) }
     }
 
-    var mayChangeMembers: Bool { isServing && !raft.lacksDiskSpace && clusterIdentity == .consistent }
+    var mayChangeMembers: Bool { isServing && raft.diskSpace == .plenty && clusterIdentity == .consistent }
 
     /// Marks the data directory before anything of a newer format is written to it. Older versions then
     /// refuse to start, and never skip entries that they do not understand.

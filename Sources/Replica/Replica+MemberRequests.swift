@@ -124,8 +124,7 @@ extension Replica {
         }
         if members.roster.format < .memberRecords {
             // Otherwise a dead member would hold back the very format that its removal needs.
-            members.roster = reportedRoster(
-                without: pending.request.leaving.flatMap { isAnswering($0) ? nil : $0 })
+            members.roster = reportedRoster(without: membersNotAwaited(by: pending))
             guard members.roster.format >= .memberRecords else {
                 throw .formatNotActive(.memberRecords, holders(of: .memberRecords))
             }
@@ -133,6 +132,12 @@ extension Replica {
         var planner = MemberPlanner(members: members, freeID: nextMemberID)
         let outcome = try planner.apply(pending.request)
         let target = planner.members
+        if case .join = pending.request, case .known(let id) = outcome, members.roster[id]?.hasStarted == true
+        {
+            // A node that joins answers no heartbeats yet, so another one runs with the same URL.
+            if !unhealthy.contains(id) { throw .urlTaken(members.roster[id]?.urls.peer ?? "", by: id) }
+            if isAnswering(id) { throw .inProgress(blockers: []) }
+        }
         for id in target.voters where !members.isVoter(id) && (unhealthy.contains(id) || !raft.isCaughtUp(id))
         {
             throw .notCaughtUp(id)
@@ -142,6 +147,17 @@ extension Replica {
                 voters: target.voters, blockers: unhealthy.filter(target.isVoter), isReversible: true)
         }
         return (target, outcome)
+    }
+
+    /// The silent members whose formats do not count for a removal or a replacement.
+    private func membersNotAwaited(by pending: PendingMemberRequest) -> [NodeID] {
+        guard let leaving = pending.request.leaving else { return [] }
+        // A member that is being replaced stays a voter for now, and may return with its older version.
+        let isKnownHolder = (contacts[leaving]?.allows ?? .newest) < .memberRecords
+        let mayPass = pending.request == .remove(leaving) || !isKnownHolder
+        return raft.membership.all.filter {
+            !isAnswering($0) && (pending.isForced || $0 == leaving && mayPass)
+        }
     }
 
     private func isHealthy(_ id: NodeID, for pending: PendingMemberRequest) -> Bool {

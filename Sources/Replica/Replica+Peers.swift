@@ -70,6 +70,12 @@ extension Replica {
                 effects.append(.report(.refusedPeer(peer, "a response for another node or cluster")))
                 return
             }
+            // Two disks with one id would be two votes. Requests need no such check: an earlier disk lacks
+            // the entry that replaced it, so it wins no election.
+            if raft.membership.roster.supersedes(envelope.message.incarnation, of: peer) {
+                return effects.append(
+                    .report(.refusedPeer(peer, "its data directory was replaced by another one: empty it")))
+            }
             // An address that answers heartbeats or votes stays, even if an `announce` is lost.
             if route != .append, let at = contacts.position(of: peer) { contacts.all[at].answered() }
             step(.received(envelope.message, exchange: Exchange(0)))

@@ -6,7 +6,7 @@ extension [UInt8] {
     /// Appends nothing in format 1, and otherwise:
     /// ```
     /// ,"format":2,"records":[{"id":4,"url":"…","peerUrl":"…","overrides":true,"started":false,
-    /// "replaces":3}],"removed":[2]
+    /// "replaces":3,"boot":null}],"removed":[2]
     /// ```
     mutating func append(roster: Roster) {
         guard roster.format >= .memberRecords else { return }
@@ -21,6 +21,8 @@ extension [UInt8] {
             append(literal: record.hasStarted ? ",\"started\":true" : ",\"started\":false")
             append(literal: ",\"replaces\":")
             append(nodeOrNull: record.replaces)
+            append(literal: ",\"boot\":")
+            if let boot = record.admitted { append(decimal: boot.rawValue) } else { append(literal: "null") }
             append(0x7D)
         }
         append(literal: "],\"removed\":")
@@ -77,6 +79,8 @@ extension CanonicalReader {
         record.hasStarted = try boolean(in: bytes)
         try expect(",\"replaces\":", in: bytes)
         record.replaces = try numberOrNull(from: 1, in: bytes).map { NodeID($0) }
+        try expect(",\"boot\":", in: bytes)
+        record.admitted = try numberOrNull(from: 0, in: bytes).map { Incarnation($0) }
         try expect("}", in: bytes)
         return record
     }

@@ -39,10 +39,6 @@ struct SealedPage {
         return try reader.entryID(in: bytes)
     }
 
-    mutating func checkFormat(_ format: UInt64, in bytes: Span<UInt8>) throws(WireError) {
-        try reader.checkFormat(format, in: bytes)
-    }
-
     /// Reads the closing text, which must be the last.
     mutating func end(_ text: StaticString, in bytes: Span<UInt8>) throws(WireError) {
         try reader.expect(text, in: bytes)

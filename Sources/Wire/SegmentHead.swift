@@ -23,8 +23,8 @@ public struct SegmentHead: Hashable, Sendable {
     /// snapshot replaces the log in this way. Zero if the log is empty.
     public let base: EntryID
 
-    /// The current version of the format.
-    public static let format: UInt64 = 1
+    /// That of `rast.json` when the segment began. It keeps older versions out if that file is lost.
+    public var format = FormatVersion.first
 
     public init(
         cluster: ClusterID, node: NodeID, incarnation: Incarnation, segment: UInt64, after: UInt64,
@@ -46,7 +46,7 @@ public struct SegmentHead: Hashable, Sendable {
         out.append(literal: "{\"segment\":")
         let digits = out.beginSealed()
         out.append(literal: ",\"format\":")
-        out.append(decimal: Self.format)
+        out.append(decimal: format.rawValue)
         out.append(literal: ",\"cluster\":\"")
         out.append(cluster: cluster)
         out.append(literal: "\",\"node\":")
@@ -75,7 +75,7 @@ public struct SegmentHead: Hashable, Sendable {
     public init(_ bytes: Span<UInt8>, at start: Int) throws(WireError) {
         var page = try SealedPage("{\"segment\":{\"sum\":\"", bytes, at: start)
         try page.expect(",\"format\":", in: bytes)
-        try page.checkFormat(Self.format, in: bytes)
+        format = FormatVersion(try page.reader.checkFormat(FormatVersion.newest.rawValue, in: bytes))
         cluster = try page.clusterID(",\"cluster\":\"", in: bytes)
         node = NodeID(try page.number("\",\"node\":", from: 1, in: bytes))
         incarnation = Incarnation(try page.number(",\"boot\":", in: bytes))

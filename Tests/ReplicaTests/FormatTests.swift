@@ -40,6 +40,20 @@ struct FormatTests {
         #expect(network.members[0].replica.activeFormat == .newest)
     }
 
+    @Test("only force passes over two lost members, or replaces one that held the format back")
+    func lostMembers() throws {
+        var network = try TestNetwork.led(5) { if $0.node == NodeID(5) { $0.heldFormat = .first } }
+        for (at, request) in [
+            (4, MemberRequest.replace(NodeID(5), by: nil, urls(6))), (3, .remove(NodeID(5))),
+        ] {
+            network.isDown.insert(at)
+            network.advance(1_000)
+            let holders = network.members[0].replica.holders(of: .newest)
+            #expect(network.change(request) == .failure(.formatNotActive(.memberRecords, holders)))
+        }
+        #expect(network.change(.remove(NodeID(5)), isForced: true) == .success(.done))
+    }
+
     @Test("the directory is marked before the first entry of a format is written")
     func markComesFirst() {
         var member = Member(1, of: [1])

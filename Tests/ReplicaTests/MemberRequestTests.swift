@@ -67,6 +67,9 @@ struct MemberRequestTests {
         #expect(network.members[0].replica.warnings.map(\.code) == ["member_not_started"])
         try network.join(4)
         let again = JoinRequest(node: nil, urls: urls(4), isVoter: true)
+        #expect(network.change(.join(again)) == .failure(.urlTaken("http://4", by: four)))
+        network.isDown.insert(3)
+        network.advance(100)
         #expect(network.change(.join(again)) == .success(.known(four)))
         try network.join(4, incarnation: 9_000_000)
         #expect(network.membership.learners == [four] && network.members[3].replica.isReady)
@@ -150,6 +153,46 @@ struct MemberRequestTests {
         #expect(network.members[0].replica.clusterIdentity == .checking([two]))
     }
 
+    @Test("the earlier disk of a readmitted member completes no majority")
+    func supersededDisk() throws {
+        var network = try TestNetwork.led(3)
+        let earlier = network.members[2]
+        network.wipe(2, incarnation: 1 << 50)
+        network.advance(4_000)
+        try #require(network.membership.voters.count == 3)
+        network.members[2] = earlier
+        network.isDown.insert(0)
+        network.advance(4_000)
+        #expect(network.leader == nil)
+    }
+
+    @Test("a learner is not promoted while its disk is full, and a full voter can be removed by force")
+    func fullDisk() throws {
+        var network = try TestNetwork.led(1)
+        _ = network.change(.add(two, urls(2), isVoter: false))
+        try network.join(2)
+        for bytes in [1 << 20, nil, 1 << 20] as [UInt64?] {
+            let votes = bytes == nil || network.membership.isVoter(two)
+            network.members[1].replica.diskSpaceLeft(bytes)
+            network.advance(200)
+            _ = network.change(.add(two, urls(2), isVoter: true))
+            network.advance(200)
+            #expect(network.membership.isVoter(two) == votes)
+        }
+        #expect(network.change(.remove(two), isForced: true) == .success(.done))
+    }
+
+    @Test("a heartbeat that has waited through a pause does not make a state fresh")
+    func pause() throws {
+        var network = try TestNetwork.led(3)
+        network.members[0].advance(100)
+        let heartbeat = try #require(network.members[0].effects.peerRequests(to: 2, .heartbeat).last)
+        network.members[1].replica.tick(network.members[1].later(60_000))
+        network.members[1].replica.receivedRequest(
+            .heartbeat, body: heartbeat.head.span, exchange: Exchange(0))
+        #expect(!network.members[1].replica.isFresh(within: .milliseconds(500)))
+    }
+
     @Test("impossible requests change nothing")
     func refusals() throws {
         var network = try TestNetwork.led(1)
@@ -197,7 +240,15 @@ struct MemberRequestTests {
             report.cluster = cluster
             network.members[0].replica.receivedRequest(
                 .announce, body: report.encoded.span, exchange: Exchange(0))
-            network.advance(900)
+            for _ in 0..<9 {
+                // Another web server has taken the old address.
+                if network.isDown.contains(2),
+                    network.members[0].replica.contacts[three]?.peerURL == "http://3"
+                {
+                    network.members[0].replica.announcementNotUnderstood(by: three)
+                }
+                network.advance(100)
+            }
             return network.members[0].replica.contacts[three]?.peerURL
         }
         #expect(claim(in: report.cluster) == "http://3")

@@ -52,7 +52,7 @@ struct SealedPageTests {
 
     @Test("a header in a newer format is distinguished from a corrupted one")
     func newerFormat() {
-        let rest = Array(",\"format\":2,\"whatever\":[]}}".utf8)
+        let rest = Array(",\"format\":99,\"whatever\":[]}}".utf8)
         var sum = String(checksum(rest.span, in: 0..<rest.count), radix: 16)
         while sum.utf8.count < 8 { sum = "0" + sum }
         var page = Array("{\"segment\":{\"sum\":\"\(sum)\"".utf8) + rest + [0x0A]

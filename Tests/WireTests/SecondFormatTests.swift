@@ -9,16 +9,17 @@ struct SecondFormatTests {
     private static let cluster = #""cluster":"00000000000000070000000000000009""#
     private static let members =
         #"{"voters":[1,3],"outgoing":[],"learners":[4],"rising":[4],"format":2,"records":[{"id":4,\#(urls),"#
-        + #""overrides":true,"started":false,"replaces":3}],"removed":[2]}"#
+        + #""overrides":true,"started":false,"replaces":3,"boot":8}],"removed":[2]}"#
 
     @Test("a membership is read and written unchanged")
     func membership() throws {
         let command = Array(#"{"at":5,"members":\#(Self.members)}"#.utf8)
         let found = try MembershipCommand.read(command.span)
         let members = try #require(found)
-        let record = MemberRecord(
+        var record = MemberRecord(
             id: NodeID(4), urls: MemberURLs(client: "http://a:1", peer: "https://b:2"), overridesPeers: true,
             hasStarted: false, replaces: NodeID(3))
+        record.admitted = Incarnation(8)
         #expect(members.roster == Roster(format: FormatVersion(2), records: [record], removed: [NodeID(2)]))
         var again: [UInt8] = []
         MembershipCommand.append(members, atMilliseconds: 5, to: &again)

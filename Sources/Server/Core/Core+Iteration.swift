@@ -149,6 +149,7 @@ extension Core {
             if now < meters.startedAt + 1_000_000_000 { return }
             urls = nodes.map { waitingPlace(of: $0) }
             kind = LimitedMessages("waiting for \(nodes)")
+        case .members(.expected): kind = LimitedMessages("expected by a cluster")
         case .refusedPeer(let node, _):
             kind = LimitedMessages("refused messages of \(node.map(\.description) ?? "unknown nodes")")
         case .became(_, _, let leader): meters.noteLeader(leader)

@@ -43,6 +43,12 @@ extension Core {
     mutating func changeMembers(
         _ request: MemberRequest, isForced: Bool, for ticket: Ticket, until deadline: Instant
     ) {
+        switch request {
+        case .add(_, let urls, _), .replace(_, _, let urls):
+            guard let refusal = refusal(ofNewMemberAt: urls) else { break }
+            return reply(.failed(.refused(refusal)), to: SlotToken(rawValue: ticket.rawValue))
+        case .promote, .demote, .remove, .join: break
+        }
         if followsFirstRelease {
             changedMembers(
                 ticket, .failure(.formatNotActive(.memberRecords, replica.holders(of: .memberRecords))))
@@ -82,21 +88,16 @@ extension Core {
         }
     }
 
-    /// Why a node may not join with these URLs, whatever the members are.
-    func refusal(of join: JoinRequest) -> API.Refusal? {
-        let security = configuration.security
-        // A new member receives all keys.
-        if security.authenticatesClients, !security.authenticatesPeers, !security.allowsInsecurePeers {
-            return AccessControl.proofRequired
-        }
+    /// Why the members and a new one at these URLs could not reach each other.
+    func refusal(ofNewMemberAt urls: MemberURLs) -> API.Refusal? {
         do throws(UsageError) {
-            _ = try BaseURL(join.urls.client, for: "url")
-            let url = try BaseURL(join.urls.peer, for: "peerUrl")
-            try security.check(peer: "The new node", at: url)
-            guard configuration.peerURL.isLoopback, !url.isLoopback else { return nil }
+            _ = try BaseURL(urls.client, for: "url")
+            let (own, url) = (configuration.peerURL, try BaseURL(urls.peer, for: "peerUrl"))
+            try configuration.security.check(peer: "The new node", at: url)
+            if own.isLoopback == url.isLoopback { return nil }
             return .badRequest(
-                "Node \(configuration.node) advertises \(configuration.peerURL), which other machines cannot "
-                    + "reach: restart it with --advertise.")
+                "Other machines cannot reach \(own.isLoopback ? own : url): give that node an address with "
+                    + "--listen or --advertise-peer.")
         } catch {
             return .badRequest(error.description)
         }

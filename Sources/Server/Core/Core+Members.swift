@@ -86,8 +86,13 @@ extension Core {
     private mutating func reportOutdatedPeers() {
         let current = replica.raft.configuration
         let roster = current.membership.roster
-        guard configuration.hasNamedPeers, current.index != health.comparedIndex else { return }
+        guard configuration.join == nil, current.index != health.comparedIndex else { return }
         health.comparedIndex = current.index
+        guard configuration.hasNamedPeers else {
+            guard let other = roster.records.first(where: { $0.id != configuration.node }) else { return }
+            return log.notice(
+                "after a lost disk, this node would start a new cluster: add --join \(other.urls.peer)")
+        }
         var differences = roster.removed.filter { configuration.peer($0) != nil }.map {
             "node \($0) was removed"
         }

@@ -18,7 +18,7 @@ extension Core {
         if call == .join || call == .announce {
             let bytes = Array(body.bytes[body.range])
             let join = try? JoinRequest(bytes.span)
-            if let join, let refusal = refusal(of: join) { return refusal }
+            if let join, let refusal = refusal(ofNewMemberAt: join.urls) { return refusal }
             announced = join?.urls.peer ?? (try? NodeReport(bytes.span))?.urls.peer
         }
         let settings = configuration.security
@@ -26,7 +26,8 @@ extension Core {
         guard let certificate else {
             // A single node with tokens has no reason to trust a local process, which may be a proxy.
             let isUnguarded = settings.authenticatesClients && !settings.authenticatesPeers
-            return isUnguarded && peers.otherPlaces.isEmpty ? AccessControl.proofRequired : nil
+            return isUnguarded && configuration.peers.count == 1 && configuration.join == nil
+                ? AccessControl.proofRequired : nil
         }
         // A node that joins or moves is not known at its address yet, so it proves that address.
         if let url = announced.flatMap({ try? BaseURL($0, for: "peerUrl") }) {

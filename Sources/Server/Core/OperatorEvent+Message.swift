@@ -15,7 +15,8 @@ extension OperatorEvent {
             .storeBelowLimit,
             .lostData:
             .notice
-        case .refusedPeer, .diskStalls, .members(.removed), .divergedPeer, .readmitsRolledBack,
+        case .refusedPeer, .diskStalls, .members(.removed), .members(.expected), .divergedPeer,
+            .readmitsRolledBack,
             .storeNearsLimit:
             .warning
         case .majorityDiskFull(true), .otherCluster, .conflictingClusters, .setsDataAside,
@@ -169,6 +170,8 @@ extension MemberEvent {
         switch self {
         case .formatActive(let format):
             "format \(format) is active: versions of rast that do not read it refuse this data directory"
+        case .expected(let url):
+            "no node in --peers answers, but a cluster expects this node: restart it with --join \(url)"
         case .removed: "this node was removed from the cluster: stop it, and delete its data directory"
         }
     }

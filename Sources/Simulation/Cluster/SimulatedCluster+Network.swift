@@ -217,7 +217,9 @@ extension SimulatedCluster {
         }
         // A changed bit in the cluster's id makes the message one of another cluster.
         if row.route != .hello, let envelope = try? Envelope.answer(row.route, body.span),
-            envelope.cluster == clusterID
+            envelope.cluster == clusterID,
+            node.process?.replica.raft.membership.roster.supersedes(
+                envelope.message.incarnation, of: envelope.message.from) == false
         {
             try checkHeard(envelope.message, by: node)
             try checkMatch(node, of: nodes[row.to], after: envelope.message)

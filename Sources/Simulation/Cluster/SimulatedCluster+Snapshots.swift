@@ -169,6 +169,7 @@ extension SimulatedCluster {
         case .noStateMajority(let index):
             trace.text("finds no majority with equal states at ", index.rawValue)
         case .members(.formatActive(let format)): trace.text("activates format ", format.rawValue)
+        case .members(.expected(let url)): trace.text("is expected by \(url)")
         case .members(.removed): trace.text("knows that it was removed")
         case .membership(let membership, let isCommitted):
             trace.text(isCommitted ? "commits " : "has ")

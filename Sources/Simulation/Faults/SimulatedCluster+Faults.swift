@@ -255,6 +255,8 @@ extension SimulatedCluster {
 
     func becomeEmpty(_ node: SimulatedNode) {
         node.disk.eraseData()
+        // The cluster ignores a copy of the disk that this one replaces (rule 30).
+        node.diskCopy = nil
         node.health = .lostData
         node.committedAtLoss = table.committed.count
         node.wasReadmitted = false

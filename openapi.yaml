@@ -532,7 +532,7 @@ paths:
               schema: { $ref: '#/components/schemas/Status' }
               example:
                 node: { id: 1, url: 'http://127.0.0.1:8001', version: 0.1.0, uptimeSeconds: 4021, role: leader, condition: whole }
-                cluster: { id: 9f2c41d07ab35e88, leader: { id: 1, url: 'http://127.0.0.1:8001' }, term: 4, nextMemberId: 4, format: { active: 2, supported: 2, heldBackBy: [] } }
+                cluster: { id: 9f2c41d07ab35e88, leader: { id: 1, url: 'http://127.0.0.1:8001' }, term: 4, nextMemberId: 5, format: { active: 2, supported: 2, heldBackBy: [] } }
                 raft: { commitIndex: 1204, appliedIndex: 1204, firstIndex: 1, lastIndex: 1205, snapshotIndex: 0, lastLeaderContactMs: 0 }
                 store: { revision: 1198, keys: 266, bytes: 48213, leases: 0, watchers: 0, memoryBytes: 78480, maxBytes: 11811160064, full: false }
                 disk: { logBytes: 402113, snapshotBytes: 0, freeBytes: 52000000000, reserveBytes: 67108864 }

@@ -36,7 +36,7 @@ import Testing
         try refusals(play, port: cluster.nodes[0].port)
         try leases(play)
         try node(play)
-        try play.ask("getToken", gives: 200)
+        try play.ask("getToken", gives: 200, like: "")
         try watches(play, port: cluster.nodes[0].port)
         try alone(contract)
         try losses(contract, cluster, callers)

@@ -58,8 +58,8 @@ extension Failures {
                 try #require(cluster.waitForExit(1) == 0)
                 let file = cluster[1].data + "/rast.json"
                 var bytes = [UInt8](try Data(contentsOf: URL(fileURLWithPath: file)))
-                let format = try #require(bytes.firstRange(of: Array("\"format\":1".utf8)))
-                bytes[format.upperBound - 1] = UInt8(ascii: "9")
+                let format = try #require(bytes.firstRange(of: Array("\"format\":".utf8)))
+                bytes[format.upperBound] = UInt8(ascii: "9")
                 try Data(Checksums.sealed(bytes)).write(to: URL(fileURLWithPath: file))
                 try refusal(cluster, 1, data: cluster[1].data, words: ["rast.json", "newer version"])
             }

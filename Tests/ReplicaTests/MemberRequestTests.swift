@@ -193,6 +193,21 @@ struct MemberRequestTests {
         #expect(!network.members[1].replica.isFresh(within: .milliseconds(500)))
     }
 
+    @Test("a learner that ended a moment before it was to rise is not promoted")
+    func endedLearner() throws {
+        var network = try TestNetwork.led(1)
+        _ = network.change(.add(two, urls(2), isVoter: false))
+        try network.join(2)
+        try network.put("a")
+        network.advance(50)
+        try network.put("b")
+        network.advance(50)
+        network.isDown.insert(1)
+        #expect(network.change(.add(two, urls(2), isVoter: true)) == .success(.known(two)))
+        network.advance(2_000)
+        #expect(network.leader == 0 && network.membership.voters == [one])
+    }
+
     @Test("impossible requests change nothing")
     func refusals() throws {
         var network = try TestNetwork.led(1)

@@ -10,10 +10,15 @@ public final class OriginPolicy: Sendable {
     private let origins: [[UInt8]]
     /// In lower case, with or without a port. If it is empty, any host is accepted.
     private let hosts: [[UInt8]]
+    /// The schemes of the node's own origin.
+    public let schemes: Schemes
+
+    public enum Schemes: Sendable { case http, https, both }
 
     /// Accepts these origins, besides the node's own. If `hosts` is not empty, all other hosts are refused,
     /// except addresses and `localhost`. A host without a port matches any port.
-    public init(origins: [String], hosts: [String]) {
+    public init(origins: [String], hosts: [String], schemes: Schemes = .http) {
+        self.schemes = schemes
         self.origins = origins.map { OriginPolicy.lowercased(Array($0.utf8).span) }
         self.hosts = hosts.map { OriginPolicy.lowercased(Array($0.utf8).span) }
     }
@@ -47,15 +52,15 @@ public final class OriginPolicy: Sendable {
     /// Refuses a request whose Origin field is neither the node's own origin nor an accepted one.
     static func checkOrigin(
         _ origin: Span<UInt8>, _ head: borrowing RequestHead, in bytes: Span<UInt8>,
-        _ limits: RequestLimits
+        _ originPolicy: OriginPolicy?
     ) throws(Refusal) {
-        let originPolicy = limits.originPolicy
-        if isOwn(origin, limits.schemes, head, in: bytes) || originPolicy?.accepts(origin: origin) ?? false {
+        let schemes = originPolicy?.schemes ?? .http
+        if isOwn(origin, schemes, head, in: bytes) || originPolicy?.accepts(origin: origin) ?? false {
             return
         }
         let host = head.host.map { text(bytes.extracting($0)) } ?? ""
         if let originPolicy, !originPolicy.origins.isEmpty {
-            let own = "\(limits.schemes == .http ? "http" : "https")://\(host)"
+            let own = "\(schemes == .http ? "http" : "https")://\(host)"
             throw Refusal(
                 403, .crossOrigin,
                 """
@@ -78,7 +83,7 @@ public final class OriginPolicy: Sendable {
     /// `X-Forwarded-Host` and `X-Forwarded-Proto`. These are safe to use here: a page of another origin
     /// cannot add fields to a request without a preflight, and the node refuses that.
     private static func isOwn(
-        _ origin: Span<UInt8>, _ schemes: RequestLimits.Schemes, _ head: borrowing RequestHead,
+        _ origin: Span<UInt8>, _ schemes: Schemes, _ head: borrowing RequestHead,
         in bytes: Span<UInt8>
     ) -> Bool {
         guard let start = hostOffset(origin) else { return false }

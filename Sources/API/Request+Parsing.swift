@@ -16,7 +16,7 @@ extension Request {
     ) throws(Refusal) {
         if let originPolicy = limits.originPolicy { try originPolicy.checkHost(head, in: bytes) }
         if let origin = head[.origin] {
-            try OriginPolicy.checkOrigin(bytes.extracting(origin), head, in: bytes, limits)
+            try OriginPolicy.checkOrigin(bytes.extracting(origin), head, in: bytes, limits.originPolicy)
         }
         let route = try Request.route(head, in: bytes)
         guard head.method != .other else {

@@ -12,10 +12,6 @@ public struct RequestLimits: Sendable {
     public var mayRedirect: Bool
     /// The accepted origins and hosts; nil for the node's own origin, and any host.
     public var originPolicy: OriginPolicy?
-    /// The schemes with which clients reach the node.
-    public var schemes = Schemes.http
-
-    public enum Schemes: Sendable { case http, https, both }
 
     public init(valueBytesMax: Int = 1 << 20, peerBytesMax: Int = 16 << 20, mayRedirect: Bool = true) {
         self.valueBytesMax = valueBytesMax

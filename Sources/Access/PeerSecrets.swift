@@ -11,8 +11,8 @@ public struct PeerSecrets: Equatable, Sendable {
 
     /// Reads one secret from each line of a text; nil if the file has too few bytes.
     ///
-    /// Lines that begin with `#` are comments. A file of random bytes, of PEM, or of wrapped Base64 with a short
-    /// last line is one secret.
+    /// Lines that begin with `#` are comments. A file of random bytes, of PEM, or of wrapped Base64 with a
+    /// short last line is one secret.
     public init?(file: [UInt8]) {
         let text = file.dropFirst(file.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
         let lines = text.split { $0 == 0x0A || $0 == 0x0D }.map { $0.filter { $0 != 0x20 && $0 != 0x09 } }

@@ -2,7 +2,7 @@
 public import API
 public import KeyValue
 
-/// A right that a request needs. It follows from the request alone, so a refusal reveals nothing of the store.
+/// A right that a request needs. It follows from the request alone, so a refusal reveals no data.
 public enum Permission: Equatable, Sendable {
     /// The use of a key or a range.
     public enum KeyUse: String, Sendable {

@@ -14,7 +14,7 @@ struct TokenFileEditor {
         try change { tokens in
             if tokens.contains(where: { $0.name == name }) {
                 throw StartFailure(
-                    "\(path) has a token \"\(name)\" already: choose another name, or use `rast token remove`."
+                    "\(path) has a token \"\(name)\" already: choose a new name, or use `rast token remove`."
                 )
             }
             tokens.append(

@@ -168,7 +168,9 @@ extension Failures {
                 try cluster.start(1, under: "prlimit", ["--nofile=400"], ["--head-time", "3s"])
                 try cluster.ready()
                 let script = """
-                    for i in {1..120}; do exec {socket}<>/dev/tcp/127.0.0.1/$0; printf '\\x16\\x03\\x01' >&$socket; done
+                    for i in {1..120}; do
+                      exec {socket}<>/dev/tcp/127.0.0.1/$0; printf '\\x16\\x03\\x01' >&$socket
+                    done
                     curl -sk --noproxy '*' https://127.0.0.1:$0/livez; cat <&$socket
                     """
                 let run = try ProgramRun("bash", ["-c", script, "\(cluster[1].port)"], seconds: 60)
@@ -226,10 +228,14 @@ extension Failures {
             defer { folder.remove() }
             let script = """
                 cd "$1"; touch t; chmod 640 t
-                for n in {1..9}; do "$0" token create n$n --grant a:b/:rw --expires 2100-01-01 --file t >$n & done; wait
+                for n in {1..9}; do
+                  "$0" token create n$n --grant a:b/:rw --expires 2100-01-01 --file t >$n &
+                done; wait
                 "$0" token list --file t | grep -c '2100-01-01T00:00:00Z  a:b/:rw'; stat -c %a t
                 grep -c "$(tr -d '\\n' <1 | sha256sum | cut -c1-64)" t; grep -cf 1 t
-                for words in n1 'x --grant a' 'x --expires 2001-01-01'; do "$0" token create $words --file t 2>e; echo $?; done
+                for words in n1 'x --grant a' 'x --expires 2001-01-01'; do
+                  "$0" token create $words --file t 2>e; echo $?
+                done
                 """
             let run = try ProgramRun("bash", ["-c", script, TestCluster.program, folder.path])
             #expect(run.output == "9\n640\n1\n0\n1\n2\n2\n")

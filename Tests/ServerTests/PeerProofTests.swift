@@ -77,10 +77,11 @@ import Testing
             {"cluster":"\(id)","from":\((leader + 1) % 3 + 1),"boot":1,"to":\(leader + 1),"term":1}
             PUT /kv/a HTTP/1.1\r\nHost: leader\r\nContent-Length: 1\r\n\r\n1
             """
-        let fields = "HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-ndjson\r\nContent-Length:"
+        let head =
+            "POST /raft/propose HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nContent-Length:"
         let client = try TestClient(node.port)
         try client.send(
-            "POST /raft/propose \(fields) \(write.utf8.count)\r\n\r\n\(write)POST /raft/propose \(fields) 99999999\r\n\r\n"
+            "\(head) \(write.utf8.count)\r\n\r\n\(write)\(head) 99999999\r\n\r\n"
         )
         #expect([nil, 200].contains(try? client.response().status))
         try until { try node.ask("GET /kv/a", as: nil).text == "1" }

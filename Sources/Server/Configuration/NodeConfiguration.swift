@@ -200,9 +200,11 @@ public struct NodeConfiguration: Sendable {
     /// The origins and hosts that requests may name. Peers and redirected clients use the node's own URLs, so
     /// these hosts are always allowed.
     var acceptedPlaces: OriginPolicy? {
-        if allowedOrigins.isEmpty && allowedHosts.isEmpty { return nil }
+        if allowedOrigins.isEmpty && allowedHosts.isEmpty && !security.acceptsTLS { return nil }
         let own = [advertise, peerURL].map(\.place.host)
-        return OriginPolicy(origins: allowedOrigins, hosts: allowedHosts.isEmpty ? [] : allowedHosts + own)
+        return OriginPolicy(
+            origins: allowedOrigins, hosts: allowedHosts.isEmpty ? [] : allowedHosts + own,
+            schemes: security.requiresTLS ? .https : security.acceptsTLS ? .both : .http)
     }
 
     /// The least memory that all connections need if values have at most `valueBytesMax` bytes.

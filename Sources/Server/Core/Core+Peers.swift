@@ -61,8 +61,9 @@ extension Core {
             do throws(MessageError) {
                 guard let response = try peers.links[link].nextResponse(peers.limits) else { return true }
                 guard peers.links[link].hasValidProof(response.head, response.body) else {
+                    let peer = peers.links[link].peer
                     log.warning(
-                        "node \(peers.links[link].peer) sent status \(response.head.status) without a valid proof"
+                        "node \(peer) sent status \(response.head.status) without a valid proof"
                     )
                     return false
                 }

@@ -62,8 +62,9 @@ extension PeerLinks {
             guard case .securing = links[link].state, links[link].attempt == result.attempt else { continue }
             if let failure = result.failure {
                 if failure.isRejection {
+                    let (peer, url) = (links[link].peer, links[link].url)
                     log.warning(
-                        "no secure connection to node \(links[link].peer) at \(links[link].url): \(failure.reason)"
+                        "no secure connection to node \(peer) at \(url): \(failure.reason)"
                     )
                 }
                 connectionFailed(link, failure.reason)

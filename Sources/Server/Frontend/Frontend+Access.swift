@@ -1,4 +1,4 @@
-// Applies access control to connections: before a body is read, and as long as a stream lasts (Interface §11).
+// Applies access control to connections: before a body is read, and while a stream lasts (Interface §11).
 internal import API
 internal import Access
 internal import HTTP
@@ -75,8 +75,8 @@ extension Frontend {
         access.reviewAt = 0
     }
 
-    /// Ends streams, long polls and uploads whose token has expired, was removed, or has lost the grant. Closes
-    /// connections of peers whose secret was removed.
+    /// Ends streams, long polls and uploads whose token has expired, was removed, or has lost the grant.
+    /// Closes connections of peers whose secret was removed.
     mutating func reviewAccess() {
         if now < access.reviewAt { return }
         access.reviewAt = access.credentials.tokens == nil ? .max : now + Self.reviewTime

@@ -116,9 +116,6 @@ struct FrontendLimits {
             mayRedirect: configuration.mayRedirect)
         forwardedRequests = limits
         limits.originPolicy = configuration.acceptedPlaces
-        if configuration.security.acceptsTLS {
-            limits.schemes = configuration.security.requiresTLS ? .https : .both
-        }
         requests = limits
     }
 }

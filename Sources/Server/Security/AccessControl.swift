@@ -82,7 +82,7 @@ struct AccessControl {
         token?.isExpired(at: Timestamp(seconds: Int(wallClockSeconds()))) ?? false
     }
 
-    /// The proof of a message is checked when its body has arrived, and the host of a certificate by the core.
+    /// The proof of a message is checked with its body, and the host of a certificate by the core.
     private func admit(
         peer: ConnectionSecurity, _ head: borrowing RequestHead, in bytes: Span<UInt8>
     ) throws(Refusal) {

@@ -10,7 +10,7 @@ final class ConnectionSecurity {
     /// Whether it has arrived at `--peer-listen`.
     let isAtPeerPort: Bool
     var tls: TLSSession?
-    /// The certificate as `--tls-client-ca` and `--peer-tls-ca` judge it; nil without TLS, or without the flag.
+    /// The certificate as `--tls-client-ca` and `--peer-tls-ca` judge it; nil without TLS or the flag.
     private(set) var clientCertificate: Result<Certificate, TLSError>?
     private(set) var peerCertificate: Result<Certificate, TLSError>?
     var session: PeerSession?

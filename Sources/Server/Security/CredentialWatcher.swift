@@ -99,8 +99,9 @@ final class CredentialWatcher: Sendable {
             $0.expires - now < min(($0.expires - $0.starts) / 4, 30 * Self.secondsPerDay)
         }
         guard let ending else { return false }
+        let end = Certificate.dateText(ending.expires)
         log.warning(
-            "the certificate of \(ending.name) is valid until \(Certificate.dateText(ending.expires)): renew it"
+            "the certificate of \(ending.name) is valid until \(end): renew it"
         )
         return true
     }

@@ -116,7 +116,7 @@ struct NodeCredentials: Sendable {
         guard let secrets = PeerSecrets(file: bytes) else {
             throw UsageError(
                 """
-                --peer-secret-file \(path) has fewer than \(PeerSecrets.bytesMin) bytes: create a secret with \
+                --peer-secret-file \(path) has fewer than \(PeerSecrets.bytesMin) bytes: create one with \
                 `rast cert create-secret FILE`.
                 """)
         }

@@ -18,7 +18,7 @@ struct NodeSecurity: Sendable {
         if settings.allowsInsecurePeers, settings.authenticatesPeers || settings.authenticatesClients {
             log.warning(
                 """
-                --insecure-peers lets anyone who reaches this node act as a peer, and use all keys: remove it \
+                --insecure-peers lets anyone on the network act as a peer, and use all keys: remove it \
                 when all nodes have --peer-tls-cert or --peer-secret-file
                 """)
         } else if settings.authenticatesClients, !settings.authenticatesPeers, configuration.peers.count > 1 {

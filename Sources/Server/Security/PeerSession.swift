@@ -7,8 +7,8 @@ internal import TLS
 /// The key of one connection, from the secret and a nonce of each side.
 ///
 /// Each request and response has an HMAC of its direction, its number on the connection, and its content. So a
-/// recorded message is valid neither on another connection nor a second time on its own. One thread at a time
-/// may use a session.
+/// recorded message is valid neither on another connection nor a second time on its own. One thread at a
+/// time may use a session.
 package final class PeerSession: @unchecked Sendable {
     /// The part of a message that says what it is.
     package enum Heading {
@@ -29,7 +29,7 @@ package final class PeerSession: @unchecked Sendable {
 
     // The challenge ---------------------------------------------------------------------------------------
 
-    /// The first message of the side that connects. `binding` identifies a TLS session that no CA vouches for.
+    /// The first message of the side that connects. `binding` identifies a TLS session without a CA.
     package static func challenge(secret: [UInt8], binding: [UInt8]?) -> PeerChallenge {
         let nonce = Crypto.randomBytes(PeerChallenge.nonceBytes)
         return PeerChallenge(

@@ -184,7 +184,7 @@ final class StartResponder: Sendable {
                 progress.map { "this node reads its data, and has come to \($0.percent) %" }
                 ?? "this node waits to join its cluster"
             do throws(API.Refusal) {
-                if !hasTLS, limits.schemes == .https { throw .tlsRequired }
+                if !hasTLS, limits.originPolicy?.schemes == .https { throw .tlsRequired }
                 let request = try Request(head, in: bytes, limits: limits, scratch: &scratch)
                 switch request.action {
                 case .live: answer.appendLive(to: &out)

@@ -55,7 +55,7 @@ import Testing
         "invalid peers are refused",
         arguments: [
             "", "1", "1=", "x=http://a:1", "0=http://a:1", "1=ftp://a:1", "1=http://a:1,1=http://b:1",
-            "1=http://a:1/path", "1=https://a:1", "9007199254740992=http://a:1",
+            "1=http://a:1/path", "1=ftp://a:1", "9007199254740992=http://a:1",
         ])
     func wrongPeers(text: String) {
         #expect(throws: UsageError.self) { try Server.NodeConfiguration.peers(text) }

@@ -44,7 +44,8 @@ extension PeerLinks {
         guard handshakes.settings.usesTLS(to: url) || handshakes.settings.peerSecretFile != nil else {
             return connected(link)
         }
-        let handshake = PeerHandshake(links[link].beginSecuring(), to: url, until: now + patience(link))
+        // TLS and the challenge take up to three round trips.
+        let handshake = PeerHandshake(links[link].beginSecuring(), to: url, until: now + 3 * patience(link))
         do throws(SystemError) {
             try handshakes.start(handshake, link: link, attempt: links[link].attempt)
         } catch {

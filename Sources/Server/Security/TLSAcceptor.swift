@@ -112,6 +112,8 @@ private final class HandshakeLoop: @unchecked Sendable {
                 if !removeOldest() { return try pause() }
             }
             switch listener.accept() {
+            // A listener that was shut down stays readable, and the loop must not spin on it.
+            case .none where round == 0: return try pause()
             case .none: return
             case .shed: log.warning("\(Frontend.shortageMessage)")
             case .stuck: return try pause()

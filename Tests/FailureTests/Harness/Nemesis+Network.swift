@@ -67,7 +67,8 @@ extension Nemesis {
             break
         }
         var heartbeat = 0.0
-        let isFelt = Clock.poll(seconds: 2, every: 50_000) {
+        // With TLS, new connections need further round trips first.
+        let isFelt = Clock.poll(seconds: cluster[1].scheme == "https" ? 6 : 2, every: 50_000) {
             heartbeat = cluster.leadersRoundTrip() ?? 0
             return heartbeat >= least
         }

@@ -118,7 +118,7 @@ extension Failures {
                 try fill(cluster, first)
                 let second = try cluster.newLeader(after: first)
                 #expect(condition(cluster, first) == "disk_full")
-                #expect(cluster.log(first).contains(LogMessage.diskFull))
+                #expect(cluster.logs(first, LogMessage.diskFull))
                 let readiness = try #require(cluster.get(first, "/readyz?verbose"))
                 #expect(readiness.status == 200 && readiness.text.contains("disk ok, but it is full"))
                 let metrics = try #require(cluster.get(first, "/metrics"))
@@ -152,7 +152,7 @@ extension Failures {
                     return response.status == 507
                 }
                 #expect(isRefused && refusal?.member("code") == "disk_full", "\(String(describing: refusal))")
-                #expect(cluster.log(second).contains(LogMessage.otherDisksFull))
+                #expect(cluster.logs(second, LogMessage.otherDisksFull))
                 #expect(
                     cluster.follow(.get(cluster.url(third, "/kv/handed-over"))).status == 200,
                     "reads fail")
@@ -167,7 +167,7 @@ extension Failures {
                         && member(cluster, first, of: second, "lag") as? Int == 0
                 }
                 #expect(hasCaughtUp, "\(cluster.status(second) ?? "")")
-                #expect(cluster.log(first).contains(LogMessage.diskHasSpace))
+                #expect(cluster.logs(first, LogMessage.diskHasSpace))
                 for id in cluster.ids { #expect(!cluster.log(id).contains(LogMessage.diskFailed)) }
             }
         }

@@ -56,8 +56,8 @@ extension Failures {
                 #expect(cluster.get(leader, "/kv/a0")?.text == value)
                 let readiness = try #require(cluster.get(leader, "/readyz?verbose"))
                 #expect(readiness.status == 200 && readiness.text.contains("store ok, but it is full"))
-                #expect(cluster.log(leader).contains(LogMessage.storeFull))
-                #expect(cluster.log(follower).contains(LogMessage.storeNearlyFull))
+                #expect(cluster.logs(leader, LogMessage.storeFull))
+                #expect(cluster.logs(follower, LogMessage.storeNearlyFull))
                 let table = try ProgramRun(
                     TestCluster.program, ["status", "--endpoints", cluster[leader].url])
                 #expect(table.output.contains("store_full"), "\(table.output)")

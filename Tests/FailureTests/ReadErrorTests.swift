@@ -200,7 +200,7 @@ extension Failures {
                 try cluster.start()
                 try cluster.ready()
                 try #require(try open() == "")
-                try #require(cluster.log(1).contains(LogMessage.wasOpenToOthers))
+                try #require(cluster.logs(1, LogMessage.wasOpenToOthers))
                 let holder = try #require(cluster[1].process?.id)
                 try #require(try String(contentsOfFile: data + "/lock", encoding: .utf8) == "\(holder)\n")
                 // A directory that is shared with a group stays shared.

@@ -77,7 +77,7 @@ import Testing
             #expect(try old.ask("PUT", "/kv/a", Array("\(number)".utf8)).status == 200)
             #expect(try old.ask("GET", "/kv/a").text == "\(number)")
         }
-        #expect(leader.log.contains("out of descriptors"))
+        try until { leader.log.contains("out of descriptors") }
         // The log needs further files.
         let value = [UInt8](repeating: 1, count: 1 << 20)
         for _ in 0..<4 { #expect(try old.ask("PUT", "/kv/big", value).status < 300) }

@@ -6,7 +6,7 @@ internal import TLS
 
 /// The key of one connection, from the secret and a nonce of each side.
 ///
-/// Each request and response has an HMAC of its direction, its number on the connection, and its content. So a
+/// Each request and response has an HMAC of its direction, its number on the connection, and its content. A
 /// recorded message is valid neither on another connection nor a second time on its own. One thread at a
 /// time may use a session.
 package final class PeerSession: @unchecked Sendable {

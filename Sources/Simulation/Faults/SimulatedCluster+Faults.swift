@@ -211,8 +211,11 @@ extension SimulatedCluster {
             other.memberships.allSatisfy { membership in
                 // A learner may become a voter before its corruption is found.
                 let risen = membership.learners.filter { !membership.voters.contains($0) && !isFine($0) }
+                // If it replaces a healthy voter, that one leaves in the same change.
+                let replaced = risen.compactMap { membership.roster[$0]?.replaces }.filter(isFine)
+                let staying = membership.voters.filter { !replaced.contains($0) }
                 return membership.isQuorum(where: isFine)
-                    && Membership(voters: membership.voters + risen).isQuorum(where: isFine)
+                    && Membership(voters: staying + risen).isQuorum(where: isFine)
             }
         }
     }

@@ -47,7 +47,8 @@ extension SimulatedCluster {
     }
 
     /// Whether no data depends on this node alone: all others hold its whole log durably, and one of them
-    /// leads the newest term.
+    /// leads the newest term. They also hold that term durably: a node that could campaign for it after a
+    /// crash would get the forgotten vote a second time, and no node could know.
     private func mayLoseNewestData(_ node: SimulatedNode) -> Bool {
         guard mayCorrupt(node), node.isStarted, let last = node.durable.log.last else { return false }
         let rest = nodes.filter { $0 !== node }
@@ -60,7 +61,8 @@ extension SimulatedCluster {
             && rest.allSatisfy { other in
                 let written = other.durable.written
                 let stands = other.process.map { $0.replica.raft.role != .follower && !$0.leads } ?? false
-                return other.isHealthy && !stands && written.count >= table.committed.count
+                return other.isHealthy && !stands && other.durable.term == term
+                    && written.count >= table.committed.count
                     && written.count >= node.durable.log.count
                     && written[node.durable.log.count - 1] == last
             }

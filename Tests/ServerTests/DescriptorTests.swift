@@ -64,15 +64,18 @@ import Testing
         // Otherwise, the log's next file would get the descriptor that is reserved for refusing connections.
         try until { leader.hasSpare }
         try leader.limitDescriptors(to: leader.openDescriptors)
-        // The kernel uses free descriptors below the limit first.
+        // The kernel uses free descriptors below the limit first. One also becomes free whenever the node
+        // closes a file that was open for a moment.
         var held: [TestClient] = []
-        for _ in 0..<20 {
+        for _ in 0..<320 {
             let caller = try TestClient(leader.port)
-            guard let answer = try? caller.ask("GET", "/livez"), answer.status == 200 else { break }
-            held.append(caller)
+            if (try? caller.ask("GET", "/livez"))?.status == 200 {
+                held.append(caller)
+            } else {
+                try #require(caller.isClosed(), "a connection is neither served nor refused")
+            }
         }
         #expect(held.count < 20)
-        for _ in 0..<300 { #expect(try TestClient(leader.port).isClosed()) }
         for number in 0..<100 {
             #expect(try old.ask("PUT", "/kv/a", Array("\(number)".utf8)).status == 200)
             #expect(try old.ask("GET", "/kv/a").text == "\(number)")

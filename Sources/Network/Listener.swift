@@ -161,6 +161,8 @@ public struct Listener: ~Copyable, Sendable {
     }
 
     private mutating func accept(from socket: Int32) -> AcceptResult {
+        // Another thread may have taken the reserve while it was released. It comes before any connection.
+        if reserve == nil { reserve = Self.openReserve() }
         let accepted = linux_accept(socket)
         if accepted >= 0 {
             let connection = Descriptor(owning: accepted)

@@ -52,6 +52,8 @@ extension Replica {
     mutating func updateContacts() {
         let (latest, known) = (latestMembership, knownConfiguration)
         var ids = raft.membership.all + known.membership.all + namedPeers
+        // A corrupted log may have lost the entries that brought removed nodes back.
+        if isRunning, raft.votingStatus == .corrupted { ids += settings.peers }
         // A removed leader leads, and a removed follower follows, until the change is committed.
         ids += (raft.leadership?.peers.map(\.id) ?? []) + [raft.leader].compactMap { $0 }
         ids += contacts.all.filter { $0.claim?.configuration ?? .zero > known.index }.map(\.id)

@@ -4,6 +4,11 @@ import Testing
 
 @Suite("Simulated clusters")
 struct SeedTests {
+    @Test("a node that has moved, and whose corrupted log names no other member, finds its cluster")
+    func corruptedAfterMove() {
+        #expect(SimulatedCluster(.mixed(seed: 13_723), isTraced: false).run().violation == nil)
+    }
+
     @Test("500 seeds of one minute pass all checks, and contain every kind of fault")
     func seeds() async {
         let reports = await withTaskGroup(of: [SimulationReport].self) { group in

@@ -130,7 +130,9 @@ extension Replica {
         }
         guard let at = contacts.position(of: request.node), !isSuperseded(request) else { return }
         let contact = contacts.all[at]
-        if isSameCluster { contacts.all[at].claimed(request) }
+        // A joining node has not stored the cluster's id yet, and the addresses that it got may be outdated.
+        let cluster = bootstrap.cluster ?? contacts.reported?.cluster
+        if cluster != nil, request.cluster == cluster { contacts.all[at].claimed(request) }
         guard request.incarnation != contact.report?.incarnation else { return }
         contacts.all[at].nextAskAt = now
         if isSameCluster, request.incarnation != contact.claim?.incarnation { contacts.nextRoundAt = now }

@@ -9,6 +9,13 @@ struct SeedTests {
         #expect(SimulatedCluster(.mixed(seed: 13_723), isTraced: false).run().violation == nil)
     }
 
+    @Test("a node that joins before the log has the leader's new address finds the leader")
+    func joinAfterMove() {
+        var plan = SimulationPlan.changingMembers(seed: 113_156)
+        plan.milliseconds = 30_000
+        #expect(SimulatedCluster(plan, isTraced: false).run().violation == nil)
+    }
+
     @Test("500 seeds of one minute pass all checks, and contain every kind of fault")
     func seeds() async {
         let reports = await withTaskGroup(of: [SimulationReport].self) { group in

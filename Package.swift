@@ -30,11 +30,11 @@ enum TestOptimisation { case optimised, unoptimised }
 let unoptimised = SwiftSetting.unsafeFlags(["-Onone"], .when(configuration: .release))
 
 func tests(
-    _ module: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [],
+    _ name: String, _ dependencies: [Target.Dependency], exclude: [String] = [],
     _ optimisation: TestOptimisation = .unoptimised
 ) -> Target {
     .testTarget(
-        name: "\(module)Tests", dependencies: [.byName(name: module)] + dependencies, exclude: exclude,
+        name: "\(name)Tests", dependencies: dependencies, exclude: exclude,
         swiftSettings: optimisation == .optimised ? common : common + [unoptimised])
 }
 
@@ -48,93 +48,108 @@ let package = Package(
     ],
     targets: [
         // Deterministic modules: no clock, no input or output, no randomness of their own.
-        target("Consensus", settings: deterministic),
-        target("JSON", settings: deterministic),
-        target("HTTP", settings: deterministic),
-        .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+        target("RaftCore", settings: deterministic),
+        target("RastJSON", settings: deterministic),
+        target("RastHTTP", settings: deterministic),
+        .systemLibrary(name: "CRastZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(
-            name: "CDeflate", pkgConfig: "libdeflate", providers: [.apt(["libdeflate-dev"])]),
-        target("Wire", ["Consensus", "JSON", "CDeflate", "CZlib"], settings: deterministic),
-        target("KeyValue", ["JSON"], settings: deterministic),
-        target("Journal", ["Wire", "Consensus", "JSON"], settings: deterministic),
+            name: "CRastDeflate", pkgConfig: "libdeflate", providers: [.apt(["libdeflate-dev"])]),
+        target("RastWire", ["RaftCore", "RastJSON", "CRastDeflate", "CRastZlib"], settings: deterministic),
+        target("RastKeyValue", ["RastJSON"], settings: deterministic),
+        target("RastJournal", ["RastWire", "RaftCore", "RastJSON"], settings: deterministic),
         target(
-            "Snapshot", ["Journal", "Wire", "KeyValue", "Consensus", "JSON", "CZlib"], settings: deterministic
+            "RastSnapshot", ["RastJournal", "RastWire", "RastKeyValue", "RaftCore", "RastJSON", "CRastZlib"],
+            settings: deterministic
         ),
         target(
-            "Replica",
+            "RastReplica",
             [
-                "Consensus", "Wire", "KeyValue",
+                "RaftCore", "RastWire", "RastKeyValue",
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "HeapModule", package: "swift-collections"),
             ], settings: deterministic),
-        target("API", ["HTTP", "JSON", "KeyValue"], settings: deterministic),
-        target("Access", ["JSON", "HTTP", "KeyValue", "API"], settings: deterministic),
+        target("RastAPI", ["RastHTTP", "RastJSON", "RastKeyValue"], settings: deterministic),
+        target("RastAccess", ["RastJSON", "RastHTTP", "RastKeyValue", "RastAPI"], settings: deterministic),
         target(
-            "Simulation",
-            ["Replica", "Snapshot", "Journal", "Wire", "API", "HTTP", "Consensus", "KeyValue", "JSON"],
+            "RastSimulation",
+            [
+                "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
+                "RastKeyValue", "RastJSON",
+            ],
             settings: deterministic + [unchecked]),
         // The shell: system calls, server and command line.
-        .target(name: "CLinux"),
-        .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
-        target("TLS", ["COpenSSL"]),
-        target("Network", ["CLinux", "TLS"]),
+        .target(name: "CRastLinux"),
+        .systemLibrary(name: "CRastOpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+        target("RastTLS", ["CRastOpenSSL"]),
+        target("RastNetwork", ["CRastLinux", "RastTLS"]),
         target(
-            "Server",
+            "RastServer",
             [
-                "API", "HTTP", "JSON", "Network", "Journal", "Replica", "Snapshot", "Wire", "Consensus",
-                "KeyValue", "Access", "TLS", "CAssets", "CLinux",
+                "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
+                "RastSnapshot", "RastWire", "RaftCore",
+                "RastKeyValue", "RastAccess", "RastTLS", "CRastAssets", "CRastLinux",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
-        target("Client", ["HTTP", "JSON", "Network", "TLS"]),
-        target("Load", ["Client", "HTTP", "Network", "TLS"]),
+        target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastNetwork", "RastTLS"]),
+        target("RastLoad", ["RastBlockingClient", "RastHTTP", "RastNetwork", "RastTLS"]),
         // Embedded files.
-        .target(name: "CAssets"),
+        .target(name: "CRastAssets"),
         .executableTarget(
             name: "rast",
             dependencies: [
-                "Server", "Client", "Load", "Simulation", "Snapshot", "Journal", "Network", "Wire",
-                "KeyValue", "Consensus", "Access", "TLS", "CLinux",
+                "RastServer", "RastBlockingClient", "RastLoad", "RastSimulation", "RastSnapshot",
+                "RastJournal", "RastNetwork", "RastWire",
+                "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ], swiftSettings: common),
-        tests("Consensus", exclude: ["Scenarios"], .optimised),
-        tests("JSON"),
-        tests("HTTP"),
-        tests("Wire", ["Consensus"]),
-        tests("KeyValue", ["JSON"], .optimised),
-        tests("Journal", ["Wire", "Consensus"], .optimised),
-        tests("Snapshot", ["Wire", "KeyValue", "Consensus", "Journal", "CZlib"], .optimised),
-        tests("Replica", ["Snapshot", "Wire", "Consensus", "KeyValue", "JSON"], .optimised),
-        tests("API", ["HTTP", "JSON", "KeyValue"]),
-        tests("Access", ["API", "HTTP", "KeyValue"]),
-        tests("Network", ["CLinux"]),
-        tests("TLS"),
-        tests("Client", ["TLS"]),
-        tests("Load"),
+        tests("Consensus", ["RaftCore"], exclude: ["Scenarios"], .optimised),
+        tests("JSON", ["RastJSON"]),
+        tests("HTTP", ["RastHTTP"]),
+        tests("Wire", ["RastWire", "RaftCore"]),
+        tests("KeyValue", ["RastKeyValue", "RastJSON"], .optimised),
+        tests("Journal", ["RastJournal", "RastWire", "RaftCore"], .optimised),
+        tests(
+            "Snapshot", ["RastSnapshot", "RastWire", "RastKeyValue", "RaftCore", "RastJournal", "CRastZlib"],
+            .optimised),
+        tests(
+            "Replica", ["RastReplica", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastJSON"],
+            .optimised),
+        tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue"]),
+        tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),
+        tests("Network", ["RastNetwork", "CRastLinux"]),
+        tests("TLS", ["RastTLS"]),
+        tests("Client", ["RastBlockingClient", "RastTLS"]),
+        tests("Load", ["RastLoad"]),
         tests(
             "Server",
             [
-                "API", "HTTP", "JSON", "Network", "Journal", "Replica", "Snapshot", "Wire", "Consensus",
-                "KeyValue", "Access", "TLS", "CZlib",
+                "RastServer",
+                "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
+                "RastSnapshot", "RastWire", "RaftCore",
+                "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib",
             ],
             exclude: ["malformed.requests"]),
-        tests("Simulation", ["KeyValue"]),
+        tests("Simulation", ["RastSimulation", "RastKeyValue"]),
         .testTarget(
-            name: "PageTests", dependencies: ["CAssets"], swiftSettings: common + [unoptimised]),
+            name: "PageTests", dependencies: ["CRastAssets"], swiftSettings: common + [unoptimised]),
         .testTarget(name: "TidyTests", swiftSettings: common),
         // Tests with real processes.
         .target(name: "CCurl", path: "Tests/CCurl", linkerSettings: [.linkedLibrary("curl")]),
         .testTarget(
             name: "FailureTests",
-            dependencies: ["CCurl", "Simulation", "Snapshot", "Wire", "Consensus", "KeyValue", "TLS"],
+            dependencies: [
+                "CCurl", "RastSimulation", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastTLS",
+            ],
             swiftSettings: common + [unoptimised]),
         // Fuzzing targets, and their corpus as a test. Fuzz/Package.swift builds the fuzzer.
         .target(
             name: "FuzzTargets",
             dependencies: [
-                "API", "Consensus", "HTTP", "JSON", "Journal", "KeyValue", "Replica", "Snapshot", "Wire",
-                "Access",
+                "RastAPI", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue", "RastReplica",
+                "RastSnapshot", "RastWire",
+                "RastAccess",
             ],
             path: "Fuzz/Targets", swiftSettings: common),
         .testTarget(name: "FuzzTests", dependencies: ["FuzzTargets"], swiftSettings: common),
@@ -143,8 +158,9 @@ let package = Package(
         .executableTarget(
             name: "Instructions",
             dependencies: [
-                "API", "CCallgrind", "Consensus", "HTTP", "JSON", "Journal", "KeyValue", "Network", "Replica",
-                "Wire",
+                "RastAPI", "CCallgrind", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue",
+                "RastNetwork", "RastReplica",
+                "RastWire",
             ],
             path: "Benchmarks/Instructions", swiftSettings: common),
     ]

@@ -55,7 +55,7 @@ def check_examples():
 
 def check_routes():
     """Compares paths and methods with the router. OPTIONS works everywhere, and is in the description only."""
-    route = (root / "Sources/API/Route.swift").read_text()
+    route = (root / "Sources/RastAPI/Route.swift").read_text()
 
     def cases(name):
         body = route[route.index(f"public var {name}: StaticString"):]
@@ -82,13 +82,13 @@ def check_routes():
     errors.extend(f"not described: {method} {path}" for path, method in sorted(routed - described))
     errors.extend(f"not routed: {method} {path}" for path, method in sorted(described - routed))
     if len(routed) < 20:
-        errors.append("cannot parse Sources/API/Route.swift")
+        errors.append("cannot parse Sources/RastAPI/Route.swift")
     return len(described)
 
 
 def check_codes():
     """Checks that the document lists every error code. Returns the number of codes."""
-    refusal = (root / "Sources/API/Refusal.swift").read_text()
+    refusal = (root / "Sources/RastAPI/Refusal.swift").read_text()
     body = refusal[refusal.index("enum ErrorCode"):]
     body = body[: body.index("\n}\n")]
     codes = {value or name for name, value in re.findall(r"case (\w+)(?: = \"(\w+)\")?", body)}
@@ -99,7 +99,7 @@ def check_codes():
 
 def check_titles():
     """Checks that the titles of example problems are the reason phrases of their statuses."""
-    phrases = dict(re.findall(r'case (\d+): "([^"]*)"', (root / "Sources/HTTP/MessageWriter.swift").read_text()))
+    phrases = dict(re.findall(r'case (\d+): "([^"]*)"', (root / "Sources/RastHTTP/MessageWriter.swift").read_text()))
     for node, _ in nodes(document):
         if node.get("type") == "about:blank" and phrases.get(str(node["status"])) != node["title"]:
             expected = phrases.get(str(node["status"]))

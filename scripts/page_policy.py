@@ -1,21 +1,21 @@
-# Assembles the dashboard page, and updates the hashes of its Content-Security-Policy in Sources/CAssets/CAssets.c.
+# Assembles the dashboard page, and updates the hashes of its Content-Security-Policy in Sources/CRastAssets/CRastAssets.c.
 import base64
 import hashlib
 import pathlib
 import re
 
-ASSETS = pathlib.Path(__file__).resolve().parent.parent / "Sources/CAssets"
-SOURCE = ASSETS / "CAssets.c"
+ASSETS = pathlib.Path(__file__).resolve().parent.parent / "Sources/CRastAssets"
+SOURCE = ASSETS / "CRastAssets.c"
 
 
 def page():
-    """The page, as CAssets.c embeds it: its files, one after the other."""
+    """The page, as CRastAssets.c embeds it: its files, one after the other."""
     names = re.findall(r'^#embed "(dashboard/.*?)"', SOURCE.read_text(), re.M)
     return "".join((ASSETS / name).read_text() for name in names)
 
 
 def policy(page):
-    """The Content-Security-Policy in CAssets.c, with the hashes of this page."""
+    """The Content-Security-Policy in CRastAssets.c, with the hashes of this page."""
     text = "".join(re.findall(r'^    "(.*?)"', SOURCE.read_text(), re.M))
     for tag in ["script", "style"]:
         inside = re.search(f"<{tag}>(.*?)</{tag}>", page, re.S).group(1).encode()

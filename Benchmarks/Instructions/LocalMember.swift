@@ -1,11 +1,11 @@
+import RaftCore
 // A member driven as by the server, but without sockets and threads, and with a disk that completes at once.
-import API
-import Consensus
-import HTTP
-import Journal
-import KeyValue
-import Replica
-import Wire
+import RastAPI
+import RastHTTP
+import RastJournal
+import RastKeyValue
+import RastReplica
+import RastWire
 
 /// An empty disk.
 struct EmptyStorage: Storage {

@@ -1,8 +1,8 @@
 // Three members in one thread with immediate delivery, so that each can be counted separately.
 import CCallgrind
-import Consensus
-import Replica
-import Wire
+import RaftCore
+import RastReplica
+import RastWire
 
 /// A cluster of three.
 struct LocalTestCluster {

@@ -1,12 +1,12 @@
-// Runs the steps of a PUT on the leader separately, to count the instructions of each.
-import API
 import CCallgrind
-import Consensus
-import HTTP
-import KeyValue
-import Network
-import Replica
-import Wire
+import RaftCore
+// Runs the steps of a PUT on the leader separately, to count the instructions of each.
+import RastAPI
+import RastHTTP
+import RastKeyValue
+import RastNetwork
+import RastReplica
+import RastWire
 
 /// A step of a PUT. The raw value is its name in the table.
 enum PutStep: String, CaseIterable {

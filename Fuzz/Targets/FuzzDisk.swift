@@ -1,6 +1,6 @@
 // A data directory in memory, without faults. For crashes, see CrashTests.
-import Journal
-import Wire
+import RastJournal
+import RastWire
 
 struct FuzzDisk: Storage {
     var files: [File: [UInt8]] = [:]

@@ -1,6 +1,6 @@
 // Fuzzing the parsers of access control: accepted input means the same after it is written again.
-import Access
-import JSON
+import RastAccess
+import RastJSON
 
 extension FuzzTarget {
     /// Gives the same bytes to each parser.

@@ -1,6 +1,6 @@
 // Fuzzing request bodies: every accepted body becomes a valid command with the same effect on every store.
-import API
-import KeyValue
+import RastAPI
+import RastKeyValue
 
 extension FuzzTarget {
     /// Takes one body per line, and parses it as a transaction, a lease and a member.

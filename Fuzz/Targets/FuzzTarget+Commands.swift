@@ -1,5 +1,5 @@
 // Fuzzing commands: two stores that apply the same commands are equal, and a frozen copy does not change.
-import KeyValue
+import RastKeyValue
 
 extension FuzzTarget {
     /// Takes one command per line.

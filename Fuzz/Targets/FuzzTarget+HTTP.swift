@@ -1,7 +1,7 @@
 // Fuzzing HTTP messages: the result must not depend on how the bytes are split (RFC 9112).
-import API
-import HTTP
-import KeyValue
+import RastAPI
+import RastHTTP
+import RastKeyValue
 
 /// The result of parsing some bytes.
 private struct ParsedMessage {

@@ -1,5 +1,5 @@
 // Fuzzing JSON: written tokens must parse as the same tokens (RFC 8259).
-import JSON
+import RastJSON
 
 /// A token with its decoded value, without its position.
 private enum DecodedToken: Equatable {

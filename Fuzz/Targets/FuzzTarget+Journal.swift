@@ -1,7 +1,7 @@
 // Fuzzing recovery: any data directory is refused or recovered, and the next start finds the same state.
-import Consensus
-import Journal
-import Wire
+import RaftCore
+import RastJournal
+import RastWire
 
 extension FuzzTarget {
     /// The input is a program that creates a directory. Checksums are valid unless it corrupts them.

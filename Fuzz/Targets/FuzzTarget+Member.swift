@@ -1,9 +1,9 @@
 // Fuzzing a member: arbitrary messages never end it, and all its messages can be decoded.
-import Consensus
-import KeyValue
-import Replica
-import Snapshot
-import Wire
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastSnapshot
+import RastWire
 
 extension FuzzTarget {
     /// The input is a program of messages, ticks, disk completions and client requests.

@@ -1,8 +1,8 @@
+import RaftCore
 // Fuzzing peer messages: requests, responses, hellos, entries and forwarded requests.
-import API
-import Consensus
-import HTTP
-import Wire
+import RastAPI
+import RastHTTP
+import RastWire
 
 /// The result of decoding a body.
 private enum DecodedBody {

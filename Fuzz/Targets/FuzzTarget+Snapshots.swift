@@ -1,10 +1,10 @@
 // Fuzzing snapshots and backups: refused with a position, or decoded to a store that encodes and decodes to
 // itself.
-import Consensus
-import JSON
-import KeyValue
-import Snapshot
-import Wire
+import RaftCore
+import RastJSON
+import RastKeyValue
+import RastSnapshot
+import RastWire
 
 extension FuzzTarget {
     /// The first byte selects the kind of input: a snapshot, rows to which valid checksums are added, or a

@@ -1,10 +1,10 @@
 // `rast backup`: downloads a snapshot of the store, and verifies it before the file gets its final name.
 internal import ArgumentParser
-internal import Client
 internal import Glibc
-internal import Server
-internal import Snapshot
-internal import Wire
+internal import RastBlockingClient
+internal import RastServer
+internal import RastSnapshot
+internal import RastWire
 
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

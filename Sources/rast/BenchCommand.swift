@@ -1,11 +1,11 @@
 // `rast bench`: puts load on a cluster, and measures throughput and latency.
 public import ArgumentParser
-internal import Client
-internal import Consensus
 internal import Glibc
-internal import Load
-internal import Network
-internal import Server
+internal import RaftCore
+internal import RastBlockingClient
+internal import RastLoad
+internal import RastNetwork
+internal import RastServer
 
 extension LoadPlan.ReadTargets: ExpressibleByArgument {}
 extension KeyDistribution: ExpressibleByArgument {}

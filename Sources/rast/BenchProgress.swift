@@ -1,6 +1,6 @@
 // The progress line of `rast bench` on standard error, if that is a terminal.
 internal import Glibc
-internal import Load
+internal import RastLoad
 
 /// A progress line, redrawn five times per second.
 struct BenchProgress {

@@ -1,6 +1,6 @@
 // The results of `rast bench`, as a table or as JSON.
-internal import Client
-internal import Load
+internal import RastBlockingClient
+internal import RastLoad
 
 /// The results of one run.
 struct BenchReport {

@@ -1,7 +1,7 @@
 // `rast cert`: creates a CA, certificates for nodes and clients, and the peers' secret.
 internal import ArgumentParser
-internal import Server
-internal import TLS
+internal import RastServer
+internal import RastTLS
 
 struct CertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
-// `rast cert list`: shows the certificates in a folder, with their expiry dates.
-internal import Access
 internal import ArgumentParser
-internal import Client
 internal import Glibc
-internal import TLS
+// `rast cert list`: shows the certificates in a folder, with their expiry dates.
+internal import RastAccess
+internal import RastBlockingClient
+internal import RastTLS
 
 struct CertListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

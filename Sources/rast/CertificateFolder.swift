@@ -1,9 +1,9 @@
-// A folder with a CA and the certificates that it issued: NAME.pem and NAME-key.pem.
-internal import Access
 internal import Glibc
-internal import Network
-internal import Server
-internal import TLS
+// A folder with a CA and the certificates that it issued: NAME.pem and NAME-key.pem.
+internal import RastAccess
+internal import RastNetwork
+internal import RastServer
+internal import RastTLS
 
 /// Creates and renews the files. It locks the folder, so that two commands cannot mix their keys.
 struct CertificateFolder: ~Copyable {

@@ -1,9 +1,9 @@
 // Options and functions that the client commands share: endpoints, timeout, output, errors.
 internal import ArgumentParser
-internal import Client
-internal import Consensus
 internal import Glibc
-internal import Server
+internal import RaftCore
+internal import RastBlockingClient
+internal import RastServer
 
 /// The options that select a cluster.
 struct ClientOptions: ParsableArguments {

@@ -1,6 +1,6 @@
 // Adapts the words of the command line for the parser: negative numbers, and names of commands.
 internal import Glibc
-internal import Server
+internal import RastServer
 
 /// The words of a command line, as the parser gets them.
 enum CommandLineWords {

@@ -1,8 +1,8 @@
 // The options of client commands for tokens and certificates.
 internal import ArgumentParser
-internal import Client
 internal import Glibc
-internal import Server
+internal import RastBlockingClient
+internal import RastServer
 internal import Synchronization
 
 /// No option takes the token itself, because other users can see a command line.

@@ -1,7 +1,7 @@
 // `rast delete`: deletes a key, optionally under a condition, or all keys with a prefix.
 internal import ArgumentParser
-internal import Client
-internal import Server
+internal import RastBlockingClient
+internal import RastServer
 
 struct DeleteCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
 // `rast dev`: runs a local cluster for development, with one process for each node.
 internal import ArgumentParser
-internal import Client
 internal import Glibc
-internal import Network
-internal import Server
+internal import RastBlockingClient
+internal import RastNetwork
+internal import RastServer
 
 struct DevCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

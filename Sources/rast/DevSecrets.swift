@@ -1,8 +1,8 @@
-// The certificates and the token of `rast dev --secure`.
-internal import Access
-internal import Client
 internal import Glibc
-internal import TLS
+// The certificates and the token of `rast dev --secure`.
+internal import RastAccess
+internal import RastBlockingClient
+internal import RastTLS
 
 /// Absolute paths, so that printed commands work in any folder.
 struct DevSecrets {

@@ -1,5 +1,5 @@
 // Names the keys that begin with an absent one, because a folder is no key itself.
-internal import Client
+internal import RastBlockingClient
 
 /// The keys that begin with an absent key, for the error of a command.
 struct FolderHint {

@@ -1,9 +1,9 @@
 // `rast get`: prints the value of a key.
 internal import ArgumentParser
-internal import Client
-internal import Consensus
 internal import Glibc
-internal import Server
+internal import RaftCore
+internal import RastBlockingClient
+internal import RastServer
 
 struct GetCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 // `rast health`: probes one node, for container health checks.
 internal import ArgumentParser
-internal import Client
-internal import Server
+internal import RastBlockingClient
+internal import RastServer
 
 struct HealthCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 // Stops a lock's command when its lease may have ended, even while the main thread waits for a node.
 internal import Glibc
-internal import Network
+internal import RastNetwork
 internal import Synchronization
 
 /// Nanoseconds since the machine's start, with the time that it was suspended (clock_gettime(2)).

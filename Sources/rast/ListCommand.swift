@@ -1,7 +1,7 @@
 // `rast list`: lists keys by prefix.
 internal import ArgumentParser
-internal import Client
-internal import Server
+internal import RastBlockingClient
+internal import RastServer
 
 struct ListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

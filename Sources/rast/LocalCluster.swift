@@ -1,9 +1,9 @@
-// Starts, supervises and stops the node processes of `rast dev`.
-internal import Client
-internal import Consensus
 internal import Glibc
-internal import Network
-internal import Server
+internal import RaftCore
+// Starts, supervises and stops the node processes of `rast dev`.
+internal import RastBlockingClient
+internal import RastNetwork
+internal import RastServer
 
 /// Nodes on the loopback interface. Each is a process of this program.
 struct LocalCluster {
@@ -44,7 +44,7 @@ struct LocalCluster {
 
     /// A store limit for each node, so that all nodes together fit into memory.
     private static func storeLimit(ofEach count: Int) throws -> [String] {
-        let configuration = try Server.NodeConfiguration(
+        let configuration = try RastServer.NodeConfiguration(
             node: NodeID(1), listen: HostPort(host: "127.0.0.1", port: 0), advertise: nil, peers: [],
             data: "")
         return MemoryPlan.storeBytes(ofEach: count, for: configuration).map {

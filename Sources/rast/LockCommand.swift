@@ -1,10 +1,10 @@
 // `rast lock`: runs a command while it holds a lock, which is a key with a lease (Interface §4, §12).
 internal import ArgumentParser
-internal import Client
-internal import Consensus
 internal import Glibc
-internal import Network
-internal import Server
+internal import RaftCore
+internal import RastBlockingClient
+internal import RastNetwork
+internal import RastServer
 
 struct LockCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
-// Runs the command of `rast lock`, and ends it if the lock is lost.
-internal import Client
 internal import Glibc
-internal import Network
+// Runs the command of `rast lock`, and ends it if the lock is lost.
+internal import RastBlockingClient
+internal import RastNetwork
 
 extension LockHolder {
     /// Runs the command and returns its exit status. Ends the command if the lock is lost.

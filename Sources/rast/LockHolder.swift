@@ -1,8 +1,8 @@
-// Acquires and keeps a lock with a lease and a queue (Interface §4).
-internal import Client
 internal import Glibc
-internal import Network
-internal import Server
+// Acquires and keeps a lock with a lease and a queue (Interface §4).
+internal import RastBlockingClient
+internal import RastNetwork
+internal import RastServer
 
 /// The times of a lock's lease, in nanoseconds.
 struct LeaseTerm {

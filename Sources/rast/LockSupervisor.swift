@@ -9,10 +9,10 @@
 // Without the holder, the supervisor inherits the command's processes, and ends them before the lease can
 // end. The holder has its own process group and name, so that killing a group or all programs named `rast`
 // leaves one.
-internal import CLinux
+internal import CRastLinux
 internal import Glibc
-internal import Network
-internal import Server
+internal import RastNetwork
+internal import RastServer
 
 enum LockSupervisor {
     /// Runs the same command line with `--parent`, passes signals on to it, and returns its exit status.

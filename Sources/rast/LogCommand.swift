@@ -1,10 +1,10 @@
 // `rast log`: prints and verifies the replicated log in a data directory.
 internal import ArgumentParser
-internal import Consensus
 internal import Glibc
-internal import Journal
-internal import Server
-internal import Wire
+internal import RaftCore
+internal import RastJournal
+internal import RastServer
+internal import RastWire
 
 struct LogCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 // The requests and the output that the subcommands of `rast members` share.
 internal import ArgumentParser
-internal import Client
-internal import Server
+internal import RastBlockingClient
+internal import RastServer
 
 struct MembersOptions: ParsableArguments {
     @Option(help: "text: for people; json: the node's response.")

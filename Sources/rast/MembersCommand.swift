@@ -1,10 +1,10 @@
 // `rast members`: lists, adds, removes, promotes, demotes and replaces members.
 internal import ArgumentParser
-internal import Client
-internal import Consensus
 internal import Glibc
-internal import Network
-internal import Server
+internal import RaftCore
+internal import RastBlockingClient
+internal import RastNetwork
+internal import RastServer
 
 struct MembersCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

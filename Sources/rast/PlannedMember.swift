@@ -1,7 +1,7 @@
 // The member that `rast members add` or `replace` describes, and the command that starts it.
 internal import ArgumentParser
-internal import Client
-internal import Server
+internal import RastBlockingClient
+internal import RastServer
 
 struct NewMemberOptions: ParsableArguments {
     @Option(help: "The URL of the new member (required).")

@@ -3,7 +3,7 @@
 // A process group would be simpler, but a command in the background group cannot read from the terminal. So
 // this process becomes a subreaper (PR_SET_CHILD_SUBREAPER): it adopts orphaned descendants, and finds all of
 // them by their parents.
-internal import CLinux
+internal import CRastLinux
 internal import Glibc
 
 /// A running command and its descendants. A process has only one at a time.

@@ -1,9 +1,9 @@
 // `rast put`: stores a value from the command line or standard input, optionally under a condition.
 internal import ArgumentParser
-internal import Client
-internal import Consensus
-internal import KeyValue
-internal import Server
+internal import RaftCore
+internal import RastBlockingClient
+internal import RastKeyValue
+internal import RastServer
 
 struct PutCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

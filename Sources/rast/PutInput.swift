@@ -1,7 +1,7 @@
-// The value of `rast put`: from the command line, a file, or standard input.
-internal import Client
 internal import Glibc
-internal import Server
+// The value of `rast put`: from the command line, a file, or standard input.
+internal import RastBlockingClient
+internal import RastServer
 
 /// A value, and its media type if the name of its file has one.
 struct PutInput {

@@ -1,8 +1,8 @@
 // The `rast` program: its subcommands, error output and exit status (Interface §12).
 internal import ArgumentParser
 internal import Glibc
-internal import Server
-internal import TLS
+internal import RastServer
+internal import RastTLS
 
 @main
 struct Rast: ParsableCommand {

@@ -1,9 +1,9 @@
 // `rast recover`: makes a new cluster of one surviving member, after its majority is lost.
 internal import ArgumentParser
-internal import Consensus
-internal import KeyValue
-internal import Server
-internal import Wire
+internal import RaftCore
+internal import RastKeyValue
+internal import RastServer
+internal import RastWire
 
 struct RecoverCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

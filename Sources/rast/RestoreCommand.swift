@@ -1,11 +1,11 @@
 // `rast restore`: creates the first node of a new cluster from a backup.
 internal import ArgumentParser
-internal import Consensus
 internal import Glibc
-internal import KeyValue
-internal import Server
-internal import Snapshot
-internal import Wire
+internal import RaftCore
+internal import RastKeyValue
+internal import RastServer
+internal import RastSnapshot
+internal import RastWire
 
 struct RestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -52,7 +52,7 @@ struct RestoreCommand: ParsableCommand {
     var output = OutputFormat.text
 
     func run() throws {
-        let node = try Server.NodeConfiguration.nodeID(id, for: "--id")
+        let node = try RastServer.NodeConfiguration.nodeID(id, for: "--id")
         if file.isEmpty { throw UsageError("FILE expects a file name.") }
         // Check --bump before the long read.
         _ = try newRevision(after: .empty)

@@ -1,5 +1,5 @@
 // The commands that `rast restore` prints, to start the restored node and its cluster.
-internal import Consensus
+internal import RaftCore
 
 /// Commands to start a restored node alone, or as one of three.
 struct RestoreInstructions {

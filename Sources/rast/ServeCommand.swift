@@ -1,12 +1,12 @@
 // `rast serve`: runs a node.
 internal import ArgumentParser
-internal import CLinux
-internal import Consensus
+internal import CRastLinux
 internal import Glibc
-internal import KeyValue
 internal import Logging
-internal import Network
-internal import Server
+internal import RaftCore
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastServer
 
 struct ServeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -151,7 +151,7 @@ struct ServeCommand: ParsableCommand {
 
     /// Reads the options of this process again: its command line, the environment and `--config FILE`.
     @Sendable
-    private static func reread() throws(UsageError) -> Server.NodeConfiguration {
+    private static func reread() throws(UsageError) -> RastServer.NodeConfiguration {
         let arguments = try ServeOptions.completed(Array(CommandLine.arguments.dropFirst()))
         let command: ServeCommand
         do {
@@ -170,15 +170,15 @@ struct ServeCommand: ParsableCommand {
         return address
     }
 
-    private func checked() throws(UsageError) -> Server.NodeConfiguration {
+    private func checked() throws(UsageError) -> RastServer.NodeConfiguration {
         let address = try Self.listenAddress(listen, for: "--listen")
         var url: BaseURL?
         if let advertise { url = try BaseURL(advertise, for: "--advertise") }
-        var configuration = try Server.NodeConfiguration(
-            node: try Server.NodeConfiguration.nodeID(
+        var configuration = try RastServer.NodeConfiguration(
+            node: try RastServer.NodeConfiguration.nodeID(
                 id == "hostname" ? try hostNumber() : id ?? "1", for: "--id"),
             listen: address, advertise: url,
-            peers: try peers.map(Server.NodeConfiguration.peers) ?? [], data: data,
+            peers: try peers.map(RastServer.NodeConfiguration.peers) ?? [], data: data,
             security: try security.settings())
         configuration.heartbeat = try time(heartbeat, for: "--heartbeat")
         configuration.electionTimeout = try time(electionTimeout, for: "--election-timeout")

@@ -1,7 +1,7 @@
 // The options of `rast serve` for joining a cluster, and for upgrades.
 internal import ArgumentParser
-internal import Consensus
-internal import Server
+internal import RaftCore
+internal import RastServer
 
 struct ServeMemberOptions: ParsableArguments {
     @Option(
@@ -24,7 +24,7 @@ struct ServeMemberOptions: ParsableArguments {
     var holdFormat: UInt64?
 
     /// `hasID`: whether `--id` is given.
-    func apply(to configuration: inout Server.NodeConfiguration, hasID: Bool) throws(UsageError) {
+    func apply(to configuration: inout RastServer.NodeConfiguration, hasID: Bool) throws(UsageError) {
         if let advertisePeer {
             configuration.advertisePeer = try BaseURL(advertisePeer, for: "--advertise-peer")
         }

@@ -1,8 +1,8 @@
-// Adds options of `rast serve` from the environment and from a file to the command line.
-internal import Client
 internal import Glibc
-internal import Network
-internal import Server
+// Adds options of `rast serve` from the environment and from a file to the command line.
+internal import RastBlockingClient
+internal import RastNetwork
+internal import RastServer
 
 /// The options of `serve` that the environment and `--config FILE` can set.
 enum ServeOptions {

@@ -1,7 +1,7 @@
 // The options of `rast serve` for TLS, tokens and the proofs of peers.
 internal import ArgumentParser
-internal import Network
-internal import Server
+internal import RastNetwork
+internal import RastServer
 
 struct ServeSecurityOptions: ParsableArguments {
     @Option(help: Self.file("The certificate for clients, followed by its chain, in PEM. Turns on HTTPS."))

@@ -1,7 +1,7 @@
 // `rast simulate`: runs simulated clusters under injected faults, and checks their guarantees.
 internal import ArgumentParser
 internal import Glibc
-internal import Simulation
+internal import RastSimulation
 internal import Synchronization
 
 struct SimulateCommand: ParsableCommand {

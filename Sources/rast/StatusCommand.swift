@@ -1,8 +1,8 @@
 // `rast status`: shows all members of the cluster, once or continuously.
 internal import ArgumentParser
-internal import Client
 internal import Glibc
-internal import Server
+internal import RastBlockingClient
+internal import RastServer
 
 struct StatusCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
-// The text of `rast status`: a summary with the health first, a row for each member, and notes.
-internal import Client
 internal import Glibc
+// The text of `rast status`: a summary with the health first, a row for each member, and notes.
+internal import RastBlockingClient
 
 /// The status of a cluster as lines of text.
 struct StatusTable {

@@ -1,6 +1,6 @@
 // Removes an incomplete file if a signal ends the process.
 internal import Glibc
-internal import Server
+internal import RastServer
 
 /// The path of this process's incomplete file, global because a signal handler has no context.
 enum TemporaryFileCleanup {

@@ -1,10 +1,10 @@
-// `rast token`: creates, lists and removes the tokens in the file of `--tokens`.
-internal import Access
 internal import ArgumentParser
-internal import Consensus
 internal import Glibc
-internal import Network
-internal import Server
+internal import RaftCore
+// `rast token`: creates, lists and removes the tokens in the file of `--tokens`.
+internal import RastAccess
+internal import RastNetwork
+internal import RastServer
 
 struct TokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
-// Changes a tokens file atomically, so that a running node never reads half of it.
-internal import Access
 internal import Glibc
-internal import Network
-internal import Server
-internal import TLS
+// Changes a tokens file atomically, so that a running node never reads half of it.
+internal import RastAccess
+internal import RastNetwork
+internal import RastServer
+internal import RastTLS
 
 struct TokenFileEditor {
     let path: String

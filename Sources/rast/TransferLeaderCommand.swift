@@ -1,8 +1,8 @@
 // `rast transfer-leader`: transfers leadership, for example before maintenance of the leader's machine.
 internal import ArgumentParser
-internal import Client
 internal import Glibc
-internal import Server
+internal import RastBlockingClient
+internal import RastServer
 
 struct TransferLeaderCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

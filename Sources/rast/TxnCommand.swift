@@ -1,7 +1,7 @@
 // `rast txn`: runs a transaction from a file or standard input.
 internal import ArgumentParser
-internal import Client
-internal import Server
+internal import RastBlockingClient
+internal import RastServer
 
 struct TxnCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

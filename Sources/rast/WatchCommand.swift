@@ -1,8 +1,8 @@
 // `rast watch`: prints changes of keys, and reconnects when a connection is lost.
 internal import ArgumentParser
-internal import Client
-internal import KeyValue
-internal import Server
+internal import RastBlockingClient
+internal import RastKeyValue
+internal import RastServer
 
 struct WatchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 // Backups: the request, and the head of the response (Interface §8).
-import API
-import KeyValue
+import RastAPI
+import RastKeyValue
 import Testing
 
 @Test("a backup has the consistency of a list, but not its other parameters")

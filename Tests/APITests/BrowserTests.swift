@@ -1,6 +1,6 @@
 // Values without a content type: a browser shows texts, and other clients get the default type.
-import API
-import KeyValue
+import RastAPI
+import RastKeyValue
 import Testing
 
 private let browser = "Accept: text/html,application/xhtml+xml,application/xml;q=0.9,image/webp,*/*;q=0.8|"

@@ -1,6 +1,6 @@
 // JSON bodies of Windows programs: with a byte order mark, or in UTF-16 (RFC 8259 §8.1).
-import API
-import KeyValue
+import RastAPI
+import RastKeyValue
 import Testing
 
 @Suite("Byte order marks")

@@ -1,9 +1,9 @@
-// The routes of the cluster, and the node's members, metrics and documents.
-import API
 import Foundation
-import HTTP
-import JSON
-import KeyValue
+// The routes of the cluster, and the node's members, metrics and documents.
+import RastAPI
+import RastHTTP
+import RastJSON
+import RastKeyValue
 import Testing
 
 @Test(

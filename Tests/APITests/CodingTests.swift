@@ -1,7 +1,7 @@
 // Compressed responses: which ones, and their header fields (Interface §2, §5).
-import API
-import HTTP
-import KeyValue
+import RastAPI
+import RastHTTP
+import RastKeyValue
 import Testing
 
 @Test("only lists, documents and metrics follow Accept-Encoding")

@@ -1,8 +1,8 @@
+import Foundation
 // Web pages of other origins: which ones are accepted, and the fields that let them read responses
 // (Interface §11, Fetch standard).
-import API
-import Foundation
-import HTTP
+import RastAPI
+import RastHTTP
 import Testing
 
 private let accepted = OriginPolicy(origins: ["https://App.example.com"], hosts: [])

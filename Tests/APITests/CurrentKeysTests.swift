@@ -1,7 +1,7 @@
-// Watches that begin with the current keys: the request, the events, and where they are interrupted.
-import API
 import Foundation
-import KeyValue
+// Watches that begin with the current keys: the request, the events, and where they are interrupted.
+import RastAPI
+import RastKeyValue
 import Testing
 
 @Suite("Current keys of a watch")

@@ -1,6 +1,6 @@
-// The tables of errors in the documentation have every code, and no others.
-import API
 import Foundation
+// The tables of errors in the documentation have every code, and no others.
+import RastAPI
 import Testing
 
 @Suite struct ErrorCodeTests {

@@ -1,6 +1,6 @@
 // Flags in queries as clients write them: by name alone, as words, digits, or Python's True (Interface §1).
-import API
-import KeyValue
+import RastAPI
+import RastKeyValue
 import Testing
 
 @Suite("Flags in queries")

@@ -1,8 +1,8 @@
-// Leases, TTLs and idempotency keys over HTTP (Interface §2, §4, §6).
-import API
 import Foundation
-import HTTP
-import KeyValue
+// Leases, TTLs and idempotency keys over HTTP (Interface §2, §4, §6).
+import RastAPI
+import RastHTTP
+import RastKeyValue
 import Testing
 
 private func idempotencyKey(

@@ -1,8 +1,8 @@
-// Entity tags of lists: a copy that the client has is sent again only if its bytes have changed.
-import API
 import Foundation
-import HTTP
-import KeyValue
+// Entity tags of lists: a copy that the client has is sent again only if its bytes have changed.
+import RastAPI
+import RastHTTP
+import RastKeyValue
 import Testing
 
 /// A store with a clock, to which commands are applied.

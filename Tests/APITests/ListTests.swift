@@ -1,9 +1,9 @@
-// Lists: ranges, order, limits, delimiters, cursors, pages and streams.
-import API
 import Foundation
-import HTTP
-import JSON
-import KeyValue
+// Lists: ranges, order, limits, delimiters, cursors, pages and streams.
+import RastAPI
+import RastHTTP
+import RastJSON
+import RastKeyValue
 import Testing
 
 /// A store with these keys, written in this order. By default, each value is its key.

@@ -1,5 +1,5 @@
 // Requests that change the members, and reads with a limit for their age (Interface §2, §8).
-import API
+import RastAPI
 import Testing
 
 @Suite("Requests about members")

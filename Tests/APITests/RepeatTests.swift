@@ -1,9 +1,9 @@
+import Foundation
 // Requests that must not be redirected, EventSources that must try again, and streams without chunks
 // (Interface §3, §5).
-import API
-import Foundation
-import HTTP
-import KeyValue
+import RastAPI
+import RastHTTP
+import RastKeyValue
 import Testing
 
 @Test(

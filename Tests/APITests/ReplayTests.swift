@@ -1,7 +1,7 @@
-// Repeated writes get the same response, byte for byte (Interface §6).
-import API
 import Foundation
-import KeyValue
+// Repeated writes get the same response, byte for byte (Interface §6).
+import RastAPI
+import RastKeyValue
 import Testing
 
 private func idempotencyKey(_ key: String) -> IdempotencyKey {

@@ -1,8 +1,8 @@
 // Requests: routes, methods, keys, parameters, conditions and header fields (Interface §1, §2, §5).
-import API
-import HTTP
-import JSON
-import KeyValue
+import RastAPI
+import RastHTTP
+import RastJSON
+import RastKeyValue
 import Testing
 
 /// All paths, with their routes and methods.

@@ -1,8 +1,8 @@
-// The size limits of a transaction's response apply to its actual JSON (Interface §2, §6).
-import API
 import Foundation
-import JSON
-import KeyValue
+// The size limits of a transaction's response apply to its actual JSON (Interface §2, §6).
+import RastAPI
+import RastJSON
+import RastKeyValue
 import Testing
 
 private func utf8(_ text: String) -> [UInt8] { Array(text.utf8) }

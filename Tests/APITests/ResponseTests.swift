@@ -1,8 +1,8 @@
-// Responses, parsed again: the fields that all have, and those of each kind (Interface §2, §5, §7).
-import API
 import Foundation
-import HTTP
-import KeyValue
+// Responses, parsed again: the fields that all have, and those of each kind (Interface §2, §5, §7).
+import RastAPI
+import RastHTTP
+import RastKeyValue
 import Testing
 
 @Test("every response has date, node and caching, and a HEAD has the same head without a body")

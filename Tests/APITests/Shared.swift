@@ -1,9 +1,9 @@
-// Shared helpers: requests from text, and responses that are parsed without API's code.
-import API
 import Foundation
-import HTTP
-import JSON
-import KeyValue
+// Shared helpers: requests from text, and responses that are parsed without API's code.
+import RastAPI
+import RastHTTP
+import RastJSON
+import RastKeyValue
 
 /// Text in which `|` stands for a line's end, CR LF.
 func wire(_ text: String) -> [UInt8] {

@@ -1,7 +1,7 @@
 // Responses to local reads say how current they are (Interface §2).
-import API
-import HTTP
-import KeyValue
+import RastAPI
+import RastHTTP
+import RastKeyValue
 import Testing
 
 @Test("a local read says how current it is")

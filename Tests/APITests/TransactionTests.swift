@@ -1,9 +1,9 @@
-// POST /txn and DELETE /kv: parsing, errors with their positions, and responses (Interface §1, §2).
-import API
 import Foundation
-import HTTP
-import JSON
-import KeyValue
+// POST /txn and DELETE /kv: parsing, errors with their positions, and responses (Interface §1, §2).
+import RastAPI
+import RastHTTP
+import RastJSON
+import RastKeyValue
 import Testing
 
 private func read(_ text: String) throws -> Transaction {

@@ -1,8 +1,8 @@
-// Watches and waiting reads: requests, and the bytes of both formats (Interface §2, §3).
-import API
 import Foundation
-import HTTP
-import KeyValue
+// Watches and waiting reads: requests, and the bytes of both formats (Interface §2, §3).
+import RastAPI
+import RastHTTP
+import RastKeyValue
 import Testing
 
 /// The text that `body` appends.

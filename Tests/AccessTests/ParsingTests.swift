@@ -1,5 +1,5 @@
 // Tokens files, secrets files and Authorization fields, as people and clients write them.
-import Access
+import RastAccess
 import Testing
 
 struct ParsingTests {

@@ -1,6 +1,6 @@
 // Grants against a model that tests each key on its own.
-import Access
-import KeyValue
+import RastAccess
+import RastKeyValue
 import Testing
 
 struct PermissionTests {

@@ -1,5 +1,5 @@
 // Times of expiry, against values from GNU date.
-import Access
+import RastAccess
 import Testing
 
 struct TimestampTests {

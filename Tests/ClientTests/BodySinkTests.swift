@@ -1,5 +1,5 @@
 // Streamed response bodies: chunks, retries, idle timeout and cancellation (Interface §8).
-import Client
+import RastBlockingClient
 import Testing
 
 /// Collects chunks, and cancels the transfer at a limit.

@@ -1,6 +1,6 @@
-// Redirects, retries and deadlines of requests to a cluster (Interface §5).
-import Client
 import Glibc
+// Redirects, retries and deadlines of requests to a cluster (Interface §5).
+import RastBlockingClient
 import Testing
 
 @Suite("Cluster client")

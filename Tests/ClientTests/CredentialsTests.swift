@@ -1,7 +1,7 @@
-// Tokens and https in requests: files, redirects, and failures that are not retried.
-import Client
 import Foundation
-import TLS
+// Tokens and https in requests: files, redirects, and failures that are not retried.
+import RastBlockingClient
+import RastTLS
 import Testing
 
 @Suite("Credentials")

@@ -1,5 +1,5 @@
 // Percent-encoded keys, endpoint URLs, and escaped text for terminals.
-import Client
+import RastBlockingClient
 import Testing
 
 @Suite("Keys, URLs and text")

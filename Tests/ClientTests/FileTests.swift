@@ -1,5 +1,5 @@
 // Files that the command line reads: positions of JSON errors, and media types by name.
-import Client
+import RastBlockingClient
 import Testing
 
 @Suite("Files")

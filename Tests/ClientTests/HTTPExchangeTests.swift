@@ -1,5 +1,5 @@
 // HTTP exchanges: framing, chunks, interim responses, `Expect: 100-continue` (RFC 9112, RFC 9110 §10.1.1).
-import Client
+import RastBlockingClient
 import Testing
 
 @Suite("HTTP exchanges")

@@ -1,6 +1,6 @@
-// JSON trees, and the cluster status that is built from them.
-import Client
 import Glibc
+// JSON trees, and the cluster status that is built from them.
+import RastBlockingClient
 import Testing
 
 @Suite("JSON values")

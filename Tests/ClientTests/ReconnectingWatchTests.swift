@@ -1,5 +1,5 @@
 // A watch resumes after lost connections, and ends only on a final error.
-import Client
+import RastBlockingClient
 import Testing
 
 @Suite("Reconnecting watch")

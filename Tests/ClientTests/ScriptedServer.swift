@@ -1,8 +1,8 @@
-// A test server with scripted responses: one thread, on a free loopback port.
-import Client
 import Glibc
+// A test server with scripted responses: one thread, on a free loopback port.
+import RastBlockingClient
+import RastTLS
 import Synchronization
-import TLS
 
 /// Sends the next reply of its script to each connection, and repeats the last one.
 final class ScriptedServer: Sendable {

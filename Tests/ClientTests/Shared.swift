@@ -1,6 +1,6 @@
-// Fixtures of several suites: scripted servers, requests and clients.
-import Client
 import Glibc
+// Fixtures of several suites: scripted servers, requests and clients.
+import RastBlockingClient
 
 /// Runs `body` with a server that follows a script.
 func withServer<R>(_ script: ScriptedServer.Reply..., body: (ScriptedServer) throws -> R) throws -> R {

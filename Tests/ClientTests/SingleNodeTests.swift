@@ -1,6 +1,6 @@
-// A client that reaches only one node: the others' names or addresses belong to another network.
-import Client
 import Glibc
+// A client that reaches only one node: the others' names or addresses belong to another network.
+import RastBlockingClient
 import Testing
 
 @Suite("A single reachable node")

@@ -1,5 +1,5 @@
 // A watch whose nodes turn out to be another cluster, or to have lost its place, starts again.
-import Client
+import RastBlockingClient
 import Testing
 
 @Suite("Watches that start again")

@@ -1,5 +1,5 @@
 // Simulated disks: their durable state, pending work, crashes, and recovery.
-import Consensus
+import RaftCore
 
 /// The state that survives a crash.
 struct Durable {

@@ -1,5 +1,5 @@
 // The replica's part in snapshots and admissions, reduced to what consensus needs.
-import Consensus
+import RaftCore
 
 /// A snapshot that is being received, and the number of received chunks.
 struct Incoming {

@@ -1,5 +1,5 @@
 // Raft members with a network and disks that a test controls step by step.
-import Consensus
+import RaftCore
 
 /// A message in flight. An append carries the payloads of its entries, and a chunk its snapshot.
 struct Packet {

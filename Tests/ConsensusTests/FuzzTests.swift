@@ -1,5 +1,5 @@
 // Fuzzing: arbitrary messages to a member in any state must not stop it.
-import Consensus
+import RaftCore
 import Testing
 
 /// Draws messages whose numbers are valid, and mostly close to the member's own.

@@ -1,5 +1,5 @@
 // Checks the safety properties of Raft across a whole cluster (paper, Figure 3).
-import Consensus
+import RaftCore
 
 /// Checks Election Safety, Leader Completeness and State Machine Safety. It also checks that messages depend
 /// only on durable state, and that reads are never stale.

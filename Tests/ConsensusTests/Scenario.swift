@@ -1,5 +1,5 @@
 // Scenario files: commands for a small cluster, and the expected outputs of its members.
-import Consensus
+import RaftCore
 
 /// An invalid line of a scenario, and the reason.
 struct ScenarioError: Error, CustomStringConvertible {

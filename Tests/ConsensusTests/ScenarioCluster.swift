@@ -1,5 +1,5 @@
 // A cluster that tests control by scenario commands, with assertions in Swift.
-import Consensus
+import RaftCore
 
 /// A small cluster. A call runs scenario commands, and returns the outputs of the members.
 struct ScenarioCluster {

@@ -1,5 +1,5 @@
 // Runs scenario commands on a cluster, and records the outputs of its members.
-import Consensus
+import RaftCore
 
 /// The commands. N is a node and `1→2` a link. The outputs are those of the named node.
 ///

@@ -1,6 +1,6 @@
-// Runs the files in `Scenarios`, and compares the outputs.
-import Consensus
 import Foundation
+// Runs the files in `Scenarios`, and compares the outputs.
+import RaftCore
 import Testing
 
 @Suite("Scenarios")

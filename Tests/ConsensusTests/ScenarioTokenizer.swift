@@ -1,5 +1,5 @@
 // Parses the words of a scenario line, which are those of consensus's own text forms.
-import Consensus
+import RaftCore
 
 struct ScenarioTokenizer {
     private let line: Substring

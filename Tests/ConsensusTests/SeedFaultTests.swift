@@ -1,5 +1,5 @@
 // Faults of the original design, each with a test that detects it.
-import Consensus
+import RaftCore
 import Testing
 
 /// A member under test in a cluster with forged messages.

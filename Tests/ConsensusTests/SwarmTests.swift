@@ -1,6 +1,6 @@
-// Randomised tests of the protocol: many seeds and faults, with Figure 3 checked after each step.
-import Consensus
 import Foundation
+// Randomised tests of the protocol: many seeds and faults, with Figure 3 checked after each step.
+import RaftCore
 import Testing
 
 /// A random run from one seed.

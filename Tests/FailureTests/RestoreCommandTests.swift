@@ -1,10 +1,10 @@
-// Restored leases, output and errors of `rast restore`, and interrupted backups.
-import Consensus
 import Foundation
-import KeyValue
-import Snapshot
+// Restored leases, output and errors of `rast restore`, and interrupted backups.
+import RaftCore
+import RastKeyValue
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 extension Failures {
     @Suite("Restore, and the files of backups", .serialized)

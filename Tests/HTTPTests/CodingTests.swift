@@ -1,5 +1,5 @@
 // The choice of gzip by Accept-Encoding (RFC 9110 §12.5.3).
-import HTTP
+import RastHTTP
 import Testing
 
 /// The coding for a request with these lines of the field.

@@ -1,6 +1,6 @@
 // The request cases of nodejs/llhttp's tests, read from ../shared/data where they are present.
 import Foundation
-import HTTP
+import RastHTTP
 import Testing
 
 private struct Fixture: Decodable {

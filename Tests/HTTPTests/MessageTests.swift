@@ -1,5 +1,5 @@
 // Entity tags, percent-decoding, query parameters, the message writer, and the response parser.
-import HTTP
+import RastHTTP
 import Testing
 
 /// The tags of a field given as lines, as text; `~` marks weak ones.

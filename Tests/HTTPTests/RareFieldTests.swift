@@ -1,5 +1,5 @@
 // Fields that are looked up by name, list members, preferences by full name, and the content of chunks.
-import HTTP
+import RastHTTP
 import Testing
 
 @Test("a field is found by its name in any case, line after line")

@@ -1,5 +1,5 @@
 // Valid requests in any splitting, and malformed ones with their flaws (RFC 9112).
-import HTTP
+import RastHTTP
 import Testing
 
 /// Valid requests, and their parsed parts.

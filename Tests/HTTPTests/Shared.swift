@@ -1,5 +1,5 @@
 // Shared helpers: requests from text, parsed at once or in parts.
-import HTTP
+import RastHTTP
 
 /// A request's parts as text, to compare and to print.
 struct Reading: Equatable {

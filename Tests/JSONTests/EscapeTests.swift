@@ -1,5 +1,5 @@
 // Escaping of JSON strings, compared with a simple writer that handles one byte at a time.
-import JSON
+import RastJSON
 import Testing
 
 /// The text as a JSON string, written byte by byte.

@@ -1,5 +1,5 @@
 // The scanner: tokens, errors with offsets, skipped values, strings and numbers.
-import JSON
+import RastJSON
 import Testing
 
 @Test("the scanner returns the tokens of an object, with their ranges")

@@ -1,5 +1,5 @@
 // Shared by the tests of this module: functions that scan a complete text.
-import JSON
+import RastJSON
 
 /// All tokens of a text, including `.end`.
 func tokens(of text: some Collection<UInt8>, depthMax: Int = 64) throws(JSONSyntaxError) -> [JSONToken] {

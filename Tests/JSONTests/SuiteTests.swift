@@ -1,6 +1,6 @@
 // Runs the scanner on all files of the public JSONTestSuite.
 import Foundation
-import JSON
+import RastJSON
 import Testing
 
 /// The folder `shared/data/JSONTestSuite` next to the project; nil if it does not exist.

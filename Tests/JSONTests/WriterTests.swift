@@ -1,5 +1,5 @@
 // The writer: numbers, literals, strings and Base64, read back by the scanner.
-import JSON
+import RastJSON
 import Testing
 
 /// The bytes that `body` appends, as text.

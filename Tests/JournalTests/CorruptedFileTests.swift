@@ -1,8 +1,8 @@
 // Corrupted files are kept for analysis: before new files replace them, and never removed (rule 12).
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 @Suite("corrupted files")
 struct CorruptedFileTests {

@@ -1,9 +1,9 @@
 // Corrupted, missing and foreign files: recovery detects all of them, and returns no wrong entry (rules 6, 8,
 // 9, 12).
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 @Suite("corruption")
 struct CorruptionTests {

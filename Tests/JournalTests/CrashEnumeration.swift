@@ -1,9 +1,9 @@
-// Enumerates the disks that a crash may leave, at every operation of a run.
-import Consensus
 import Glibc
-import Journal
+// Enumerates the disks that a crash may leave, at every operation of a run.
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 enum CrashEnumeration {
     /// A part of a run. The disk carries out all its operations before the next part begins.

@@ -1,8 +1,8 @@
 // Random runs with a crash at every disk operation: recovery finds all reported data (rules 5 to 10).
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 @Suite("crashes")
 struct CrashTests {

@@ -1,9 +1,9 @@
-// The disk operations of the journal, their order, and the reports after them (rules 5, 6, 10).
-import Consensus
 import Glibc
-import Journal
+// The disk operations of the journal, their order, and the reports after them (rules 5, 6, 10).
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 /// Whether to test corruption of every byte, which is slow, instead of a sample.
 let everyByte = getenv("RAST_TEST_EVERY_BYTE") != nil

@@ -1,8 +1,8 @@
 // Crashes before, during and after every disk operation of a run, with many subsets of surviving changes.
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 /// The parts of the run.
 private enum Act: String, CaseIterable {

@@ -1,8 +1,8 @@
 // Reads a log while its node writes it, as `rast log` does (rule 8).
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 /// A disk whose segment has an incomplete page at the first read, and a complete one later.
 private final class SettlingStorage: Storage {

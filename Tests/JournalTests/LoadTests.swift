@@ -1,8 +1,8 @@
 // Reads entries back while the node runs, and recovers a large log (rule 4).
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 @Suite("loading")
 struct LoadTests {

@@ -1,8 +1,8 @@
 // Snapshots of the model: written by a worker, received in chunks, installed.
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 /// The content of the snapshot with this id. The model does not use real snapshots.
 func snapshotBytes(_ id: EntryID) -> [UInt8] {

@@ -1,8 +1,8 @@
 // A node with a disk in memory, and a model of all logs that recovery may find on it.
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 let testCluster = ClusterID(high: 1, low: 2)
 

@@ -1,6 +1,6 @@
 // A disk in memory that simulates crashes: synced data survives, and any sectors of the rest may.
-import Journal
-import Wire
+import RastJournal
+import RastWire
 
 /// A seeded random number generator.
 struct SplitMix64: RandomNumberGenerator {

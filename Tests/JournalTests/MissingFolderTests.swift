@@ -1,8 +1,8 @@
 // Starts without the snapshot or the log, which are back later: nothing may be lost meanwhile (rules 12, 26).
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 @Suite("missing folders")
 struct MissingFolderTests {

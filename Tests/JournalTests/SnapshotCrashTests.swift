@@ -1,8 +1,8 @@
 // Crashes at every disk operation of a run that writes, receives and installs snapshots (rule 26).
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 /// The parts of the run.
 private enum Act: String, CaseIterable {

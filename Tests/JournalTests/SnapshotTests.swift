@@ -1,8 +1,8 @@
 // Snapshots and the log: compaction, transfer, installation, recovery (rules 7, 26).
-import Consensus
-import Journal
+import RaftCore
+import RastJournal
+import RastWire
 import Testing
-import Wire
 
 @Suite("snapshots")
 struct SnapshotTests {

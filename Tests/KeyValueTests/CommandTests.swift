@@ -1,5 +1,5 @@
 // The encoding of commands, and that the store reads what the encoder writes.
-import KeyValue
+import RastKeyValue
 import Testing
 
 @Suite("Commands")

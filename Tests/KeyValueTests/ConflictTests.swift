@@ -1,6 +1,6 @@
 // Detection of two operations in a branch that write the same key (Interface §2).
 import Glibc
-import KeyValue
+import RastKeyValue
 import Testing
 
 /// The definition: compares every operation with every earlier one.

@@ -1,5 +1,5 @@
 // Equal logs lead to equal stores, for any bytes (rules 20, 25).
-import KeyValue
+import RastKeyValue
 import Testing
 
 /// A random command, as in the log of a busy cluster.

@@ -1,5 +1,5 @@
 // Reading the history for a watcher, with any limits per call.
-import KeyValue
+import RastKeyValue
 import Testing
 
 @Suite("A walk through events")

@@ -1,6 +1,6 @@
 // The event history: limits, whole revisions, determinism and copies (rule 24).
-import JSON
-import KeyValue
+import RastJSON
+import RastKeyValue
 import Testing
 
 /// An event's fields, comparable.

@@ -1,5 +1,5 @@
 // Idempotency keys: one effect and the same reply, for at least ten minutes (Interface §6).
-import KeyValue
+import RastKeyValue
 import Testing
 
 private func idempotencyKey(_ key: String, _ request: UInt64 = 0) -> IdempotencyKey {

@@ -1,5 +1,5 @@
 // Leases and keys that expire: not before their time, and completely (Interface §4, rule 22).
-import KeyValue
+import RastKeyValue
 import Testing
 
 private func command(_ append: (inout [UInt8]) -> Void) -> [UInt8] {

@@ -1,5 +1,5 @@
 // The store's memory estimate: the same after a restore, and never too low.
-import KeyValue
+import RastKeyValue
 import Testing
 
 /// A random write, and the growth that was announced for it.

@@ -1,5 +1,5 @@
 // If-Match and If-None-Match in the store (RFC 9110 §13.1, Interface §2).
-import KeyValue
+import RastKeyValue
 import Testing
 
 @Suite("Preconditions")

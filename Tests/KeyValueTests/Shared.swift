@@ -1,5 +1,5 @@
 // Commands and records for tests, from strings.
-import KeyValue
+import RastKeyValue
 
 extension [UInt8] {
     init(_ text: StaticString) { self = text.withUTF8Buffer { Array($0) } }

@@ -1,5 +1,5 @@
 // The rules of the state machine: revisions, versions, conditions, deletes, cluster time (Interface §1, §2).
-import KeyValue
+import RastKeyValue
 import Testing
 
 @Suite("The store")

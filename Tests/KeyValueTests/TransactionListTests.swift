@@ -1,5 +1,5 @@
 // Lists in transactions: frozen, counted as by released nodes, and without results where no client waits.
-import KeyValue
+import RastKeyValue
 import Testing
 
 @Suite("Lists in transactions")

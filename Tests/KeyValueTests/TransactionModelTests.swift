@@ -1,5 +1,5 @@
 // Random transactions and range deletes, compared with a simple model: a dictionary that is copied.
-import KeyValue
+import RastKeyValue
 import Testing
 
 /// The expected content of the store.

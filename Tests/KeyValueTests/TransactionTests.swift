@@ -1,5 +1,5 @@
 // Transactions and range deletes: atomic, at one revision, alike in every store (rules 20, 23).
-import KeyValue
+import RastKeyValue
 import Testing
 
 @Suite("Transactions")

@@ -1,6 +1,6 @@
 // Trees that are built from sorted records: complete at every size, and usable like any other.
 import Glibc
-import KeyValue
+import RastKeyValue
 import Testing
 
 @Suite("Building a tree in order")

@@ -1,5 +1,5 @@
 // The ordered tree, compared with a sorted array: random operations, copies and ranges.
-import KeyValue
+import RastKeyValue
 import Testing
 
 /// A record whose value and numbers come from one number.

@@ -1,5 +1,5 @@
 // Ranges of keys as watches and long polls name them.
-import KeyValue
+import RastKeyValue
 import Testing
 
 @Suite("Watched ranges")

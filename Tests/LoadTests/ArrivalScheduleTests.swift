@@ -1,5 +1,5 @@
 // Arrival times: evenly spaced, without drift, and divided between threads.
-import Load
+import RastLoad
 import Testing
 
 @Suite("Arrival schedule")

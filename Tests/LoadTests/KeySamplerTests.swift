@@ -1,6 +1,6 @@
 // The frequencies of keys match their distributions.
 import Glibc
-import Load
+import RastLoad
 import Testing
 
 @Suite("Key sampler")

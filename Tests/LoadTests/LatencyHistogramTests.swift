@@ -1,5 +1,5 @@
 // Percentiles of the histogram match those of the sorted samples.
-import Load
+import RastLoad
 import Testing
 
 @Suite("Latency histogram")

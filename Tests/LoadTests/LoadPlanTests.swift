@@ -1,5 +1,5 @@
 // The keys of a run, and the ranges to delete them.
-import Load
+import RastLoad
 import Testing
 
 @Suite("Load plan")

@@ -1,5 +1,5 @@
 // Responses split at every byte.
-import Load
+import RastLoad
 import Testing
 
 @Suite("Response scanner")

@@ -1,6 +1,6 @@
 // Send and receive buffers, timers, mailboxes and addresses.
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct ConnectionTests {

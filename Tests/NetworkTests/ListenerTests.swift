@@ -1,5 +1,5 @@
 // Listeners on several addresses: one port, and every connection is accepted.
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct ListenerTests {

@@ -1,6 +1,6 @@
 // A TCP connection over loopback, as a test fixture.
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 /// Both ends of a connection.

@@ -1,5 +1,5 @@
 // The poller, the slot map, wake-ups, and socket errors.
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct PollerTests {

@@ -1,5 +1,5 @@
 // Lookups of different hosts are independent.
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct ResolverTests {

@@ -1,5 +1,5 @@
 // The embedded dashboard page is complete, matches its policy, and loads nothing from elsewhere.
-import CAssets
+import CRastAssets
 import Testing
 
 @Suite("The page")

@@ -1,9 +1,9 @@
 // Nodes that lost their data: silent, readmitted as learner, caught up, promoted (rule 1).
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 @Suite("Nodes that lost their data")
 struct AdmissionTests {

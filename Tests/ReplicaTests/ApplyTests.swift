@@ -1,7 +1,7 @@
 // Large committed entries are applied in several iterations, and reads wait for them.
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
 import Testing
 
 extension Member {

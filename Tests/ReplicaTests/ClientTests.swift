@@ -1,9 +1,9 @@
 // Waiting clients: each gets exactly one correct response (rules 15 and 18).
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 @Suite("Clients")
 struct ClientTests {

@@ -1,9 +1,9 @@
 // Full disks (rule 13): writes are refused before they are proposed, and accepted again when there is space.
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 @Suite("Free disk space")
 struct DiskSpaceTests {

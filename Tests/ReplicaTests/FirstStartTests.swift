@@ -1,8 +1,8 @@
 // The first start (rule 1): all named nodes agree on the cluster before the first vote.
-import Consensus
-import Replica
+import RaftCore
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 @Suite("First start")
 struct FirstStartTests {

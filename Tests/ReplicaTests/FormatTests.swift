@@ -1,8 +1,8 @@
 // A format is activated when all members allow it, and never reaches a node that cannot read it (rule 29).
-import Consensus
-import Replica
+import RaftCore
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 @Suite("Formats")
 struct FormatTests {

@@ -1,9 +1,9 @@
 // Leases that end while a lease with the same id is granted, in all orders of entries.
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 extension Member {
     /// A single-member leader that has applied its first entry.

@@ -1,9 +1,9 @@
 // The log cache: entries that are written, sent to peers, and read back from disk.
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 @Suite("Log cache and peers")
 struct LogTests {

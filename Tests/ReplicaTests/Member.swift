@@ -1,8 +1,8 @@
 // A member under test, whose disk and peers are controlled by the test.
-import Consensus
-import KeyValue
-import Replica
-import Wire
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 
 let cluster = ClusterID(high: 7, low: 9)
 

@@ -1,9 +1,9 @@
 // Changes of the members by request: safe ones are committed, and others name their blockers (rule 30).
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 func urls(_ id: UInt64) -> MemberURLs { MemberURLs(client: "http://\(id)", peer: "http://\(id)") }
 

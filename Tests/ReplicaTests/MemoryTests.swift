@@ -1,9 +1,9 @@
 // The store's memory limit: writes are refused before they are proposed, and deletes always succeed.
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 @Suite("The store's limit")
 struct MemoryTests {

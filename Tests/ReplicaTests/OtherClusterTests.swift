@@ -1,9 +1,9 @@
 // Named peers that hold data of different clusters.
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 @Suite("Peers of other clusters")
 struct OtherClusterTests {

@@ -1,7 +1,7 @@
 // The store's limits follow the leader's settings, by an entry of the log (rule 20).
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
 import Testing
 
 @Suite("Limits of the store")

@@ -1,10 +1,10 @@
 // Snapshots of a member: taken when the log is long, sent to peers, received and installed.
-import Consensus
-import KeyValue
-import Replica
-import Snapshot
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 @Suite("Snapshots")
 struct SnapshotTests {

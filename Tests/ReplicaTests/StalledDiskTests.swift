@@ -1,9 +1,9 @@
 // A leader with a stalled disk transfers leadership to another voter (rule 13).
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 @Suite struct StalledDiskTests {
     /// The number of requests that tell a peer to campaign.

@@ -1,9 +1,9 @@
 // State hashes: a member that differs from the majority neither leads nor serves (rule 25).
-import Consensus
-import KeyValue
-import Replica
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
 import Testing
-import Wire
 
 @Suite("State hashes")
 struct StateHashTests {

@@ -1,10 +1,10 @@
 // Several members connected by a network without losses or delays.
-import Consensus
-import KeyValue
-import Replica
-import Snapshot
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 /// Members that receive each message at once, exactly once, and in order.
 struct TestNetwork {

@@ -1,10 +1,10 @@
 // Backups over real sockets: each is one consistent state, under concurrent writes and slow readers.
 import Glibc
-import KeyValue
-import Network
-import Snapshot
+import RastKeyValue
+import RastNetwork
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 @Suite struct BackupTests {
     /// The decoded content of a backup.

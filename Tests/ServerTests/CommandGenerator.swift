@@ -1,7 +1,7 @@
 // Random commands of every kind, as in the log of a busy cluster. The same seed gives the same commands.
-import Consensus
-import KeyValue
-import Wire
+import RaftCore
+import RastKeyValue
+import RastWire
 
 /// Generates commands from a seed.
 ///

@@ -1,7 +1,7 @@
 // Large responses with gzip over real sockets: the same content as without, with the same guarantees.
-import CZlib
+import CRastZlib
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 /// The content of one gzip member; nil if the bytes are anything but exactly one.

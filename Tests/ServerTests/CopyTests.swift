@@ -1,13 +1,13 @@
-// Every way to copy a store is complete: random stores look the same to clients before and after.
-import Consensus
 import Foundation
-import Journal
-import KeyValue
-import Replica
-import Server
-import Snapshot
+// Every way to copy a store is complete: random stores look the same to clients before and after.
+import RaftCore
+import RastJournal
+import RastKeyValue
+import RastReplica
+import RastServer
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 private let cluster = ClusterID(high: 5, low: 6)
 

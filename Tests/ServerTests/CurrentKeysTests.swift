@@ -1,7 +1,7 @@
 // Watches that begin with the current keys: no gap and no duplicate between them and the events
 // (Interface §3).
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 private let lines = "Accept: application/x-ndjson\r\n"

@@ -1,7 +1,7 @@
 // Very many connections, and no free descriptors: existing clients are served, and the node recovers
 // (Interface §10).
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct DescriptorTests {

@@ -1,13 +1,13 @@
-// Writes a real data directory as a node does, without the node: for tests of a start.
-import Consensus
 import Glibc
-import Journal
-import KeyValue
-import Replica
-import Server
-import Snapshot
+// Writes a real data directory as a node does, without the node: for tests of a start.
+import RaftCore
+import RastJournal
+import RastKeyValue
+import RastReplica
+import RastServer
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 /// A test's folder. It is removed with its owner.
 final class ScratchFolder: Sendable {

@@ -1,6 +1,6 @@
 // openapi.yaml and the routes agree: paths, methods, and which ones are implemented.
-import API
-import HTTP
+import RastAPI
+import RastHTTP
 import Testing
 
 @Suite struct DocumentTests {

@@ -1,6 +1,6 @@
 // A planned stop with --drain-time: load balancers are warned, and no client is refused.
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct DrainTests {

@@ -1,6 +1,6 @@
 // Three nodes: what a follower does itself, what it forwards, and its response if it cannot (Interface §5).
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct ForwardingTests {

@@ -1,5 +1,5 @@
 // The memory of watchers that catch up on large events: limited by --max-connection-memory.
-import Network
+import RastNetwork
 import Testing
 
 @Suite("Watchers that catch up on large events")

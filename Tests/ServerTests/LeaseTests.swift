@@ -1,6 +1,6 @@
 // Leases, keys with a TTL, and idempotency keys over real sockets: on any node, across a change of leader.
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct LeaseTests {

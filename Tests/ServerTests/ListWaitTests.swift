@@ -1,6 +1,6 @@
 // Long polls for lists: answered when a key of the range changes, or when the time is over (Interface §2).
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 extension TestClient {

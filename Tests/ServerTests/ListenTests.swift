@@ -1,7 +1,7 @@
 // Where a node listens, and which addresses it accepts for itself and its peers.
-import Consensus
-import Network
-import Server
+import RaftCore
+import RastNetwork
+import RastServer
 import Testing
 
 @Suite struct ListenTests {
@@ -46,7 +46,7 @@ import Testing
             "1=http://a,2=http://a:80", "1=http://0.0.0.0:1", "1=http://a:1,2=http://[::]:1", "1=http://0:1",
         ])
     func wrongPeers(text: String) {
-        #expect(throws: UsageError.self) { try Server.NodeConfiguration.peers(text) }
+        #expect(throws: UsageError.self) { try NodeConfiguration.peers(text) }
     }
 
     @Test("--advertise refuses 0.0.0.0 with a reason, and --listen takes it")
@@ -65,7 +65,7 @@ import Testing
             #expect(error.description.contains(", not [::]: that is for --listen only."))
         }
         let place = try #require(HostPort("0.0.0.0:8001"))
-        let configuration = try Server.NodeConfiguration(
+        let configuration = try NodeConfiguration(
             node: NodeID(1), listen: place, advertise: nil, peers: [], data: "x")
         #expect(configuration.advertise.description == "http://127.0.0.1:8001")
     }

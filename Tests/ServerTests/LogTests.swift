@@ -1,6 +1,6 @@
 // Log lines: their form, and the limit for repeated messages.
 import Logging
-import Server
+import RastServer
 import Testing
 
 /// A filter. `#expect` cannot call mutating functions, so it is a class.

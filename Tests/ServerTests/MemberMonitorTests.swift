@@ -1,6 +1,6 @@
 // When the log has that a member or the quorum is missing, and that it is back: once each.
-import Consensus
-import Server
+import RaftCore
+import RastServer
 import Testing
 
 private let second: UInt64 = 1_000_000_000

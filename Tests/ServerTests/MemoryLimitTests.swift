@@ -1,8 +1,8 @@
-// The memory that a node may take, from kernel files as containers and services see them.
-import Consensus
 import Foundation
-import Network
-import Server
+// The memory that a node may take, from kernel files as containers and services see them.
+import RaftCore
+import RastNetwork
+import RastServer
 import Testing
 
 /// A folder in the place of `/`. It is removed with its owner.
@@ -96,7 +96,7 @@ private final class Root {
     @Test("a store gets half of the remaining memory; with little memory, every part gets less")
     func plan() throws {
         let listen = HostPort(host: "127.0.0.1", port: 1)
-        let usual = try Server.NodeConfiguration(
+        let usual = try NodeConfiguration(
             node: NodeID(1), listen: listen, advertise: nil, peers: [], data: "")
         var before = 0
         for megabytes: UInt64 in [64, 128, 256, 512, 1_024, 4_096, 24_000, 1_000_000] {

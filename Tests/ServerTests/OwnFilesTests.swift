@@ -1,6 +1,6 @@
 // The files that a node may remove or restrict in its data directory, and those that it must leave alone.
 import Glibc
-import Server
+import RastServer
 import Synchronization
 import Testing
 

@@ -1,7 +1,7 @@
-// The shared secret: a node takes a message once, on its own connection, and unchanged.
-import Access
 import Glibc
-import Server
+// The shared secret: a node takes a message once, on its own connection, and unchanged.
+import RastAccess
+import RastServer
 import Testing
 
 @Suite struct PeerProofTests {

@@ -1,5 +1,5 @@
 // Long polls behind a response that the client has not read yet.
-import Network
+import RastNetwork
 import Testing
 
 @Suite("Long polls behind large responses")

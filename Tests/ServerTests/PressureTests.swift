@@ -1,6 +1,6 @@
 // Slow, silent, too many or too fast clients: limits hold, and all others are served (Interface §10).
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct PressureTests {

@@ -1,7 +1,7 @@
-// Requests as proxies send them: HTTP/1.0, and connections that are kept idle (Interface §3, §8, §10).
-import Consensus
 import Glibc
-import Server
+// Requests as proxies send them: HTTP/1.0, and connections that are kept idle (Interface §3, §8, §10).
+import RaftCore
+import RastServer
 import Testing
 
 @Suite("Behind proxies")

@@ -1,13 +1,13 @@
-// Every system call that reads the directory at a start fails once, with each errno of its manual page.
-import Consensus
 import Glibc
-import Journal
-import KeyValue
-import Replica
-import Server
+// Every system call that reads the directory at a start fails once, with each errno of its manual page.
+import RaftCore
+import RastJournal
+import RastKeyValue
+import RastReplica
+import RastServer
+import RastWire
 import Synchronization
 import Testing
-import Wire
 
 /// The kinds of data directories that a start may find.
 private enum Scene: String, CaseIterable {

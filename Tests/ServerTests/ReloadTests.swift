@@ -1,7 +1,7 @@
 // SIGHUP: the configuration is read again, and the node goes on.
 import Foundation
-import Network
-import Server
+import RastNetwork
+import RastServer
 import Testing
 
 @Suite struct ReloadTests {

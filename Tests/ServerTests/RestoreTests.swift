@@ -1,12 +1,12 @@
-// The data directory after a restore, and after a restore that was interrupted.
-import Consensus
 import Glibc
-import Journal
-import KeyValue
-import Server
-import Snapshot
+// The data directory after a restore, and after a restore that was interrupted.
+import RaftCore
+import RastJournal
+import RastKeyValue
+import RastServer
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 private let newCluster = ClusterID(high: 3, low: 4)
 

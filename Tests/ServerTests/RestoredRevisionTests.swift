@@ -1,6 +1,6 @@
 // The revisions of restored clusters: higher with each restore, and never exhausted.
-import KeyValue
-import Server
+import RastKeyValue
+import RastServer
 import Testing
 
 @Suite struct RestoredRevisionTests {

@@ -1,7 +1,7 @@
-// Tokens and other files of a secured node in a test. The secret of a token is its name and "-secret".
-import Access
 import Foundation
-import TLS
+// Tokens and other files of a secured node in a test. The secret of a token is its name and "-secret".
+import RastAccess
+import RastTLS
 
 final class SecurityFiles {
     private let folder = NSTemporaryDirectory() + "/rast-security-\(UUID())"

@@ -1,6 +1,6 @@
 // Many clients that send or read slowly: others are served meanwhile, and memory is limited.
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct SlowTests {

@@ -1,8 +1,8 @@
-// Checks before a node runs: its directory, its flags, and the error messages.
-import Consensus
 import Glibc
-import Network
-import Server
+// Checks before a node runs: its directory, its flags, and the error messages.
+import RaftCore
+import RastNetwork
+import RastServer
 import Testing
 
 @Suite struct StartTests {
@@ -39,14 +39,14 @@ import Testing
 
     @Test("peers are read with their ids and sorted; this node must be among them")
     func peers() throws {
-        let peers = try Server.NodeConfiguration.peers("2=http://127.0.0.1:2,1=http://127.0.0.1:1/")
+        let peers = try NodeConfiguration.peers("2=http://127.0.0.1:2,1=http://127.0.0.1:1/")
         let place = try #require(HostPort("127.0.0.1:2"))
-        let configuration = try Server.NodeConfiguration(
+        let configuration = try NodeConfiguration(
             node: NodeID(2), listen: place, advertise: nil, peers: peers, data: "x")
         #expect(configuration.peers.map(\.id.rawValue) == [1, 2])
         #expect(configuration.advertise.description == "http://127.0.0.1:2")
         #expect(throws: UsageError.self) {
-            try Server.NodeConfiguration(
+            try NodeConfiguration(
                 node: NodeID(3), listen: place, advertise: nil, peers: peers, data: "x")
         }
     }
@@ -58,7 +58,7 @@ import Testing
             "1=http://a:1/path", "1=ftp://a:1", "9007199254740992=http://a:1",
         ])
     func wrongPeers(text: String) {
-        #expect(throws: UsageError.self) { try Server.NodeConfiguration.peers(text) }
+        #expect(throws: UsageError.self) { try NodeConfiguration.peers(text) }
     }
 
     @Test(
@@ -81,9 +81,10 @@ import Testing
     @Test("peers on other machines need a flag; times must allow elections")
     func checks() throws {
         let place = try #require(HostPort("127.0.0.1:2"))
-        var configuration = try Server.NodeConfiguration(
+        var configuration = try NodeConfiguration(
             node: NodeID(1), listen: place, advertise: nil,
-            peers: try Server.NodeConfiguration.peers("1=http://127.0.0.1:1,2=http://10.1.2.3:1"), data: "x")
+            peers: try NodeConfiguration.peers("1=http://127.0.0.1:1,2=http://10.1.2.3:1"),
+            data: "x")
         #expect(throws: UsageError.self) { try configuration.check() }
         configuration.security.allowsInsecurePeers = true
         try configuration.check()

@@ -1,6 +1,6 @@
 // SIGTERM while responses are under way: they are completed within five seconds (Interface §12).
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 @Suite struct StoppingTests {

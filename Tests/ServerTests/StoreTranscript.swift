@@ -1,6 +1,6 @@
 // A store as its clients see it, as lines of text: every copy must have the same ones.
-import KeyValue
-import Wire
+import RastKeyValue
+import RastWire
 
 /// Everything that clients can read from a store, as text, so that a difference is readable.
 struct StoreTranscript {

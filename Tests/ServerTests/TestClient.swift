@@ -1,7 +1,7 @@
 // An HTTP client that sends exactly the given bytes, also invalid ones.
 import Glibc
-import HTTP
-import Network
+import RastHTTP
+import RastNetwork
 import Testing
 
 struct Response {

@@ -1,6 +1,6 @@
 // A cluster of three nodes for a test: real processes on free ports. They end with the test.
 import Glibc
-import Network
+import RastNetwork
 import Synchronization
 import Testing
 

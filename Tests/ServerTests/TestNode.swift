@@ -1,6 +1,6 @@
 // A cluster of one node for a test: a real process on a free port. It ends with the test.
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 /// Why a test cannot continue.

@@ -1,7 +1,7 @@
-// Tokens on real nodes: who may send which request, and for how long.
-import Access
 import Foundation
-import Network
+// Tokens on real nodes: who may send which request, and for how long.
+import RastAccess
+import RastNetwork
 import Testing
 
 @Suite struct TokenTests {

@@ -1,6 +1,6 @@
 // Long polls over real sockets: answered when the key changes, or when the time is over (Interface §2).
 import Glibc
-import Network
+import RastNetwork
 import Testing
 
 extension TestClient {

@@ -1,6 +1,6 @@
 // Both history checkers accept known good histories and reject known bad ones.
-import KeyValue
-import Simulation
+import RastKeyValue
+import RastSimulation
 import Testing
 
 /// Builds a history from calls with logical times.

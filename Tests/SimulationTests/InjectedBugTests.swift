@@ -1,5 +1,5 @@
 // Mutation tests: the simulator's checks detect each deliberate bug in its shell.
-import Simulation
+import RastSimulation
 import Testing
 
 @Suite("Injected bugs")

@@ -1,5 +1,5 @@
 // Simulated clusters pass all checks under all faults, and equal seeds give equal runs.
-import Simulation
+import RastSimulation
 import Testing
 
 @Suite("Simulated clusters")

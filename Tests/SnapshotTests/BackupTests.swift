@@ -1,10 +1,10 @@
 // Backups: round trips, compatibility with other gzip programs, corruption (Interface §8).
-import CZlib
-import Consensus
-import KeyValue
-import Snapshot
+import CRastZlib
+import RaftCore
+import RastKeyValue
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 /// The backup of a store.
 private func backup(_ store: Store) -> [UInt8] {

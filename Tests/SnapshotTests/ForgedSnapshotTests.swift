@@ -1,9 +1,9 @@
 // Snapshots with valid checksums and impossible content, as only a faulty writer produces them.
-import Consensus
-import KeyValue
-import Snapshot
+import RaftCore
+import RastKeyValue
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 /// A snapshot that is built line by line, with valid checksums for any content.
 private struct ForgedSnapshot {

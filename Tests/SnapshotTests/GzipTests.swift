@@ -1,6 +1,6 @@
 // Parts of one gzip member, each of which can be inflated without the later ones (RFC 1952).
-import CZlib
-import Snapshot
+import CRastZlib
+import RastSnapshot
 import Testing
 
 /// Inflates the beginning of a gzip member with zlib, and returns whether the member is complete.

@@ -1,9 +1,9 @@
 // Round trips of many kinds of stores through their snapshots.
-import Consensus
-import KeyValue
-import Snapshot
+import RaftCore
+import RastKeyValue
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 @Suite("round trips of snapshots")
 struct RoundTripTests {

@@ -1,10 +1,10 @@
 // Shared by the tests of this module: a seeded random number generator, and functions that fill, encode and
 // decode stores.
-import Consensus
-import KeyValue
-import Snapshot
+import RaftCore
+import RastKeyValue
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 /// A seeded random number generator.
 struct SplitMix64: RandomNumberGenerator {

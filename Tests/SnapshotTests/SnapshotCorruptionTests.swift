@@ -1,9 +1,9 @@
 // Corrupted snapshots: changed, truncated and rearranged files are refused with an offset, and never trap.
-import Consensus
-import KeyValue
-import Snapshot
+import RaftCore
+import RastKeyValue
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 @Suite("corrupted snapshots")
 struct SnapshotCorruptionTests {

@@ -1,9 +1,9 @@
 // The watch history in snapshots: round trips, and refusal of inconsistent events (rules 24, 26).
-import Consensus
-import KeyValue
-import Snapshot
+import RaftCore
+import RastKeyValue
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 /// The fields of an event, for comparisons.
 private struct EventRow: Equatable {

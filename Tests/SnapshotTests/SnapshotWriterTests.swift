@@ -1,9 +1,9 @@
 // Writing snapshots to disk: order, size of writes, verification.
-import Journal
-import KeyValue
-import Snapshot
+import RastJournal
+import RastKeyValue
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 @Suite struct SnapshotWriterTests {
     private static let writeBytesMin = 128 << 10

@@ -1,6 +1,6 @@
 // Hashes and message authentication agree with the openssl program.
 import Foundation
-import TLS
+import RastTLS
 import Testing
 
 @Suite("Hashes")

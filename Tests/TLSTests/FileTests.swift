@@ -1,6 +1,6 @@
 // Files of certificates and keys: the accepted forms, the errors, and issued certificates.
 import Foundation
-import TLS
+import RastTLS
 import Testing
 
 @Suite("Certificate files")

@@ -1,6 +1,6 @@
 // Versions, ALPN and resumption, with `openssl s_client` as the client.
 import Foundation
-import TLS
+import RastTLS
 import Testing
 
 @Suite("Another client")

@@ -1,6 +1,6 @@
 // Handshakes, trust, reads and writes between two sessions.
 import Foundation
-import TLS
+import RastTLS
 import Testing
 
 @Suite("Sessions")

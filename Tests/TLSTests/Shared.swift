@@ -1,6 +1,6 @@
 // Fixtures: a folder with certificates, the openssl program, and two connected sessions.
 import Foundation
-import TLS
+import RastTLS
 import Testing
 
 /// A temporary folder with `ca`, `node` and `client`, each as NAME.pem and NAME-key.pem.

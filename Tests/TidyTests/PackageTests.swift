@@ -39,9 +39,9 @@ struct PackageTests {
 
     @Test("the files and the manifest are found")
     func somethingIsRead() {
-        #expect(sources.contains { $0.path == "Sources/Consensus/Names.swift" })
+        #expect(sources.contains { $0.path == "Sources/RaftCore/Names.swift" })
         #expect(tests.contains { $0.path == "Tests/TidyTests/PackageTests.swift" })
-        #expect(declared["Wire"]?.contains("CZlib") == true)
+        #expect(declared["RastWire"]?.contains("CRastZlib") == true)
         #expect(declared["rast"]?.contains("ArgumentParser") == true)
     }
 
@@ -66,7 +66,7 @@ struct PackageTests {
     @Test("the fuzzing package declares the same dependencies")
     func fuzzing() throws {
         let fuzzed = manifestDependencies(in: tokens(of: try Checkout.text("Fuzz/Package.swift")))
-        #expect(fuzzed["Replica"] != nil && fuzzed["Snapshot"] != nil)
+        #expect(fuzzed["RastReplica"] != nil && fuzzed["RastSnapshot"] != nil)
         for module in modules {
             if let named = fuzzed[module.name] { #expect(named == declared[module.name], "\(module.name)") }
         }
@@ -99,7 +99,7 @@ struct PackageTests {
 
     @Test("switches of the state machines have no default case")
     func exhaustiveSwitches() {
-        let machines: Set = ["Consensus", "Replica", "Journal"]
+        let machines: Set = ["RaftCore", "RastReplica", "RastJournal"]
         expectNone(sources.filter { machines.contains($0.target) }.flatMap(Rules.defaults))
     }
 

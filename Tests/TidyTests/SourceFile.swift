@@ -11,7 +11,7 @@ struct Finding: Equatable, CustomStringConvertible {
 
 /// A Swift file of the package.
 struct SourceFile {
-    /// From the root of the package: `Sources/Wire/Block.swift`.
+    /// From the root of the package: `Sources/RastWire/Block.swift`.
     let path: String
     let lines: [Substring]
     let tokens: [Token]

@@ -1,7 +1,7 @@
 // Lines and blocks of entries: encoding, decoding, and every kind of invalid input (rule 4).
-import Consensus
+import RaftCore
+import RastWire
 import Testing
-import Wire
 
 @Suite("entry lines")
 struct EntryLineTests {

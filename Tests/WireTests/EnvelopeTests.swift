@@ -1,7 +1,7 @@
 // Messages between members: encoding, decoding, limits.
-import Consensus
+import RaftCore
+import RastWire
 import Testing
-import Wire
 
 @Suite("messages")
 struct EnvelopeTests {

@@ -1,7 +1,7 @@
 // The header of a forwarded client request: encoding, decoding, limits.
-import Consensus
+import RaftCore
+import RastWire
 import Testing
-import Wire
 
 @Suite struct ForwardingHeaderTests {
     private let forwarding = ForwardingHeader(

@@ -1,6 +1,6 @@
 // Shared by the tests of this module: a seeded random number generator, and samples of all messages.
-import Consensus
-import Wire
+import RaftCore
+import RastWire
 
 /// A seeded random number generator.
 struct SplitMix64: RandomNumberGenerator {

@@ -1,7 +1,7 @@
 // Objects padded to 4 KiB pages: every changed byte is detected (rules 5, 6, 9, 12).
-import Consensus
+import RaftCore
+import RastWire
 import Testing
-import Wire
 
 @Suite("sealed pages")
 struct SealedPageTests {

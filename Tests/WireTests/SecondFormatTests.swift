@@ -1,7 +1,7 @@
 // The exact bytes of format 2, which later versions must keep reading, and of the messages that negotiate it.
-import Consensus
+import RaftCore
+import RastWire
 import Testing
-import Wire
 
 @Suite("Format 2")
 struct SecondFormatTests {

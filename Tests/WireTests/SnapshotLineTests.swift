@@ -1,7 +1,7 @@
 // Header, block headers and last line of a snapshot: every changed byte is detected (rule 26).
-import Consensus
+import RaftCore
+import RastWire
 import Testing
-import Wire
 
 @Suite("snapshot lines")
 struct SnapshotLineTests {

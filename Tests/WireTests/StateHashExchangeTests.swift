@@ -1,7 +1,7 @@
 // State hashes in heartbeats: encoding, decoding, limits (rule 25).
-import Consensus
+import RaftCore
+import RastWire
 import Testing
-import Wire
 
 @Suite("state hashes in heartbeats")
 struct StateHashExchangeTests {

@@ -1,5 +1,5 @@
 // The paper's §5.2 and §5.4.1, sentence by sentence: elections, and the logs of possible leaders.
-import Consensus
+import RaftCore
 import Testing
 
 @Suite("Paper §5.2")

@@ -1,5 +1,5 @@
 // The paper's §6 and the thesis's §4, sentence by sentence: membership changes.
-import Consensus
+import RaftCore
 import Testing
 
 @Suite("Paper §6, thesis §4")

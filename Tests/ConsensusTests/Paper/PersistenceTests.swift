@@ -1,5 +1,5 @@
 // The thesis's §3.8, sentence by sentence: state that must survive a restart, and state that may be lost.
-import Consensus
+import RaftCore
 import Testing
 
 @Suite("Thesis §3.8")

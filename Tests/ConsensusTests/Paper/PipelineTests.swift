@@ -1,5 +1,5 @@
 // The thesis's §10.2, sentence by sentence: parallel disk writes, batches and pipelines.
-import Consensus
+import RaftCore
 import Testing
 
 @Suite("Thesis §10.2")

@@ -1,5 +1,5 @@
 // The thesis's §9.6, §4.2.3 and §6.2, sentence by sentence: an active leader is not disturbed.
-import Consensus
+import RaftCore
 import Testing
 
 @Suite("Thesis §9.6")

@@ -1,5 +1,5 @@
 // The thesis's §6.4 and the paper's §8, sentence by sentence: reads without a log entry, never stale.
-import Consensus
+import RaftCore
 import Testing
 
 @Suite("Thesis §6.4, paper §8")

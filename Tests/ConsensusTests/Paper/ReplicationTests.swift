@@ -1,5 +1,5 @@
 // The paper's §5.3, §5.4.2 and §5.5, sentence by sentence: replication and commitment of entries.
-import Consensus
+import RaftCore
 import Testing
 
 @Suite("Paper §5.3")

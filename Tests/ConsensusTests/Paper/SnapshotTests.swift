@@ -1,5 +1,5 @@
 // The paper's §7, sentence by sentence: snapshots, compaction, and slow followers.
-import Consensus
+import RaftCore
 import Testing
 
 @Suite("Paper §7")

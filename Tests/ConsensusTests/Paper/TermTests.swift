@@ -1,5 +1,5 @@
 // The paper's §5.1, sentence by sentence: terms.
-import Consensus
+import RaftCore
 import Testing
 
 @Suite("Paper §5.1")

@@ -1,7 +1,7 @@
 // A client whose calls form a history: its requests, and the meaning of the responses.
 import Foundation
-import KeyValue
-import Simulation
+import RastKeyValue
+import RastSimulation
 
 /// One client of a ``ContendingClients``.
 struct ContendingClient {

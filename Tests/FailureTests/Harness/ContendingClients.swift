@@ -1,7 +1,7 @@
 // Clients that contend for a few keys, and a linearizability check of their history (rules 27 and 28).
 import Foundation
-import KeyValue
-import Simulation
+import RastKeyValue
+import RastSimulation
 
 /// Client threads whose calls form the history for ``RevisionChecker``.
 ///

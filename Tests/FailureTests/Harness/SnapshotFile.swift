@@ -1,10 +1,10 @@
-// Snapshots of stopped nodes: reads them, flips their bits, and changes their state.
-import Consensus
 import Foundation
-import KeyValue
-import Snapshot
+// Snapshots of stopped nodes: reads them, flips their bits, and changes their state.
+import RaftCore
+import RastKeyValue
+import RastSnapshot
+import RastWire
 import Testing
-import Wire
 
 /// A snapshot file in a node's data directory.
 struct SnapshotFile {

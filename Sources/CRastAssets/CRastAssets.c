@@ -1,0 +1,55 @@
+// Embeds the dashboard page and openapi.yaml into the binary (C23 #embed).
+#include "CRastAssets.h"
+
+#pragma clang diagnostic ignored "-Wc23-extensions"
+
+// The page consists of these files in this order, without a byte between them. scripts/page_policy.py reads this list.
+static const unsigned char dashboard[] = {
+#embed "dashboard/begin.html" suffix(, )
+#embed "dashboard/style.css" suffix(, )
+#embed "dashboard/body.html" suffix(, )
+#embed "dashboard/elements.js" suffix(, )
+#embed "dashboard/requests.js" suffix(, )
+#embed "dashboard/access.js" suffix(, )
+#embed "dashboard/status.js" suffix(, )
+#embed "dashboard/members.js" suffix(, )
+#embed "dashboard/membership.js" suffix(, )
+#embed "dashboard/samples.js" suffix(, )
+#embed "dashboard/plots.js" suffix(, )
+#embed "dashboard/value.js" suffix(, )
+#embed "dashboard/routes.js" suffix(, )
+#embed "dashboard/list.js" suffix(, )
+#embed "dashboard/search.js" suffix(, )
+#embed "dashboard/editor.js" suffix(, )
+#embed "dashboard/changes.js" suffix(, )
+#embed "dashboard/live.js" suffix(, )
+#embed "dashboard/leases.js" suffix(, )
+#embed "dashboard/start.js" suffix(, )
+#embed "dashboard/end.html"
+};
+
+static const unsigned char openapi[] = {
+#embed "../../openapi.yaml"
+};
+
+// `scripts/check-page --policy` updates the hashes of the page's script and style.
+static const char policy[] =
+    "default-src 'none'; connect-src 'self'; img-src data:; "
+    "script-src 'sha256-itD0w42+zr36kZbOVGkSBCKXtutIX5hXv70O5w4HcBg='; "
+    "style-src 'sha256-NvLrmH8WmW+vqKc9xfiJcYvlIKBeGXnmhlYT8Z/178A='; "
+    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+const unsigned char *rast_asset_dashboard(size_t *count) {
+    *count = sizeof dashboard;
+    return dashboard;
+}
+
+const unsigned char *rast_asset_dashboard_policy(size_t *count) {
+    *count = sizeof policy - 1;
+    return (const unsigned char *)policy;
+}
+
+const unsigned char *rast_asset_openapi(size_t *count) {
+    *count = sizeof openapi;
+    return openapi;
+}

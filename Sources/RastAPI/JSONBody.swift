@@ -1,0 +1,40 @@
+// Where the JSON text of a request's body begins: it may have a byte order mark (RFC 8259 §8.1).
+internal import RastJSON
+
+extension JSONScanner {
+    /// A scanner for a request's body. It skips the byte order mark of UTF-8, which editors and programs for
+    /// Windows write.
+    ///
+    /// - Throws: `400` if the body is UTF-16 or UTF-32, as Windows PowerShell writes it.
+    init(body: Span<UInt8>) throws(Refusal) {
+        if body.count >= 3, body[0] == 0xEF, body[1] == 0xBB, body[2] == 0xBF {
+            self.init(at: 3)
+            return
+        }
+        // Either there is a mark, or one byte of the first ASCII character is zero.
+        if body.count >= 2 {
+            let first = (body[0], body[1])
+            guard first != (0xFF, 0xFE), first != (0xFE, 0xFF), first.0 != 0, first.1 != 0 else {
+                throw Refusal(
+                    400, .badJSON,
+                    "At byte 0: the body is UTF-16 or UTF-32, and JSON is UTF-8. Save it as UTF-8.")
+            }
+        }
+        self.init()
+    }
+
+    /// The next token of a request's body.
+    mutating func nextToken(ofBody body: Span<UInt8>) throws(Refusal) -> JSONToken {
+        do {
+            return try next(in: body)
+        } catch {
+            throw .badJSON(at: error.offset, "\(error.problem.message)")
+        }
+    }
+}
+
+extension Refusal {
+    static func badJSON(at offset: Int, _ problem: String) -> Refusal {
+        Refusal(400, .badJSON, "At byte \(offset): \(problem).")
+    }
+}

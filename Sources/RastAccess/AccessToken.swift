@@ -1,0 +1,76 @@
+// A token as nodes know it: its name, the hash of its secret, and its rights (Interface §11).
+internal import RastJSON
+
+/// The right to read or write the keys with a prefix.
+public struct Grant: Equatable, Sendable {
+    /// Empty for all keys.
+    public var prefix: [UInt8]
+    public var mayRead: Bool
+    public var mayWrite: Bool
+
+    public init(prefix: [UInt8], mayRead: Bool, mayWrite: Bool) {
+        self.prefix = prefix
+        self.mayRead = mayRead
+        self.mayWrite = mayWrite
+    }
+}
+
+/// An entry of the tokens file. It is immutable, so connections and threads share it.
+public final class AccessToken: Sendable {
+    public let name: String
+    /// The SHA-256 hash of the secret that clients send.
+    public let hash: [UInt8]
+    public let grants: [Grant]
+    /// An admin may use all keys and all routes of clients.
+    public let isAdmin: Bool
+    /// The first second in which the token is not valid; nil if it does not expire.
+    public let expires: Timestamp?
+    let readable: KeyCoverage
+    let writable: KeyCoverage
+
+    static let nameBytesMax = 128
+    static let grantsMax = 1_000
+    /// The limit for all prefixes together. They travel in forwarded requests and in log entries.
+    static let prefixBytesMax = 64 << 10
+
+    public init(name: String, hash: [UInt8], grants: [Grant], isAdmin: Bool, expires: Timestamp?) {
+        self.name = name
+        self.hash = hash
+        self.grants = grants
+        self.isAdmin = isAdmin
+        self.expires = expires
+        readable = KeyCoverage(prefixes: isAdmin ? [[]] : grants.filter(\.mayRead).map(\.prefix))
+        writable = KeyCoverage(prefixes: isAdmin ? [[]] : grants.filter(\.mayWrite).map(\.prefix))
+    }
+
+    public func isExpired(at now: Timestamp) -> Bool { expires.map { now >= $0 } ?? false }
+
+    /// The prefixes of the keys that it may write; nil if it may write all.
+    public var writablePrefixes: [[UInt8]]? {
+        let prefixes = grants.filter(\.mayWrite).map(\.prefix)
+        return isAdmin || prefixes.contains([]) ? nil : prefixes
+    }
+
+    /// Whether the token may learn that this key exists. A write reveals that as well as a read.
+    public func maySee(_ key: [UInt8]) -> Bool { readable.contains(key) || writable.contains(key) }
+
+    /// Appends the token as a JSON object. Only the tokens file has the hash.
+    public func encode(withHash: Bool, into out: inout [UInt8]) {
+        out.append(literal: "{\"name\":")
+        out.append(jsonString: Array(name.utf8).span)
+        if withHash {
+            out.append(literal: ",\"sha256\":\"")
+            out += Hexadecimal.digits(of: hash)
+            out.append(literal: "\"")
+        }
+        out.append(literal: ",\"grants\":[")
+        for (index, grant) in grants.enumerated() {
+            out.append(literal: index == 0 ? "{\"prefix\":" : ",{\"prefix\":")
+            out.append(jsonString: grant.prefix.span)
+            out.append(contentsOf: ",\"read\":\(grant.mayRead),\"write\":\(grant.mayWrite)}".utf8)
+        }
+        out.append(contentsOf: "],\"admin\":\(isAdmin)".utf8)
+        if let expires { out.append(contentsOf: ",\"expires\":\"\(expires)\"".utf8) }
+        out.append(literal: "}")
+    }
+}

@@ -1,0 +1,43 @@
+// The keys that a list of prefixes covers.
+internal import RastKeyValue
+
+/// A set of keys. Each lookup is a binary search.
+struct KeyCoverage: Sendable {
+    /// Sorted, with a gap between any two. So a covered range lies within one of them.
+    private var ranges: [KeyRange] = []
+
+    init(prefixes: [[UInt8]]) {
+        for prefix in prefixes.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            let range = KeyRange(prefix: prefix)
+            guard let last = ranges.last, Self.reaches(last.end, range.start) else {
+                ranges.append(range)
+                continue
+            }
+            if !Self.reaches(last.end, range.end) { ranges[ranges.count - 1].end = range.end }
+        }
+    }
+
+    var isEmpty: Bool { ranges.isEmpty }
+
+    func contains(_ key: [UInt8]) -> Bool { range(around: key) != nil }
+
+    func contains(_ keys: KeyRange) -> Bool {
+        range(around: keys.start).map { Self.reaches($0.end, keys.end) } ?? false
+    }
+
+    private func range(around key: [UInt8]) -> KeyRange? {
+        var (low, high) = (0, ranges.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if key.lexicographicallyPrecedes(ranges[middle].start) { high = middle } else { low = middle + 1 }
+        }
+        guard low > 0, ranges[low - 1].contains(key.span) else { return nil }
+        return ranges[low - 1]
+    }
+
+    /// Whether `end` is at or after `bound`. Nil is after all keys.
+    private static func reaches(_ end: [UInt8]?, _ bound: [UInt8]?) -> Bool {
+        guard let end else { return true }
+        return bound.map { !end.lexicographicallyPrecedes($0) } ?? false
+    }
+}

@@ -1,0 +1,95 @@
+// The rights that each request needs, and whether a token has them (Interface §11).
+public import RastAPI
+public import RastKeyValue
+
+/// A right that a request needs. It follows from the request alone, so a refusal reveals no data.
+public enum Permission: Equatable, Sendable {
+    /// The use of a key or a range.
+    public enum KeyUse: String, Sendable {
+        case read, write
+        /// A conditional write: its condition counts as a read.
+        case readAndWrite = "read and write"
+    }
+
+    case anyToken
+    case key([UInt8], KeyUse)
+    case prefix([UInt8], KeyUse)
+    case range(KeyRange, KeyUse)
+    /// A write grant for any prefix.
+    case leases
+    case admin
+
+    /// The right that the head of a request shows. A transaction also needs ``all(of:)``.
+    public init(for request: Request, key: @autoclosure () -> [UInt8]) {
+        switch request.action {
+        case .read: self = .key(key(), .read)
+        case .put, .delete:
+            self = .key(key(), request.precondition == Precondition() ? .write : .readAndWrite)
+        case .list: self.init(request.listing?.watchedKeys, .read)
+        case .deleteRange: self.init(request.listing?.watchedKeys, .write)
+        case .watch: self.init(request.watch?.keys, .read)
+        case .grant, .lease, .keepAlive, .revoke: self = .leases
+        case .leases, .members, .changeMembers, .transfer, .snapshot, .backup, .peer: self = .admin
+        case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options:
+            self = .anyToken
+        }
+    }
+
+    private init(_ keys: WatchedKeys?, _ use: KeyUse) {
+        switch keys ?? .prefix([]) {
+        case .key(let key): self = .key(key, use)
+        case .prefix(let prefix): self = .prefix(prefix, use)
+        case .range(let range): self = .range(range, use)
+        }
+    }
+
+    /// The rights for the conditions and for both branches.
+    public static func all(of transaction: Transaction) -> [Permission] {
+        transaction.comparisons.map { .key($0.key, .read) }
+            + (transaction.then + transaction.otherwise).map { step in
+                switch step {
+                case .get(let key): .key(key, .read)
+                case .put(let key, _, _, _), .delete(let key): .key(key, .write)
+                case .list(let prefix, _): .prefix(prefix, .read)
+                case .deleteAll(let prefix): .prefix(prefix, .write)
+                }
+            }
+    }
+
+    /// The end of a sentence about a token that lacks this right.
+    fileprivate var denial: String {
+        func quoted(_ key: [UInt8]) -> String { "\"\(String(decoding: key, as: UTF8.self))\"" }
+        return switch self {
+        case .key(let key, let use): "may not \(use.rawValue) the key \(quoted(key))"
+        case .prefix([], let use): "may not \(use.rawValue) all keys: name a prefix"
+        case .prefix(let prefix, let use):
+            "may not \(use.rawValue) all keys with the prefix \(quoted(prefix))"
+        case .range(_, let use): "may not \(use.rawValue) all keys of this range"
+        case .leases: "needs a write grant to use leases"
+        case .admin, .anyToken: "is not an admin token"
+        }
+    }
+}
+
+extension AccessToken {
+    public func has(_ permission: Permission) -> Bool {
+        switch permission {
+        case .anyToken: true
+        case .key(let key, let use): allows(use) { $0.contains(key) }
+        case .prefix(let prefix, let use): has(.range(KeyRange(prefix: prefix), use))
+        case .range(let range, let use): allows(use) { $0.contains(range) }
+        case .leases: !writable.isEmpty
+        case .admin: isAdmin
+        }
+    }
+
+    /// - Throws: `403` if the token lacks the right.
+    public func require(_ permission: Permission) throws(Refusal) {
+        if has(permission) { return }
+        throw .forbidden("The token \"\(name)\" \(permission.denial). GET /token shows its grants.")
+    }
+
+    private func allows(_ use: Permission.KeyUse, _ isCovered: (KeyCoverage) -> Bool) -> Bool {
+        (use == .write || isCovered(readable)) && (use == .read || isCovered(writable))
+    }
+}

@@ -1,0 +1,174 @@
+// Parses tokens in JSON. Unknown names are errors, because a mistyped "expires" must not go unnoticed.
+internal import RastJSON
+internal import RastKeyValue
+
+struct TokenReader {
+    private let text: [UInt8]
+    private var scanner = JSONScanner()
+
+    init(_ text: [UInt8]) { self.text = text }
+
+    mutating func file() throws(TokenFileError) -> [AccessToken] {
+        if [[0xEF, 0xBB, 0xBF], [0xFF, 0xFE], [0xFE, 0xFF]].contains(where: { text.starts(with: $0) }) {
+            throw error("the file begins with a byte order mark: save it as UTF-8 without BOM")
+        }
+        let expected = "{\"tokens\":[…]} was expected, as `rast token create` writes it"
+        var seen: [String] = []
+        guard !text.isEmpty, try next() == .objectStart, try nextName(of: ["tokens"], &seen) != nil,
+            try next() == .arrayStart
+        else { throw error(expected) }
+        var tokens: [AccessToken] = []
+        var names: Set<String> = []
+        var hashes: Set<[UInt8]> = []
+        while try beginsObject() {
+            let start = scanner.position - 1
+            let token = try token()
+            if token.hash.isEmpty { throw error("add \"sha256\" to the token \"\(token.name)\"", at: start) }
+            guard names.insert(token.name).inserted else {
+                throw error("duplicate name \"\(token.name)\": rename or remove one of the tokens", at: start)
+            }
+            guard hashes.insert(token.hash).inserted else {
+                throw error("\"\(token.name)\" has the hash of another token: create a new one", at: start)
+            }
+            tokens.append(token)
+        }
+        guard try nextName(of: ["tokens"], &seen) == nil, try next() == .end else { throw error(expected) }
+        return tokens
+    }
+
+    /// Reads a text that is one token without a hash.
+    mutating func forwardedToken() throws(TokenFileError) -> AccessToken? {
+        guard try beginsObject() else { return nil }
+        let token = try token()
+        return try next() == .end ? token : nil
+    }
+
+    private mutating func token() throws(TokenFileError) -> AccessToken {
+        var (name, hash, grants, isAdmin) = ("", [UInt8](), [Grant](), false)
+        var expires: Timestamp?
+        var seen: [String] = []
+        while let member = try nextName(of: ["name", "sha256", "grants", "admin", "expires"], &seen) {
+            switch member {
+            case "name": name = try self.name()
+            case "sha256":
+                guard let bytes = Hexadecimal.bytes(try string(member)[...], count: 32) else {
+                    throw error("\"sha256\" expects the token's hash in 64 hexadecimal digits, not the token")
+                }
+                hash = bytes
+            case "grants": grants = try self.grants()
+            case "admin": isAdmin = try boolean(member)
+            default: expires = try expiry()
+            }
+        }
+        if name.isEmpty { throw error("add a \"name\" to the token") }
+        return AccessToken(name: name, hash: hash, grants: grants, isAdmin: isAdmin, expires: expires)
+    }
+
+    private mutating func name() throws(TokenFileError) -> String {
+        let bytes = try string("name")
+        guard (1...AccessToken.nameBytesMax).contains(bytes.count), !bytes.contains(where: Self.isControl)
+        else { throw error("a name has 1 to \(AccessToken.nameBytesMax) bytes, and no control characters") }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    private mutating func expiry() throws(TokenFileError) -> Timestamp? {
+        let value = try next()
+        if value == .null { return nil }
+        guard case .string(let string) = value,
+            let time = Timestamp(String(decoding: decoded(string), as: UTF8.self))
+        else { throw error("\"expires\" expects a time such as \"2027-01-01T00:00:00Z\"") }
+        return time
+    }
+
+    private mutating func grants() throws(TokenFileError) -> [Grant] {
+        guard try next() == .arrayStart else { throw error("\"grants\" expects an array") }
+        var grants: [Grant] = []
+        var prefixBytes = 0
+        while try beginsObject() {
+            let grant = try grant()
+            grants.append(grant)
+            prefixBytes += grant.prefix.count
+            guard grants.count <= AccessToken.grantsMax, prefixBytes <= AccessToken.prefixBytesMax else {
+                throw error(
+                    """
+                    a token has at most \(AccessToken.grantsMax) grants with \(AccessToken.prefixBytesMax) \
+                    bytes of prefixes: grant a common prefix
+                    """)
+            }
+        }
+        return grants
+    }
+
+    private mutating func grant() throws(TokenFileError) -> Grant {
+        var grant = Grant(prefix: [], mayRead: false, mayWrite: false)
+        var seen: [String] = []
+        while let member = try nextName(of: ["prefix", "read", "write"], &seen) {
+            switch member {
+            case "prefix": grant.prefix = try string(member)
+            case "read": grant.mayRead = try boolean(member)
+            default: grant.mayWrite = try boolean(member)
+            }
+        }
+        guard seen.contains("prefix") else { throw error("add a \"prefix\" to the grant; \"\" is all keys") }
+        guard grant.prefix.count <= Command.keyBytesMax else {
+            throw error("a prefix has at most \(Command.keyBytesMax) bytes, like a key")
+        }
+        return grant
+    }
+
+    // Values ----------------------------------------------------------------------------------------------
+
+    /// Whether another object begins. Otherwise its array has ended.
+    private mutating func beginsObject() throws(TokenFileError) -> Bool {
+        let value = try next()
+        guard value == .objectStart || value == .arrayEnd else { throw error("an object was expected") }
+        return value == .objectStart
+    }
+
+    /// The name of the next member; nil at the end of the object.
+    private mutating func nextName(
+        of known: [String], _ seen: inout [String]
+    ) throws(TokenFileError) -> String? {
+        guard case .name(let string) = try next() else { return nil }
+        let name = String(decoding: decoded(string), as: UTF8.self)
+        let start = string.range.lowerBound - 1
+        guard known.contains(name) else {
+            throw error("unknown name: use \(known.map { "\"\($0)\"" }.joined(separator: ", "))", at: start)
+        }
+        if seen.contains(name) { throw error("\"\(name)\" appears twice: remove one", at: start) }
+        seen.append(name)
+        return name
+    }
+
+    private mutating func string(_ name: String) throws(TokenFileError) -> [UInt8] {
+        guard case .string(let string) = try next() else { throw error("\"\(name)\" expects a string") }
+        return decoded(string)
+    }
+
+    private mutating func boolean(_ name: String) throws(TokenFileError) -> Bool {
+        guard case .boolean(let isTrue) = try next() else { throw error("\"\(name)\" expects true or false") }
+        return isTrue
+    }
+
+    private mutating func next() throws(TokenFileError) -> JSONToken {
+        let text = text
+        do throws(JSONSyntaxError) {
+            return try scanner.next(in: text.span)
+        } catch {
+            throw self.error("\(error.problem.message)", at: error.offset)
+        }
+    }
+
+    private func decoded(_ string: JSONString) -> [UInt8] {
+        var bytes: [UInt8] = []
+        string.append(from: text.span, to: &bytes)
+        return bytes
+    }
+
+    private static func isControl(_ byte: UInt8) -> Bool { byte < 0x20 || byte == 0x7F }
+
+    private func error(_ problem: String, at offset: Int? = nil) -> TokenFileError {
+        let position = TextPosition(of: offset ?? scanner.position, in: text)
+        return TokenFileError(line: position.line, column: position.column, problem: problem)
+    }
+}

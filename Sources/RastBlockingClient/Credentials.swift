@@ -1,0 +1,135 @@
+// The token and certificates of a client, which follow changes of their files.
+internal import Glibc
+public import RastTLS
+internal import Synchronization
+
+/// Why a token or certificate cannot be used. The text never contains the token.
+public struct CredentialsError: Error, Sendable, CustomStringConvertible {
+    public let description: String
+}
+
+/// The origin of a token.
+public enum TokenSource: Sendable {
+    case file(String)
+    case variable(name: String, value: String)
+}
+
+/// How a client proves its identity, and which servers it trusts.
+///
+/// A watch or a lock can outlive its token and certificate, so changed files are read again. While a file is
+/// missing or invalid, its previous content stays in use.
+public final class Credentials: Sendable {
+    private let tokenFile: String?
+    private let files: (ca: String?, certificate: String?, key: String?)
+    private let currentToken: Mutex<[UInt8]?>
+    private let tls: Mutex<(context: TLSContext?, versions: [[Int]?])>
+
+    private static let tokenBytesMax = 4_096
+
+    /// No token, no certificate, and the system's CAs.
+    public static let anonymous = Credentials()
+
+    private init() {
+        (tokenFile, files) = (nil, (nil, nil, nil))
+        currentToken = Mutex(nil)
+        tls = Mutex((nil, []))
+    }
+
+    /// Reads and checks all files. Without `ca`, the system's CAs are trusted.
+    public init(
+        token: TokenSource? = nil, ca: String? = nil, certificate: String? = nil, key: String? = nil
+    ) throws(CredentialsError) {
+        let secret: [UInt8]?
+        switch token {
+        case .file(let path): (tokenFile, secret) = (path, try Self.token(inFile: path))
+        case .variable(let name, let value):
+            (tokenFile, secret) = (nil, try Self.token(in: Array(value.utf8)[...], from: name))
+        case nil: (tokenFile, secret) = (nil, nil)
+        }
+        let versions = [ca, certificate, key].compactMap { $0 }.map(Self.version)
+        var context: TLSContext?
+        do throws(TLSError) {
+            // Without files it is created on demand, because plain HTTP must not wait for the system's CAs.
+            if !versions.isEmpty { context = try .client(ca: ca, certificate: certificate, key: key) }
+        } catch {
+            throw CredentialsError(description: error.description)
+        }
+        files = (ca, certificate, key)
+        currentToken = Mutex(secret)
+        tls = Mutex((context, versions))
+    }
+
+    var hasToken: Bool { currentToken.withLock { $0 != nil } }
+    var hasCA: Bool { files.ca != nil }
+    var hasCertificate: Bool { files.certificate != nil }
+
+    /// The value of the Authorization field; nil without a token.
+    public func authorization() -> [UInt8]? {
+        currentToken.withLock { token in
+            if let tokenFile, Self.version(tokenFile) != nil {
+                token = (try? Self.token(inFile: tokenFile)) ?? token
+            }
+            return token.map { Array("Bearer ".utf8) + $0 }
+        }
+    }
+
+    /// Begins TLS on a connected socket; nil if no certificate can name `host`, or without memory.
+    public func session(on descriptor: Int32, host: String) -> TLSSession? {
+        let versions = [files.ca, files.certificate, files.key].compactMap { $0 }.map(Self.version)
+        let context = tls.withLock { tls in
+            if tls.context == nil || versions != tls.versions && !versions.contains(nil) {
+                let new = try? TLSContext.client(ca: files.ca, certificate: files.certificate, key: files.key)
+                tls = (new ?? tls.context, versions)
+            }
+            return tls.context
+        }
+        return context.flatMap { TLSSession(connecting: descriptor, host: host, context: $0, asPeer: false) }
+    }
+
+    /// Numbers that change with a regular file. Nil for others, as a pipe can be read only once.
+    private static func version(_ path: String) -> [Int]? {
+        var file = stat()
+        guard stat(path, &file) == 0, file.st_mode & S_IFMT == S_IFREG else { return nil }
+        return [
+            Int(truncatingIfNeeded: file.st_ino), file.st_size, file.st_ctim.tv_sec, file.st_ctim.tv_nsec,
+        ]
+    }
+
+    private static func token(inFile path: String) throws(CredentialsError) -> [UInt8] {
+        func unreadable(_ code: Int32) -> CredentialsError {
+            // The user may have given the token itself as the path.
+            let isPath = path.hasPrefix("/") || path.hasPrefix(".") || access(path, F_OK) == 0
+            return CredentialsError(
+                description: "the token file\(isPath ? " \(path)" : "") cannot be read "
+                    + "(\(String(cString: strerror(code)))); name a file that contains the token")
+        }
+        guard let file = fopen(path, "re") else { throw unreadable(errno) }
+        defer { fclose(file) }
+        var bytes = [UInt8](repeating: 0, count: tokenBytesMax + 1)
+        let count = Int(fread(&bytes, 1, bytes.count, file))
+        if ferror(file) != 0 { throw unreadable(errno) }
+        return try token(in: bytes[..<count], from: path)
+    }
+
+    private static func token(
+        in text: ArraySlice<UInt8>, from source: String
+    ) throws(CredentialsError) -> [UInt8] {
+        let words = text.dropFirst(text.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0).split(
+            whereSeparator: { [0x20, 0x09, 0x0D, 0x0A].contains($0) })
+        let problem: String
+        if words.isEmpty {
+            problem = "it is empty"
+        } else if words[0].first == UInt8(ascii: "{") {
+            problem = "it is JSON, like the nodes' file of hashes"
+        } else if text.count > tokenBytesMax {
+            problem = "it has more than \(tokenBytesMax) bytes"
+        } else if words.count > 1 || !words[0].allSatisfy({ $0 > 0x20 && $0 < 0x7F }) {
+            problem = "it is not one word in ASCII"
+        } else {
+            return Array(words[0])
+        }
+        throw CredentialsError(
+            description: "\(source): \(problem); it must have only the token that `rast token create` printed"
+        )
+    }
+}

@@ -1,0 +1,283 @@
+// One HTTP request to one endpoint, as a state machine driven by poll(2) (RFC 9112 §9).
+internal import Glibc
+internal import RastHTTP
+internal import RastNetwork
+internal import RastTLS
+
+/// Why an exchange has no response.
+struct ExchangeFailure: Error, Sendable {
+    let cause: NodeFailure.Cause
+    /// Part of a sentence for the user.
+    let reason: String
+    /// Whether any byte of the request may have been sent. If so, the outcome of a write is unknown.
+    let wasSent: Bool
+}
+
+/// A request in flight, and its result. ``run(_:)`` drives several at once.
+final class HTTPExchange {
+    private enum ExchangeState {
+        case resolving(HostLookup)
+        case connecting
+        case handshaking(TLSSession, events: Int32)
+        case open
+    }
+
+    let endpoint: Endpoint
+    private var deadline: MonotonicTime
+    /// The longest pause in a streamed body. Each chunk extends the deadline by it.
+    private let idleTimeout: UInt64
+    /// The deadline for the connection.
+    private let connectBy: MonotonicTime
+    private(set) var result: Result<ClientResponse, ExchangeFailure>?
+    private var state = ExchangeState.connecting
+    private var socket = Descriptor.none
+    private var tls: TLSSession?
+    private var addresses: ArraySlice<SocketAddress> = []
+    /// The deadline for the current address.
+    private var addressDeadline: MonotonicTime
+    private var lastError = "its name cannot be resolved"
+
+    var out: [UInt8]
+    var sent = 0
+    /// The body of a request with `Expect: 100-continue`: sent after `100 Continue`, or after a timeout.
+    var deferredBody: [UInt8]
+    private var continueDeadline: MonotonicTime?
+    var mayWrite = true
+    private var reader: ResponseReader
+
+    /// Whether a sink receives the body.
+    var isStreaming: Bool { reader.isStreaming }
+
+    /// How long to wait for `100 Continue` before sending the body anyway (RFC 9110 §10.1.1).
+    private static let continueTimeoutNanoseconds: UInt64 = 1_000_000_000
+
+    /// - Parameters:
+    ///   - request: the request.
+    ///   - target: the request target.
+    ///   - endpoint: the node.
+    ///   - connectBy: the deadline for the connection.
+    ///   - deadline: the deadline for the response, or for the first chunk of a streamed body.
+    ///   - sink: receives the body of a successful response.
+    ///   - idleTimeout: nanoseconds that a streamed body may pause.
+    init(
+        _ request: ClientRequest, target: [UInt8], at endpoint: Endpoint, connectBy: MonotonicTime,
+        deadline: MonotonicTime,
+        to sink: (any BodySink)? = nil, idleTimeout: UInt64 = 0
+    ) {
+        self.endpoint = endpoint
+        self.idleTimeout = idleTimeout
+        reader = ResponseReader(to: sink)
+        self.deadline = deadline
+        self.connectBy = min(connectBy, deadline)
+        addressDeadline = self.connectBy
+        out = request.head(target: target, at: endpoint)
+        deferredBody = request.expectsContinue ? request.body ?? [] : []
+        if !request.expectsContinue, let body = request.body { out += body }
+        let host = HostPort(host: endpoint.host, port: endpoint.port)
+        if endpoint.isDowngrade {
+            fail(.unreachable, "its URL is http, and this client does not leave https")
+        } else if let literal = host.literal {
+            addresses = [literal]
+            connectNext()
+        } else if let lookup = HostLookup(host) {
+            state = .resolving(lookup)
+        } else {
+            fail(.unreachable, "no thread could be started to resolve its name")
+        }
+    }
+
+    /// Runs all exchanges until each has a result.
+    static func run(_ exchanges: [HTTPExchange]) {
+        while true {
+            let open = exchanges.filter { $0.result == nil }
+            if open.isEmpty { return }
+            let now = MonotonicTime.now
+            var polls = open.map(\.pollRequest)
+            let wait = open.map(\.nextDeadline).min().map { $0.pollMilliseconds(from: now) } ?? 0
+            // Interrupted by a signal: nothing is ready, but deadlines may have passed.
+            if poll(&polls, nfds_t(polls.count), wait) < 0 {
+                for index in polls.indices { polls[index].revents = 0 }
+            }
+            for (index, exchange) in open.enumerated() { exchange.advance(polls[index].revents, at: .now) }
+        }
+    }
+
+    private var pollRequest: pollfd {
+        switch state {
+        case .resolving(let lookup): return pollfd(fd: lookup.descriptor, events: Int16(POLLIN), revents: 0)
+        case .connecting: return pollfd(fd: socket.raw, events: Int16(POLLOUT), revents: 0)
+        case .handshaking(_, let events): return pollfd(fd: socket.raw, events: Int16(events), revents: 0)
+        case .open:
+            let events = mayWrite && sent < out.count ? POLLIN | POLLOUT : POLLIN
+            return pollfd(fd: socket.raw, events: Int16(events), revents: 0)
+        }
+    }
+
+    private var nextDeadline: MonotonicTime {
+        switch state {
+        case .resolving, .handshaking: connectBy
+        case .connecting: addressDeadline
+        case .open: continueDeadline ?? deadline
+        }
+    }
+
+    private func advance(_ readiness: Int16, at now: MonotonicTime) {
+        switch state {
+        case .resolving(let lookup):
+            if let found = lookup.result {
+                addresses = found[...]
+                connectNext()
+            } else if now >= connectBy {
+                fail(.unreachable, "its name was not resolved in time")
+            }
+        case .connecting:
+            if readiness != 0 {
+                finishConnecting()
+            } else if now >= addressDeadline {
+                lastError = "no answer"
+                connectNext()
+            }
+        case .handshaking(let session, _): continueHandshake(session)
+        case .open:
+            if readiness & Int16(POLLOUT) != 0 { send() }
+            if readiness & Int16(POLLIN | POLLHUP | POLLERR) != 0 { receive() }
+            guard result == nil else { return }
+            if let until = continueDeadline, now >= until { sendDeferredBody() }
+            if now >= deadline { fail(.timedOut, "it did not answer in time") }
+        }
+    }
+
+    // Connecting ------------------------------------------------------------------------------------------
+
+    /// Connects to the next address, or fails with the last error.
+    private func connectNext() {
+        while true {
+            socket = .none
+            let now = MonotonicTime.now
+            guard let address = addresses.popFirst() else {
+                fail(.unreachable, lastError)
+                return
+            }
+            guard now < connectBy else {
+                fail(.unreachable, "no answer")
+                return
+            }
+            // Split the remaining time evenly between the addresses that are left.
+            addressDeadline = now.advanced(by: connectBy.since(now) / UInt64(addresses.count + 1))
+            state = .connecting
+            do throws(SystemError) {
+                socket = try Descriptor.dial(address, from: nil)
+                return
+            } catch {
+                lastError = error.reason
+            }
+        }
+    }
+
+    private func finishConnecting() {
+        if let error = socket.connectFailure() {
+            lastError = error.reason
+            connectNext()
+            return
+        }
+        if !endpoint.isSecure {
+            beginRequest()
+        } else if let session = endpoint.credentials.session(on: socket.raw, host: endpoint.host) {
+            continueHandshake(session)
+        } else {
+            fail(.rejected, "TLS cannot be set up for this host")
+        }
+    }
+
+    private func continueHandshake(_ session: TLSSession) {
+        switch session.handshake() {
+        case .done:
+            tls = session
+            beginRequest()
+            // poll(2) does not report bytes that arrived with the handshake.
+            receive()
+        case .failed(let reason) where session.isRejected:
+            let needsCA = session.isUntrusted && !endpoint.credentials.hasCA
+            fail(.rejected, needsCA ? "\(reason). Name the CA file with --cacert or RAST_CACERT" : reason)
+        case .failed(let reason):
+            lastError = reason
+            connectNext()
+        case _ where MonotonicTime.now >= connectBy: fail(.unreachable, "no answer to the TLS handshake")
+        case .wantsRead: state = .handshaking(session, events: POLLIN)
+        case .wantsWrite: state = .handshaking(session, events: POLLOUT)
+        }
+    }
+
+    private func beginRequest() {
+        state = .open
+        if !deferredBody.isEmpty {
+            continueDeadline = min(deadline, MonotonicTime.now.advanced(by: Self.continueTimeoutNanoseconds))
+        }
+        send()
+    }
+
+    // Sending and receiving -------------------------------------------------------------------------------
+
+    private func send() {
+        while mayWrite && sent < out.count {
+            let transfer = out[sent...].withUnsafeBytes { SocketStream(socket.raw, tls: tls).write($0) }
+            switch transfer {
+            case .bytes(let count): sent += count
+            case .blocked: return
+            // A response may have arrived before the connection broke, so keep reading.
+            case .ended, .broken: mayWrite = false
+            }
+        }
+    }
+
+    private func sendDeferredBody() {
+        continueDeadline = nil
+        out += deferredBody
+        deferredBody = []
+        send()
+    }
+
+    private func receive() {
+        var buffer = [UInt8](repeating: 0, count: 64 << 10)
+        while result == nil {
+            let (transfer, code) = buffer.withUnsafeMutableBytes {
+                (SocketStream(socket.raw, tls: tls).read(into: $0), errno)
+            }
+            switch transfer {
+            case .bytes(let count): take(buffer[..<count])
+            case .blocked: return
+            case .ended where reader.endsWithConnection: succeed()
+            case .ended: fail(.lost, "it closed the connection before the response was complete")
+            case .broken:
+                let reason = tls?.failure ?? SystemError("recv", code: code).reason
+                guard tls?.isOwnCertificateRefused == true, reader.status == 0 else {
+                    return fail(.lost, "the connection was lost: \(reason)")
+                }
+                // In TLS 1.3 this is the end of the server's handshake, so it has not read the request.
+                sent = 0
+                fail(.rejected, "\(reason). See --cert and --key")
+            }
+        }
+    }
+
+    private func take(_ bytes: ArraySlice<UInt8>) {
+        do throws(MessageError) {
+            let step = try reader.take(bytes)
+            if step == .continueReceived { sendDeferredBody() }
+            if reader.isStreaming { deadline = MonotonicTime.now.advanced(by: idleTimeout) }
+            if step == .cancelled { fail(.malformed, "the transfer was cancelled") }
+            if step == .complete { succeed() }
+        } catch {
+            fail(.malformed, "its response is not valid HTTP: \(error.message)")
+        }
+    }
+
+    private func succeed() {
+        result = .success(
+            ClientResponse(status: reader.status, head: reader.head, body: reader.body, from: endpoint))
+    }
+
+    private func fail(_ cause: NodeFailure.Cause, _ reason: String) {
+        result = .failure(ExchangeFailure(cause: cause, reason: reason, wasSent: sent > 0))
+    }
+}

@@ -1,0 +1,75 @@
+// A JSON text from a file: without its byte order mark, and with line and column for errors (RFC 8259 §8.1).
+internal import RastJSON
+
+/// A JSON text, and the name of the file that it comes from.
+public struct JSONFile: Sendable {
+    /// As shown in errors.
+    public let name: String
+    /// The text without a byte order mark, which editors on Windows write.
+    public let text: [UInt8]
+
+    /// - Parameters:
+    ///   - bytes: the complete file.
+    ///   - name: the file's name for errors.
+    public init(_ bytes: [UInt8], name: String) {
+        self.name = name
+        text = bytes.starts(with: Self.byteOrderMark) ? Array(bytes.dropFirst(3)) : bytes
+    }
+
+    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
+
+    /// The first syntax error, as `move.json, line 3, column 17: a colon was expected.`; nil if the text is
+    /// valid.
+    public var syntaxError: String? {
+        // PowerShell writes UTF-16. Its texts begin with a mark, or have a zero byte beside each letter.
+        if text.starts(with: [0xFF, 0xFE]) || text.starts(with: [0xFE, 0xFF]) || text.prefix(2).contains(0) {
+            return "\(name) is UTF-16 or UTF-32, and JSON is UTF-8: save it as UTF-8."
+        }
+        do throws(JSONSyntaxError) {
+            _ = try JSONValue(parsing: text)
+            return nil
+        } catch {
+            return "\(position(of: error.offset)): \(error.problem.message)."
+        }
+    }
+
+    /// Adds file, line and column to a node's error about this text.
+    ///
+    /// - Parameter detail: begins with `At byte 17: ` or `At /then/0/put: `, a JSON pointer (RFC 6901).
+    /// - Returns: the error with the position. Without a position in `detail`, only the file is added.
+    public func located(_ detail: String) -> String {
+        guard detail.hasPrefix("At "), let end = detail.firstRange(of: ": ") else {
+            return "\(name): \(detail)"
+        }
+        let place = detail[..<end.lowerBound].dropFirst(3)
+        let what = detail[end.upperBound...]
+        if place.hasPrefix("byte "), let offset = Int(place.dropFirst(5)) {
+            return "\(position(of: offset)): \(what)"
+        }
+        guard place.hasPrefix("/"), let document = JSONValue(text) else { return "\(name): \(detail)" }
+        return "\(position(of: document.offset(of: place))): at \(place): \(what)"
+    }
+
+    /// The file with line and column, both from 1. A column is a character.
+    private func position(of offset: Int) -> String {
+        let position = TextPosition(of: offset, in: text)
+        return "\(name), line \(position.line), column \(position.column)"
+    }
+}
+
+extension JSONValue {
+    /// The offset of the value that a JSON pointer names, or of the last one on the way there that exists.
+    fileprivate func offset(of pointer: Substring) -> Int {
+        var value = self
+        for part in pointer.split(separator: "/", omittingEmptySubsequences: false).dropFirst() {
+            let name = part.replacing("~1", with: "/").replacing("~0", with: "~")
+            let elements = value.elements ?? []
+            let next =
+                Int(name).flatMap { elements.indices.contains($0) ? elements[$0] : nil }
+                ?? value[String(name)]
+            guard let next else { break }
+            value = next
+        }
+        return value.range.lowerBound
+    }
+}

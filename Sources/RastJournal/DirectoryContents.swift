@@ -1,0 +1,204 @@
+// Reads the small files of a data directory, and the headers of its log segments (rules 6, 9, 12).
+internal import RaftCore
+internal import RastWire
+
+/// The files of a data directory, as recovery finds them. It does not contain the batches of the log.
+struct DirectoryContents {
+    /// Sorted by number. `head` is nil if the header is corrupted.
+    private(set) var segments: [(number: UInt64, bytes: UInt64, head: SegmentHead?)] = []
+    private(set) var spares: [UInt64] = []
+    /// All snapshots, valid or not, and drafts.
+    private(set) var snapshots: [File] = []
+    private(set) var cluster: ClusterID?
+    /// The highest format in `rast.json` and the segment headers.
+    private(set) var format = FormatVersion.first
+    /// The cluster's id is in segment headers, but not in the file `rast.json`.
+    private(set) var mustStoreIdentity = false
+    /// The highest incarnation in a segment header.
+    private(set) var incarnation = Incarnation(0)
+    /// The valid vote slot with the higher count.
+    private(set) var slot: VoteSlot?
+    /// The position of `slot` in the file: 0 or 1.
+    private var slotIndex: UInt64 = 0
+    private(set) var corruption: Corruption?
+    /// Small files whose content is corrupted.
+    private(set) var corrupted: [File] = []
+
+    init(_ storage: some Storage, node: NodeID) throws(RecoveryError) {
+        try readIdentity(storage, node: node)
+        try readSegments(storage, node: node)
+        try readSnapshots(storage)
+        try readVote(storage)
+        if let bytes = try Self.read(storage, .corruption, count: pageBytes + 1) {
+            let unreadable = Corruption(reason: .record, segment: 0, offset: 0, index: .zero)
+            corruption = (try? Corruption(bytes.span)) ?? unreadable
+        }
+    }
+
+    private static func read(
+        _ storage: some Storage, _ file: File, count: Int
+    ) throws(RecoveryError) -> [UInt8]? {
+        do throws(DiskFailure) {
+            return try storage.read(file, offset: 0, count: count)
+        } catch {
+            throw .disk(error)
+        }
+    }
+
+    private mutating func readIdentity(_ storage: some Storage, node: NodeID) throws(RecoveryError) {
+        guard let bytes = try Self.read(storage, .identity, count: pageBytes + 1) else { return }
+        let identity: Identity
+        do throws(WireError) {
+            identity = try Identity(bytes.span)
+        } catch {
+            if error.problem == .format { throw .newer(.identity) }
+            // The segment headers contain the same ids.
+            return corrupted.append(.identity)
+        }
+        guard identity.node == node else {
+            throw .node(found: identity.node, expected: node, .identity)
+        }
+        cluster = identity.cluster
+        format = identity.format
+    }
+
+    private mutating func readSegments(_ storage: some Storage, node: NodeID) throws(RecoveryError) {
+        var files: [(file: File, bytes: UInt64)]
+        do throws(DiskFailure) {
+            files = try storage.logFiles()
+        } catch {
+            throw .disk(error)
+        }
+        var found: [(number: UInt64, bytes: UInt64)] = []
+        for (file, bytes) in files {
+            switch file {
+            case .segment(let number): found.append((number, bytes))
+            case .spare(let number): spares.append(number)
+            case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .snapshot, .snapshotDraft,
+                .incoming:
+                break
+            }
+        }
+        spares.sort()
+        found.sort { $0.number < $1.number }
+        let stored = cluster
+        for file in found {
+            let head = try readHead(storage, file.number, node: node)
+            segments.append((file.number, file.bytes, head))
+        }
+        mustStoreIdentity = stored == nil && cluster != nil
+    }
+
+    private mutating func readSnapshots(_ storage: some Storage) throws(RecoveryError) {
+        do throws(DiskFailure) {
+            snapshots = try storage.snapshotFiles().map(\.file)
+        } catch {
+            throw .disk(error)
+        }
+        snapshots.sort { $0.description < $1.description }
+    }
+
+    /// A node with a term had a log. If there is none now, all of it is missing.
+    var hadLog: Bool { slot.map { $0.term > .zero && !$0.hasLostData } ?? false }
+
+    /// Refuses a start that finds no log, or not the snapshot that the log continues.
+    ///
+    /// The volume of a folder may not be mounted yet. So the start must not write to another one in its
+    /// place, and must not record that data are lost.
+    ///
+    /// - Parameters:
+    ///   - needed: the entry up to which the log needs a snapshot.
+    ///   - lost: the newest corrupted snapshot.
+    ///   - isRepairable: whether other members may have the data. Then a start goes on with a corrupted
+    ///     snapshot, and also once `damaged` has recorded the loss.
+    /// - Throws: `RecoveryError` if the node must not start.
+    func checkFolders(
+        needed: EntryID?, lost: EntryID?, isRepairable: Bool
+    ) throws(RecoveryError) {
+        if isRepairable, lost != nil || corruption != nil, !segments.isEmpty { return }
+        if segments.isEmpty {
+            guard hadLog, corruption == nil || !isRepairable else { return }
+            throw .missingLog
+        }
+        if let lost { throw .corruptedSnapshot(lost) }
+        if let needed { throw .missingSnapshot(through: needed.index) }
+    }
+
+    /// The first segment at or after position `begin` with which the log can begin: a snapshot up to `index`
+    /// covers everything before it.
+    func firstUsableSegment(from begin: Int, coveredTo index: LogIndex) -> Int? {
+        segments.indices.first { position in
+            position >= begin && (segments[position].head.map { $0.base.index <= index } ?? false)
+        }
+    }
+
+    /// The last valid batch in the segment at `position`, as declared by later headers; nil without one.
+    func lastValidBatch(at position: Int) -> UInt64? {
+        segments[(position + 1)...].compactMap(\.head?.after).min()
+    }
+
+    private mutating func readHead(
+        _ storage: some Storage, _ number: UInt64, node: NodeID
+    ) throws(RecoveryError) -> SegmentHead? {
+        let file = File.segment(number)
+        let page = try Self.read(storage, file, count: pageBytes) ?? []
+        let head: SegmentHead
+        do throws(WireError) {
+            head = try SegmentHead(page.span, at: 0)
+        } catch {
+            if error.problem == .format { throw .newer(file) }
+            return nil
+        }
+        guard head.node == node else {
+            throw .node(found: head.node, expected: node, file)
+        }
+        if let cluster, cluster != head.cluster {
+            throw .cluster(found: head.cluster, expected: cluster, file)
+        }
+        guard head.segment == number else { throw .inconsistent(segment: number, offset: 0) }
+        cluster = head.cluster
+        format = max(format, head.format)
+        incarnation = max(incarnation, head.incarnation)
+        return head
+    }
+
+    private mutating func readVote(_ storage: some Storage) throws(RecoveryError) {
+        let bytes = try Self.read(storage, .vote, count: 2 * pageBytes) ?? []
+        for index in 0..<2 {
+            guard let found = try? VoteSlot(bytes.span, at: index * pageBytes) else { continue }
+            if let slot, slot.count >= found.count { continue }
+            slot = found
+            slotIndex = UInt64(index)
+        }
+        // Without other files, an interrupted first start has left these bytes.
+        let hasOthers = cluster != nil || !segments.isEmpty
+        if slot == nil, hasOthers, !bytes.isEmpty { corrupted.append(.vote) }
+    }
+
+    /// Term and vote, and whether the node has lost an earlier vote.
+    ///
+    /// Incarnations and terms are stored in the vote slots before a segment header or a batch contains them.
+    /// If both slots are older than the log, a newer slot was durable and is lost.
+    ///
+    /// - Parameters:
+    ///   - logged: the highest term in a batch header.
+    ///   - last: the term of the last entry.
+    /// - Returns: the content of the file `vote`.
+    func vote(loggedIn logged: Term, last: Term) -> Journal.Vote {
+        let term = max(logged, last)
+        guard let slot else {
+            let hasLostData = cluster != nil || !segments.isEmpty
+            return Journal.Vote(
+                held: HardState(term: term, vote: nil, count: 0), count: 0, slot: 0, isNew: true,
+                hasLostData: hasLostData)
+        }
+        let isStale = slot.incarnation < incarnation || slot.term < term
+        let held =
+            isStale
+            ? HardState(term: max(slot.term, term), vote: nil, count: slot.count)
+            : HardState(term: slot.term, vote: slot.vote, count: slot.count)
+        return Journal.Vote(
+            held: held, count: slot.count, slot: 1 - slotIndex, isNew: false,
+            hasLostData: slot.hasLostData || isStale)
+    }
+}

@@ -1,0 +1,156 @@
+// Restores the journal from a data directory (rules 6 to 12, 26).
+public import RaftCore
+public import RastWire
+
+extension Journal {
+    /// The ids of all snapshots in the data directory, newest first. They may be corrupted.
+    public static func snapshots(in storage: some Storage) throws(DiskFailure) -> [EntryID] {
+        var found: [EntryID] = []
+        for (file, _) in try storage.snapshotFiles() {
+            if case .snapshot(let id) = file { found.append(id) }
+        }
+        return found.sorted { ($0.index, $0.term) > ($1.index, $1.term) }
+    }
+
+    /// The node that a data directory belongs to; nil if it has never belonged to a cluster.
+    public static func owner(of storage: some Storage) throws(RecoveryError) -> NodeID? {
+        do throws(RecoveryError) {
+            // No node has this id, so the first valid file names its owner.
+            _ = try DirectoryContents(storage, node: NodeID(0))
+            return nil
+        } catch {
+            guard case .node(let found, _, _) = error else { throw error }
+            return found
+        }
+    }
+
+    /// Reads a data directory, which may be empty. Changes nothing.
+    ///
+    /// If the log contains the last entry of the snapshot, recovery keeps the entries after it. Otherwise it
+    /// discards the log. The start makes this durable, unless the snapshot that the log continues is lost.
+    ///
+    /// - Parameters:
+    ///   - node: the id of this node.
+    ///   - settings: sizes and intervals.
+    ///   - snapshot: the last entry of the newest valid snapshot.
+    ///   - corrupted: the ids of corrupted snapshots, newest first.
+    ///   - isRepairable: whether the cluster has other members, which can repair the log.
+    ///   - incarnationStep: a random number, at least 1. It is the incarnation of the first start. Later
+    ///     starts raise the last incarnation by a step that is derived from it.
+    ///   - storage: the data directory.
+    ///   - onEntry: receives each committed entry after the snapshot, in order, as a buffer and the position
+    ///     of the entry in it.
+    /// - Returns: the journal, which must be started, and the state of the node.
+    /// - Throws: `RecoveryError` if the node must not start with this data directory.
+    public static func recover(
+        node: NodeID, settings: JournalSettings = JournalSettings(), snapshot: EntryID? = nil,
+        corrupted: [EntryID] = [], isRepairable: Bool = true,
+        incarnationStep: Incarnation = Incarnation(1), from storage: some Storage,
+        onEntry: (Span<UInt8>, EntryLine) throws(RecoveryError) -> Void
+    ) throws(RecoveryError) -> (journal: Journal, recovered: RecoveryReport) {
+        let directory = try DirectoryContents(storage, node: node)
+        var log = LogRecovery(snapshot: snapshot ?? .zero, delivered: snapshot?.index ?? .zero)
+        try log.read(directory, from: storage, isSnapshotLost: !corrupted.isEmpty, onEntry: onEntry)
+        if log.mustDiscard {
+            try directory.checkFolders(
+                needed: log.neededSnapshot, lost: corrupted.first, isRepairable: isRepairable)
+        }
+        return journal(
+            node: node, settings: settings, snapshot: snapshot, corrupted: corrupted,
+            incarnationStep: incarnationStep,
+            directory, log)
+    }
+
+    /// Reads all entries in the log files, also those that a snapshot covers. The node may be running.
+    ///
+    /// - Returns: the state of the node. Its `tail` has the entries that are not known to be committed.
+    public static func read(
+        node: NodeID, from storage: some Storage,
+        onEntry: (Span<UInt8>, EntryLine) throws(RecoveryError) -> Void
+    ) throws(RecoveryError) -> RecoveryReport {
+        var delivered = LogIndex.zero
+        var attempt = 1
+        while true {
+            let found: [EntryID]
+            do throws(DiskFailure) {
+                found = try snapshots(in: storage)
+            } catch {
+                throw .disk(error)
+            }
+            let directory = try DirectoryContents(storage, node: node)
+            var log = LogRecovery(snapshot: found.first ?? .zero, delivered: delivered)
+            try log.read(directory, from: storage, isSnapshotLost: false, onEntry: onEntry)
+            delivered = log.delivered
+            // The running node may have removed files since they were listed.
+            if log.lost != nil, attempt < 3 {
+                attempt += 1
+                continue
+            }
+            return journal(
+                node: node, settings: JournalSettings(), snapshot: found.first,
+                incarnationStep: Incarnation(1), directory,
+                log
+            ).recovered
+        }
+    }
+
+    /// The incarnation of the next start. If the disk was restored to an earlier state, the leader may
+    /// already know later incarnations. The random step avoids them.
+    private static func nextIncarnation(after highest: Incarnation, _ random: Incarnation) -> Incarnation {
+        Incarnation(min(maxSafeInteger, highest.rawValue + 1 + (random.rawValue - 1) % incarnationStepMax))
+    }
+    /// Leaders of the first release recognize later starts of a readmitted node only within 2^20
+    /// incarnations.
+    private static let incarnationStepMax: UInt64 = 1 << 14
+
+    private static func journal(
+        node: NodeID, settings: JournalSettings, snapshot: EntryID?, corrupted: [EntryID] = [],
+        incarnationStep: Incarnation, _ directory: DirectoryContents, _ log: LogRecovery
+    ) -> (journal: Journal, recovered: RecoveryReport) {
+        let highest = max(directory.slot?.incarnation ?? Incarnation(0), directory.incarnation)
+        let incarnation =
+            highest == Incarnation(0) ? incarnationStep : nextIncarnation(after: highest, incarnationStep)
+        let vote = directory.vote(loggedIn: log.term, last: log.last.term)
+        let corruption = log.corruption ?? directory.corruption
+        // The start rewrites all batches after this one, because no header records them as durable.
+        let sequence = min(log.durable, log.sequence)
+        let rewritten = log.window.blocks(afterSequence: sequence)
+        let segment = (directory.segments.last?.number ?? 0) + 1
+        // These segments may be valid again once their snapshot is put back.
+        let keepsLog = log.mustDiscard && !directory.segments.isEmpty
+        let segments =
+            keepsLog
+            ? directory.segments.map {
+                SegmentSummary(
+                    number: $0.number, base: $0.head?.base.index ?? LogIndex(maxSafeInteger), bytes: $0.bytes)
+            } : log.segments
+        let known = ([snapshot].compactMap { $0 } + corrupted).map { File.snapshot($0) }
+        let plan = StartPlan(
+            rewritten: rewritten,
+            base: log.entryID(before: rewritten.first?.first ?? log.last.index.next),
+            corruption: log.corruption, mustStoreIdentity: directory.mustStoreIdentity,
+            staleSpares: directory.spares.filter { $0 != segment },
+            leftovers: (keepsLog ? [] : log.leftovers.map { .segment($0) })
+                + directory.snapshots.filter { !known.contains($0) },
+            corrupted: directory.corrupted + corrupted.map { .snapshot($0) }
+                + log.corrupted.map { .segment($0) },
+            segment: segment, keepsLog: keepsLog)
+        let journal = Journal(
+            settings: settings, node: node, incarnation: incarnation, cluster: directory.cluster,
+            format: directory.format, plan: plan, vote: vote,
+            files: LogFiles(map: log.map, segments: segments),
+            batches: BatchState(
+                sequence: sequence, durable: sequence, recordedDurable: sequence, lastWithEntries: sequence,
+                term: log.term, commit: log.commit),
+            base: log.base.index, end: log.last, snapshot: snapshot)
+        let recovered = RecoveryReport(
+            cluster: directory.cluster, incarnation: incarnation, hardState: vote.held,
+            hasLostData: vote.hasLostData,
+            base: log.base, runs: log.runs, last: log.last, commit: log.commit,
+            tail: log.window.blocks(after: log.commit), corruption: corruption,
+            hasHistory: vote.hasLostData || vote.held.term > .zero || log.last.index > .zero
+                || corruption != nil,
+            bytes: log.bytes, tornBytes: log.tornBytes)
+        return (journal, recovered)
+    }
+}

@@ -1,0 +1,188 @@
+// The journal of a node: log, vote and identity on disk, as a state machine without input or output.
+public import RaftCore
+public import RastWire
+
+/// The log, the vote and the identity of one node on disk (rules 4 to 10).
+///
+/// The journal never blocks. It returns disk operations, which the owner of the disk carries out in order,
+/// and reports with ``completed(_:failure:into:operations:)``. An operation that needs an earlier one follows
+/// it: a segment gets its name after its header is written, and its first batch after that.
+public struct Journal: Sendable {
+    public let settings: JournalSettings
+    public let node: NodeID
+    public let incarnation: Incarnation
+    public internal(set) var cluster: ClusterID?
+    /// The format for which the directory is marked. It never decreases.
+    public internal(set) var format: FormatVersion
+
+    /// The writes that `start` has to make; nil after `start`.
+    var plan: StartPlan?
+    var isStarted = false
+    var shutdown = ShutdownState.none
+    /// The first fatal disk failure. After it, the journal writes and reports nothing more.
+    public internal(set) var failure: DiskFailure?
+
+    var vote: Vote
+
+    var files: LogFiles
+    var batches: BatchState
+    /// The log does not contain entries up to this one. A snapshot covers them.
+    public internal(set) var base: LogIndex
+    /// The last entry that was given to the disk.
+    var end: EntryID
+    /// Writes that wait for the next batch.
+    var pendingWrites: [PendingWrite] = []
+
+    /// The newest durable snapshot.
+    public internal(set) var snapshot: EntryID?
+    var incoming = IncomingTransfer()
+    var cleanup = Cleanup()
+
+    var queue = DiskQueue()
+    var space = SpaceState()
+
+    enum ShutdownState: Sendable { case none, requested, complete }
+
+    /// The file `vote`, which has two slots.
+    struct Vote: Sendable {
+        var held: HardState
+        var count: UInt64
+        /// The slot that is written next: the older one.
+        var slot: UInt64
+        /// Neither slot is valid, so the next write fills both.
+        var isNew: Bool
+        var hasLostData: Bool
+    }
+
+    /// The log files, and the positions of the entries in them.
+    struct LogFiles: Sendable {
+        var map: LogMap
+        /// All segments, oldest first. The last one is the active segment.
+        var segments: [SegmentSummary]
+        /// The segment that batches are written to; nil until the node belongs to a cluster, and while it
+        /// keeps a log whose snapshot is lost.
+        var active: ActiveSegment?
+        var spare: Spare?
+    }
+
+    struct ActiveSegment: Sendable {
+        let number: UInt64
+        let bytes: UInt64
+        /// The offset of the next batch.
+        var end: UInt64
+    }
+
+    /// The file that becomes the next segment.
+    struct Spare: Sendable {
+        let number: UInt64
+        /// The number of bytes that are written with zeros, or are being written.
+        var prepared: UInt64 = 0
+        var isInFlight = false
+    }
+
+    /// The values for the header of the next batch, and those that earlier headers have recorded.
+    ///
+    /// Invariant after the start: `recordedDurable` ≤ `durable` ≤ `sequence`.
+    struct BatchState: Sendable {
+        /// The last batch that was given to the disk.
+        var sequence: UInt64
+        /// The last batch that is durable, with all before it.
+        var durable: UInt64
+        /// The highest value of `durable` that a header has recorded.
+        var recordedDurable: UInt64
+        /// The last batch that contains entries.
+        var lastWithEntries: UInt64
+        var term: Term
+        /// The highest index known to be committed.
+        var commit: LogIndex
+        /// The commit index in the last header.
+        var recordedCommit = LogIndex.zero
+        var inFlight = 0
+        /// The time since which no batch has been in flight; nil if an empty batch is not due.
+        var idleSince: Instant?
+    }
+
+    /// One call of `append` that waits for its batch.
+    struct PendingWrite: Sendable {
+        let lines: [ByteSlice]
+        let first: LogIndex
+        let last: EntryID
+        let count: Int
+        let bytes: Int
+        let write: WriteID
+    }
+
+    /// The writes of a start (rule 10).
+    struct StartPlan: Sendable {
+        /// All entries after the last batch that is recorded as durable. The start writes them again.
+        let rewritten: [EntryBlock]
+        /// The entry before `rewritten`, after which the new segment continues the log.
+        let base: EntryID
+        let corruption: Corruption?
+        let mustStoreIdentity: Bool
+        /// Unused spares of earlier starts.
+        let staleSpares: [UInt64]
+        /// Other files that are no longer needed. They are removed after the start.
+        let leftovers: [File]
+        /// Corrupted files. They are kept under another name.
+        let corrupted: [File]
+        /// The number of the new segment.
+        let segment: UInt64
+        /// The log continues a snapshot that is lost. It stays as it is until the leader replaces it.
+        let keepsLog: Bool
+    }
+}
+
+// MARK: - Operations in flight
+
+extension Journal {
+    /// Operations in flight.
+    struct DiskQueue: Sendable {
+        /// The id of the last operation.
+        var lastID: UInt64 = 0
+        /// In the order in which the disk carries them out.
+        var operations: [InFlightOperation] = []
+    }
+
+    struct InFlightOperation: Sendable {
+        let id: UInt64
+        let milestone: Milestone
+        var isDone = false
+    }
+
+    /// The result that is reached when an operation, and all before it, have completed.
+    enum Milestone: Sendable {
+        /// None: a later operation completes the work.
+        case intermediate
+        case started
+        /// A batch is durable.
+        case batch(UInt64, WriteID?)
+        case stored(HardState)
+        case storedIdentity
+        case storedCorruption
+        case clearedCorruption
+        /// A write without a batch of its own is durable.
+        case persisted(WriteID)
+        case received(next: UInt64, transfer: UInt64)
+        /// A file that was not needed any more is removed, as a step of the cleanup.
+        case cleanedUp(File)
+        /// A file that was not needed any more is removed, outside of the cleanup.
+        case removed(File)
+        /// A corrupted file has its new name.
+        case kept(File)
+        /// A step of the cleanup has synced a folder. With an index, all files up to that entry are removed.
+        case syncedCleanup(through: LogIndex?)
+        /// The spare with this number is prepared up to the end of the operation, which began at `from`.
+        case prepared(UInt64, from: UInt64)
+    }
+
+    /// Gives the disk an operation.
+    mutating func enqueue(
+        _ action: DiskAction, reaching milestone: Milestone = .intermediate,
+        to operations: inout [DiskOperation]
+    ) {
+        queue.lastID += 1
+        queue.operations.append(InFlightOperation(id: queue.lastID, milestone: milestone))
+        operations.append(DiskOperation(id: queue.lastID, action: action))
+    }
+}

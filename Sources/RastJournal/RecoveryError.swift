@@ -1,0 +1,96 @@
+// Errors that prevent a node from starting with its data directory, and what the operator can do.
+public import RaftCore
+public import RastWire
+
+public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// A file could not be read.
+    case disk(DiskFailure)
+    /// The data directory belongs to another node.
+    case node(found: NodeID, expected: NodeID, File)
+    /// The data directory contains files of two clusters.
+    case cluster(found: ClusterID, expected: ClusterID, File)
+    /// A newer version of rast wrote the file.
+    case newer(File)
+    /// A segment in the middle of the log is missing.
+    case missing(segment: UInt64)
+    /// The log continues a snapshot up to this entry, and there is none.
+    case missingSnapshot(through: LogIndex)
+    /// The log continues this snapshot, which is corrupted, and no other member can repair the node.
+    case corruptedSnapshot(EntryID)
+    /// The node has voted, so it had a log, and there is none.
+    case missingLog
+    /// A valid batch or segment contradicts the log before it.
+    case inconsistent(segment: UInt64, offset: UInt64)
+    /// The state machine cannot apply a committed entry.
+    case entry(EntryID, reason: String)
+
+    public var description: String {
+        switch self {
+        case .disk(let failure):
+            "\(failure.message); nothing was changed: \(failure.whatToDo), and start again"
+        case .node(let found, let expected, let file):
+            "\(file) belongs to node \(found), and this is node \(expected): "
+                + "start it with the right id or data directory"
+        case .cluster(let found, let expected, let file):
+            "\(file) belongs to cluster \(found), and the data directory to \(expected): "
+                + "the file was copied here by mistake"
+        case .newer(let file):
+            "\(file) was written by a newer version of rast: start with that version"
+        case .missing(let segment):
+            "\(File.segment(segment)) is missing: "
+                + "put it back, or empty the data directory to rejoin the cluster"
+        case .missingSnapshot(let index):
+            "the log continues a snapshot up to entry \(index), and snapshot/ has none; nothing was changed: "
+                + "mount or put back that folder, and start again. \(Self.ifLost)"
+        case .corruptedSnapshot(let id):
+            "\(File.snapshot(id)) is corrupted, and the log continues it; nothing was changed: "
+                + "put back a good copy, and start again. \(Self.ifLost)"
+        case .missingLog:
+            "log/ is empty, and this node had a log; nothing was changed: "
+                + "mount or put back that folder, and start again. \(Self.ifLost)"
+        case .inconsistent(let segment, let offset):
+            "\(File.segment(segment)) is valid, but contradicts the log before byte \(offset): "
+                + "please report this, and empty the data directory to rejoin the cluster"
+        case .entry(let id, let reason):
+            "entry \(id) cannot be applied (\(reason)): "
+                + "start with the version of rast that the other nodes run"
+        }
+    }
+}
+
+extension RecoveryError {
+    /// The advice for a folder or file that cannot be put back.
+    private static var ifLost: String {
+        "If it is lost for good, empty the data directory: the other members named by --peers restore this "
+            + "node; without others, restore a backup"
+    }
+}
+
+extension DiskFailure {
+    fileprivate var whatToDo: String {
+        switch reason {
+        case .readOnly: "let this user read the file"
+        case .full: "free some space"
+        case .absent: "put the file back"
+        case .failed: "correct this"
+        }
+    }
+}
+
+extension File: CustomStringConvertible {
+    /// The path in the data directory.
+    public var description: String {
+        switch self {
+        case .segment(let number): "log/\(number).ndjson"
+        case .spare(let number): "log/\(number).spare"
+        case .vote: "vote"
+        case .identity: "rast.json"
+        case .identityDraft: "rast.json.new"
+        case .corruption: "damaged"
+        case .corruptionDraft: "damaged.new"
+        case .snapshot(let id): "snapshot/\(id.index)-\(id.term).ndjson"
+        case .snapshotDraft(let id): "snapshot/\(id.index)-\(id.term).new"
+        case .incoming: "snapshot/incoming.new"
+        }
+    }
+}

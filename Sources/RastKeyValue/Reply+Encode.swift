@@ -1,0 +1,117 @@
+// Encodes replies that are stored under idempotency keys (Interface §6).
+internal import RastJSON
+
+extension Reply {
+    /// Appends a reply of a kind that is stored, as JSON.
+    ///
+    /// ```json
+    /// {"written":{"created":true,"revision":7,"createdRevision":7,"version":1}}
+    /// {"deleted":{"count":1,"revision":8}}
+    /// {"conditionFailed":{"current":5}}
+    /// {"transacted":{"succeeded":true,"revision":9,"results":[{"put":{…}},{"got":{}},{"deleted":3}]}}
+    /// {"granted":{"lease":"7","ttl":30000}}
+    /// {"leaseExists":true}
+    /// {"leaseNotFound":true}
+    /// {"leaseNotFound":{"then":1}}
+    /// {"revoked":{"lease":"7","count":3,"revision":9}}
+    /// ```
+    func append(to out: inout [UInt8]) {
+        switch self {
+        case .written(let created, let revision, let createdRevision, let version):
+            out.append(
+                literal: created ? "{\"written\":{\"created\":true" : "{\"written\":{\"created\":false")
+            out.append(",\"revision\":", revision.rawValue)
+            out.append(",\"createdRevision\":", createdRevision.rawValue)
+            out.append(",\"version\":", version)
+            out.append(literal: "}}")
+        case .deleted(let count, let revision):
+            out.append("{\"deleted\":{\"count\":", UInt64(count))
+            out.append(",\"revision\":", revision.rawValue)
+            out.append(literal: "}}")
+        case .conditionFailed(let current?):
+            out.append("{\"conditionFailed\":{\"current\":", current.rawValue)
+            out.append(literal: "}}")
+        case .conditionFailed(nil): out.append(literal: "{\"conditionFailed\":{}}")
+        case .transacted(let reply): reply.append(to: &out)
+        case .granted(let lease, let ttl):
+            out.append("{\"granted\":{\"lease\":\"", lease)
+            out.append("\",\"ttl\":", ttl)
+            out.append(literal: "}}")
+        case .leaseExists: out.append(literal: "{\"leaseExists\":true}")
+        case .leaseNotFound(nil): out.append(literal: "{\"leaseNotFound\":true}")
+        case .leaseNotFound(let position?):
+            // Only puts can have a lease, so the kind of the operation is not stored.
+            out.append(
+                literal: position.isThen ? "{\"leaseNotFound\":{\"then\":" : "{\"leaseNotFound\":{\"else\":")
+            out.append(decimal: UInt64(position.number))
+            out.append(literal: "}}")
+        case .revoked(let lease, let deleted, let revision):
+            out.append("{\"revoked\":{\"lease\":\"", lease)
+            out.append("\",\"count\":", UInt64(deleted))
+            out.append(",\"revision\":", revision.rawValue)
+            out.append(literal: "}}")
+        case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
+            .none, .malformed:
+            preconditionFailure("a reply that is never stored")
+        }
+    }
+}
+
+extension TransactionReply {
+    fileprivate func append(to out: inout [UInt8]) {
+        out.append(literal: "{\"transacted\":{\"succeeded\":")
+        out.append(literal: succeeded ? "true" : "false")
+        out.append(",\"revision\":", revision.rawValue)
+        out.append(literal: ",\"results\":[")
+        for (position, result) in results.enumerated() {
+            if position > 0 { out.append(UInt8(ascii: ",")) }
+            switch result {
+            case .put(let record):
+                out.append(literal: "{\"put\":")
+                out.append(kept: record, isComplete: false)
+            case .got(let record?):
+                out.append(literal: "{\"got\":")
+                out.append(kept: record, isComplete: true)
+            case .got(nil): out.append(literal: "{\"got\":{}")
+            case .listed(let records, let isMore):
+                out.append(literal: isMore ? "{\"more\":true,\"listed\":[" : "{\"more\":false,\"listed\":[")
+                for (position, record) in records.enumerated() {
+                    if position > 0 { out.append(UInt8(ascii: ",")) }
+                    out.append(kept: record, isComplete: true)
+                }
+                out.append(UInt8(ascii: "]"))
+            case .deleted(let count): out.append("{\"deleted\":", UInt64(count))
+            }
+            out.append(UInt8(ascii: "}"))
+        }
+        out.append(literal: "]}}")
+    }
+}
+
+extension [UInt8] {
+    fileprivate mutating func append(_ name: StaticString, _ number: UInt64) {
+        append(literal: name)
+        append(decimal: number)
+    }
+
+    /// Appends a record. Responses to puts have no value, type and expiry, so these are omitted.
+    fileprivate mutating func append(kept record: Record, isComplete: Bool) {
+        append(literal: "{\"key\":")
+        record.withKey { append(jsonString: $0) }
+        if isComplete { record.withValue { Command.append(value: $0, to: &self) } }
+        if record.contentTypeCount > 0, isComplete {
+            append(literal: ",\"type\":")
+            record.withContentType { append(jsonString: $0) }
+        }
+        append(",\"revision\":", record.revision.rawValue)
+        append(",\"createdRevision\":", record.createdRevision.rawValue)
+        append(",\"version\":", record.version)
+        if isComplete, record.lease != 0 {
+            append(",\"lease\":\"", record.lease)
+            append(UInt8(ascii: "\""))
+        } else if isComplete, let end = record.expiry.end {
+            append(",\"end\":", end.milliseconds)
+        }
+        append(UInt8(ascii: "}"))
+    }
+}

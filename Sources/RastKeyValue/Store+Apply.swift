@@ -1,0 +1,196 @@
+// Applies log entries to the store (rule 20).
+internal import RastJSON
+
+extension Store {
+    /// Applies the command of log entry `index`. No input can stop the process.
+    ///
+    /// A malformed command changes no key, revision or clock, on any node.
+    ///
+    /// Precondition: `index` is greater than ``appliedIndex``. Entries that are not commands may be skipped.
+    ///
+    /// - Parameters:
+    ///   - command: the entry's command.
+    ///   - index: the entry's index.
+    ///   - isAwaited: whether a client may wait for the reply. Otherwise a transaction's reply has no
+    ///     results.
+    /// - Returns: the reply, the same on all members except for a transaction's results.
+    public mutating func apply(_ command: Span<UInt8>, index: UInt64, isAwaited: Bool = true) -> Reply {
+        precondition(index > appliedIndex, "entries are applied once, and in order")
+        appliedIndex = index
+        if let (at, put) = CommandReader.readSimplePut(command) { return apply(put, command, at) }
+        let read: CommandReader.ParsedCommand
+        do throws(MalformedCommand) {
+            read = try CommandReader.read(command)
+        } catch {
+            return malformed()
+        }
+        guard let idempotencyKey = read.idempotencyKey else {
+            return apply(read.operation, command, read.at, hasResults: isAwaited)
+        }
+        return apply(idempotencyKey, read.at) { store in
+            // The reply is stored on every member.
+            store.apply(
+                read.operation, command, read.at, hasResults: true,
+                answerBytesMax: IdempotencyKey.answerBytesMax)
+        }
+    }
+
+    private mutating func apply(
+        _ operation: ParsedOperation, _ command: Span<UInt8>, _ at: ClusterTime, hasResults: Bool,
+        answerBytesMax: Int = Transaction.answerBytesMax
+    ) -> Reply {
+        switch operation {
+        case .none:
+            advance(to: at)
+            return finish(.none, .none)
+        case .put(let put): return apply(put, command, at)
+        case .delete(let delete): return apply(delete, command, at)
+        case .deleteRange(let range): return apply(range, at)
+        case .transaction(let branches):
+            return apply(branches, command, at, hasResults: hasResults, answerBytesMax: answerBytesMax)
+        case .settings(let settings): return apply(settings, at)
+        case .grant(let id, let ttl): return grant(id, ttlMilliseconds: ttl, at)
+        case .revoke(let id, let prefixes): return revoke(id, within: prefixes, at)
+        case .expire(let leases): return expire(leases, at)
+        }
+    }
+
+    /// Advances cluster time to the stamp of a valid command. Cluster time never goes back (rule 21).
+    mutating func advance(to at: ClusterTime) { clusterTime = max(clusterTime, at) }
+
+    mutating func malformed() -> Reply { finish(.malformed, .malformed) }
+
+    /// Adds an entry that changed no key to the state hash.
+    mutating func finish(_ effect: StateHash.EntryEffect, _ reply: Reply) -> Reply {
+        stateHash.mix(effect, index: appliedIndex, at: clusterTime)
+        return reply
+    }
+}
+
+// MARK: - Put
+
+extension Store {
+    private mutating func apply(_ put: ParsedPut, _ command: Span<UInt8>, _ at: ClusterTime) -> Reply {
+        if put.isPlain {
+            return self.put(
+                key: command.extracting(put.key.range), value: command.extracting(put.value.range),
+                contentType: command.extracting(put.contentType?.range ?? 0..<0), put.precondition,
+                put.lifetime, at)
+        }
+        var plain = takeScratch()
+        put.key.append(from: command, to: &plain)
+        let keyEnd = plain.count
+        put.contentType?.append(from: command, to: &plain)
+        let typeEnd = plain.count
+        if !put.isBase64 {
+            put.value.append(from: command, to: &plain)
+        } else if !put.value.appendBase64Decoded(from: command, to: &plain) {
+            return malformed()
+        }
+        let reply = self.put(
+            key: plain.span.extracting(0..<keyEnd), value: plain.span.extracting(typeEnd..<plain.count),
+            contentType: plain.span.extracting(keyEnd..<typeEnd), put.precondition, put.lifetime, at)
+        returnScratch(&plain)
+        return reply
+    }
+
+    private mutating func put(
+        key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>, _ precondition: Precondition,
+        _ lifetime: Lifetime, _ at: ClusterTime
+    ) -> Reply {
+        guard Command.isValidKey(key), contentType.count <= Command.contentTypeBytesMax,
+            value.count <= Int(UInt32.max),
+            revision < .largest
+        else { return malformed() }
+        advance(to: at)
+        if !precondition.isEmpty {
+            let current = tree.record(key)?.revision
+            guard precondition.holds(current: current) else {
+                return finish(.conditionFailed, .conditionFailed(current: current))
+            }
+        }
+        var expiry = KeyExpiry.none
+        if lifetime != .unbounded {
+            switch leases.expiry(lifetime, for: tree.record(key), now: clusterTime) {
+            case .success(let requested): expiry = requested
+            case .failure(.leaseNotFound): return finish(.refused, .leaseNotFound(at: nil))
+            case .failure(.leaseFull): return finish(.refused, .leaseFull(at: nil))
+            }
+        }
+        let revision = self.revision.next
+        self.revision = revision
+        var reply = Reply.none
+        tree.put(key) { current in
+            let record = Record(
+                key: key, value: value, contentType: contentType, revision: revision,
+                createdRevision: current?.createdRevision ?? revision, version: (current?.version ?? 0) + 1,
+                expiry: expiry)
+            if (current?.expiry ?? .none) != expiry { leases.updateIndexes(from: current, to: record) }
+            bytes += value.count - (current?.valueCount ?? -key.count)
+            stateHash.mix(.put, index: appliedIndex, at: clusterTime)
+            stateHash.mix(record)
+            history.append(record)
+            reply = .written(
+                created: current == nil, revision: revision, createdRevision: record.createdRevision,
+                version: record.version)
+            return record
+        }
+        return reply
+    }
+}
+
+// MARK: - Delete
+
+extension Store {
+    private mutating func apply(
+        _ delete: ParsedDelete, _ command: Span<UInt8>, _ at: ClusterTime
+    ) -> Reply {
+        if !delete.key.isEscaped {
+            return self.delete(key: command.extracting(delete.key.range), delete.precondition, at)
+        }
+        var plain = takeScratch()
+        delete.key.append(from: command, to: &plain)
+        let reply = self.delete(key: plain.span, delete.precondition, at)
+        returnScratch(&plain)
+        return reply
+    }
+
+    private mutating func delete(key: Span<UInt8>, _ precondition: Precondition, _ at: ClusterTime) -> Reply {
+        guard Command.isValidKey(key), revision < .largest else { return malformed() }
+        advance(to: at)
+        let current = tree.record(key)
+        guard precondition.holds(current: current?.revision) else {
+            return finish(.conditionFailed, .conditionFailed(current: current?.revision))
+        }
+        guard let current else { return finish(.none, .deleted(count: 0, revision: revision)) }
+        tree.remove(key)
+        leases.updateIndexes(from: current, to: nil)
+        revision = revision.next
+        bytes -= current.keyCount + current.valueCount
+        stateHash.mix(.delete, index: appliedIndex, at: clusterTime)
+        stateHash.mix(revision.rawValue)
+        stateHash.mix(key)
+        history.append(.delete, key: key, at: revision)
+        return .deleted(count: 1, revision: revision)
+    }
+}
+
+// MARK: - Scratch
+
+extension Store {
+    /// The maximum capacity of the scratch buffer between two commands.
+    private static let scratchBytesMax = 64 << 10
+
+    /// Takes the scratch buffer out of the store, so that spans of it can be used while the store changes.
+    private mutating func takeScratch() -> [UInt8] {
+        var taken: [UInt8] = []
+        swap(&taken, &scratch)
+        return taken
+    }
+
+    private mutating func returnScratch(_ buffer: inout [UInt8]) {
+        guard buffer.capacity <= Store.scratchBytesMax else { return }
+        buffer.removeAll(keepingCapacity: true)
+        swap(&buffer, &scratch)
+    }
+}

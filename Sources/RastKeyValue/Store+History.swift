@@ -1,0 +1,77 @@
+// The limits of the event history, and the command that sets them (rules 20 and 24).
+internal import RastJSON
+
+extension Store {
+    /// Limits that affect the result of `apply`. So they are part of the replicated state: a command changes
+    /// them, and snapshots have them (rule 20).
+    public struct Settings: Hashable, Sendable {
+        /// The maximum number of events.
+        public var historyEvents: Int
+        /// The maximum bytes of keys, content types and values in events.
+        public var historyBytes: Int
+
+        public init(historyEvents: Int, historyBytes: Int) {
+            self.historyEvents = historyEvents
+            self.historyBytes = historyBytes
+        }
+
+        /// The limits of a new store.
+        public static let standard = Settings(historyEvents: 100_000, historyBytes: 64 << 20)
+
+        /// The allowed limits, which fit into the memory of a common node.
+        public static let historyEventsRange = 1...10_000_000
+        public static let historyBytesRange = 1...(16 << 30)
+
+        /// Whether all limits are allowed.
+        public var isValid: Bool {
+            Self.historyEventsRange.contains(historyEvents) && Self.historyBytesRange.contains(historyBytes)
+        }
+    }
+
+    public var settings: Settings { history.limits }
+
+    mutating func apply(_ settings: Settings, _ at: ClusterTime) -> Reply {
+        advance(to: at)
+        history.limits = settings
+        history.trim()
+        stateHash.mix(.settings, index: appliedIndex, at: clusterTime)
+        stateHash.mix(UInt64(settings.historyEvents))
+        stateHash.mix(UInt64(settings.historyBytes))
+        return .none
+    }
+}
+
+extension Command {
+    /// Appends a command that sets the store's limits.
+    public static func append(_ settings: Store.Settings, at: ClusterTime, to out: inout [UInt8]) {
+        append(at: at, to: &out)
+        out.append(literal: ",\"settings\":{\"historyEvents\":")
+        out.append(decimal: UInt64(settings.historyEvents))
+        out.append(literal: ",\"historyBytes\":")
+        out.append(decimal: UInt64(settings.historyBytes))
+        out.append(literal: "}}")
+    }
+}
+
+extension CommandReader {
+    /// Reads the limits, each of which must be given once.
+    mutating func readSettings(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Store.Settings {
+        var eventsMax: UInt64?
+        var bytesMax: UInt64?
+        try expectObject(bytes)
+        while let name = try nextName(bytes) {
+            if name.equals("historyEvents", in: bytes), eventsMax == nil {
+                eventsMax = try number(bytes)
+            } else if name.equals("historyBytes", in: bytes), bytesMax == nil {
+                bytesMax = try number(bytes)
+            } else {
+                throw MalformedCommand()
+            }
+        }
+        guard let eventsMax, let bytesMax else { throw MalformedCommand() }
+        // Numbers in JSON are at most 2^53−1.
+        let settings = Store.Settings(historyEvents: Int(eventsMax), historyBytes: Int(bytesMax))
+        guard settings.isValid else { throw MalformedCommand() }
+        return settings
+    }
+}

@@ -1,0 +1,184 @@
+// The receive buffer of a connection, and the pool that idle connections return their buffers to.
+internal import Glibc
+public import RastTLS
+
+/// A pool of receive buffers. Idle connections hold no buffer, and busy ones do not allocate.
+public struct BufferPool: Sendable {
+    /// The size of a pooled buffer. One read gets the head and small body of a request.
+    public static let bufferBytes = 16 << 10
+    private static let buffersMax = 1_024
+    private var free: [[UInt8]] = []
+
+    public init() {}
+
+    mutating func take() -> [UInt8] {
+        free.popLast() ?? [UInt8](repeating: 0, count: Self.bufferBytes)
+    }
+
+    mutating func give(_ buffer: consuming [UInt8]) {
+        if buffer.count == Self.bufferBytes && free.count < Self.buffersMax { free.append(buffer) }
+    }
+}
+
+/// The result of a read.
+public enum ReceiveResult: Hashable, Sendable {
+    /// The number of received bytes, and whether more may be available now.
+    case received(Int, mayHaveMore: Bool)
+    /// No data is available now.
+    case nothing
+    /// The buffer is full. Consume bytes first, or enlarge it with ``ReceiveBuffer/reserve(_:pool:)``.
+    case full
+    /// The peer has closed its sending side.
+    case ended
+    /// The connection is broken.
+    case broken
+}
+
+/// The received bytes of a connection that are not consumed yet: `bytes[unread]`.
+public struct ReceiveBuffer: Sendable {
+    public private(set) var bytes: [UInt8] = []
+    public private(set) var unread: Range<Int> = 0..<0
+
+    public init() {}
+
+    /// Creates a buffer with these unread bytes.
+    public init(holding bytes: [UInt8]) {
+        self.bytes = bytes
+        unread = 0..<bytes.count
+    }
+
+    public var count: Int { unread.count }
+    public var isEmpty: Bool { unread.isEmpty }
+    /// The memory that counts against the connection limit: the size of the buffer if it exceeds a pooled
+    /// one.
+    public var bytesHeld: Int { bytes.count > BufferPool.bufferBytes ? bytes.count : 0 }
+
+    /// Reads once from `descriptor`, and appends the bytes.
+    public mutating func receive(
+        from descriptor: borrowing Descriptor, tls: TLSSession? = nil, pool: inout BufferPool
+    )
+        -> ReceiveResult
+    {
+        if bytes.isEmpty {
+            bytes = pool.take()
+            unread = 0..<0
+        }
+        if unread.upperBound == bytes.count {
+            if unread.lowerBound > 0 {
+                compact()
+            } else if bytes.count < BufferPool.bufferBytes {
+                reserve(BufferPool.bufferBytes, pool: &pool)
+            } else {
+                return .full
+            }
+        }
+        if let tls { return receive(through: tls) }
+        let end = unread.upperBound
+        let space = bytes.count - end
+        let raw = descriptor.raw
+        while true {
+            let count = bytes.withUnsafeMutableBytes {
+                recv(raw, $0.baseAddress.map { $0 + end }, space, 0)
+            }
+            if count > 0 {
+                unread = unread.lowerBound..<end + count
+                return .received(count, mayHaveMore: count == space)
+            }
+            if count == 0 { return .ended }
+            if errno == EINTR { continue }
+            return errno == EAGAIN || errno == EWOULDBLOCK ? .nothing : .broken
+        }
+    }
+
+    private mutating func receive(through tls: TLSSession) -> ReceiveResult {
+        let end = unread.upperBound
+        let transfer = bytes.withUnsafeMutableBytes {
+            tls.read(into: UnsafeMutableRawBufferPointer(rebasing: $0[end...]))
+        }
+        switch transfer {
+        case .blocked: return .nothing
+        case .ended: return .ended
+        case .broken: return .broken
+        case .bytes(let count):
+            unread = unread.lowerBound..<end + count
+            return .received(count, mayHaveMore: tls.mayHaveMore)
+        }
+    }
+
+    /// Marks the first `count` unread bytes as read.
+    public mutating func consume(_ count: Int) {
+        unread = unread.lowerBound + count..<unread.upperBound
+    }
+
+    /// Enlarges the buffer to hold `count` contiguous unread bytes, for a large body or head.
+    public mutating func reserve(_ count: Int, pool: inout BufferPool) {
+        if bytes.count - unread.lowerBound >= count { return }
+        if bytes.count >= count {
+            compact()
+            return
+        }
+        var larger = count == BufferPool.bufferBytes ? pool.take() : [UInt8](repeating: 0, count: count)
+        larger.replaceSubrange(0..<unread.count, with: bytes[unread])
+        swap(&bytes, &larger)
+        pool.give(larger)
+        unread = 0..<unread.count
+    }
+
+    /// As ``reserve(_:pool:)``, but with `whenFull` only if the buffer has no free space at all.
+    public mutating func reserve(_ count: Int, whenFull: Bool, pool: inout BufferPool) {
+        if whenFull && (unread.lowerBound > 0 || unread.upperBound < bytes.count) { return }
+        reserve(count, pool: &pool)
+    }
+
+    /// Removes `count` unread bytes, starting `offset` bytes after the first.
+    public mutating func remove(from offset: Int, count: Int) {
+        precondition(offset >= 0 && count >= 0 && offset + count <= unread.count)
+        let start = unread.lowerBound + offset
+        let left = unread.upperBound - start - count
+        bytes.withUnsafeMutableBytes {
+            guard let base = $0.baseAddress else { return }
+            memmove(base + start, base + start + count, left)
+        }
+        unread = unread.lowerBound..<unread.upperBound - count
+    }
+
+    /// Returns the buffer to the pool, and drops its unread bytes.
+    public mutating func discard(to pool: inout BufferPool) {
+        unread = 0..<0
+        release(to: &pool)
+    }
+
+    /// Returns the buffer to the pool if it has no unread bytes.
+    public mutating func release(to pool: inout BufferPool) {
+        guard unread.isEmpty, !bytes.isEmpty else { return }
+        var given: [UInt8] = []
+        swap(&bytes, &given)
+        pool.give(given)
+        unread = 0..<0
+    }
+
+    /// Moves a few unread bytes to a small buffer, and returns the pooled one. So thousands of connections
+    /// with incomplete requests need only the memory for these bytes.
+    public mutating func shrinkToFit(to pool: inout BufferPool) {
+        if unread.isEmpty {
+            release(to: &pool)
+            return
+        }
+        guard bytes.count == BufferPool.bufferBytes, unread.count <= Self.smallBytesMax else { return }
+        var small = Array(bytes[unread])
+        swap(&bytes, &small)
+        pool.give(small)
+        unread = 0..<unread.count
+    }
+    private static let smallBytesMax = 2 << 10
+
+    private mutating func compact() {
+        let count = unread.count
+        let start = unread.lowerBound
+        bytes.withUnsafeMutableBytes {
+            guard let base = $0.baseAddress else { return }
+            memmove(base, base + start, count)
+        }
+        unread = 0..<count
+    }
+}

@@ -1,0 +1,139 @@
+// Threads, and a bounded queue between them (pthreads(7)).
+internal import CRastLinux
+internal import Glibc
+
+/// A running thread. Call ``join()`` or ``detach()`` exactly once.
+public struct Thread: ~Copyable, Sendable {
+    private let id: pthread_t
+
+    private final class ThreadStart: Sendable {
+        let name: String
+        let body: @Sendable () -> Void
+        init(name: String, body: @escaping @Sendable () -> Void) {
+            self.name = name
+            self.body = body
+        }
+    }
+
+    /// Starts a thread. The name appears in debuggers, and has at most 15 bytes.
+    public init(named name: String, _ body: @escaping @Sendable () -> Void) throws(SystemError) {
+        var id = pthread_t()
+        let start = Unmanaged.passRetained(ThreadStart(name: name, body: body))
+        let code = pthread_create(
+            &id, nil,
+            { argument in
+                guard let argument else { return nil }
+                let start = Unmanaged<ThreadStart>.fromOpaque(argument).takeRetainedValue()
+                linux_name_thread(start.name)
+                start.body()
+                return nil
+            }, start.toOpaque())
+        if code != 0 {
+            start.release()
+            throw SystemError("pthread_create \(name)", code: code)
+        }
+        self.id = id
+    }
+
+    /// Reduces the timer slack of the calling thread, so that waits end on time instead of up to 50 µs late.
+    public static func reduceTimerSlack() { linux_set_timer_slack(1) }
+
+    /// Waits until the thread ends.
+    public consuming func join() { pthread_join(id, nil) }
+    /// Lets the thread run without being joined.
+    public consuming func detach() { pthread_detach(id) }
+}
+
+/// A queue from many threads to one, which sleeps while the queue is empty.
+public final class Mailbox<Element: Sendable>: @unchecked Sendable {
+    // All fields are protected by `lock`.
+    private let lock: UnsafeMutablePointer<pthread_mutex_t>
+    private let filled: UnsafeMutablePointer<pthread_cond_t>
+    private var elements: [Element] = []
+    private var isClosed = false
+    private var isWaiting = false
+    private let capacity: Int
+
+    /// `capacity`: the maximum number of waiting elements. Further ones are refused.
+    public init(capacity: Int = .max) {
+        self.capacity = capacity
+        lock = .allocate(capacity: 1)
+        filled = .allocate(capacity: 1)
+        pthread_mutex_init(lock, nil)
+        // Deadlines use the monotonic clock.
+        var attributes = pthread_condattr_t()
+        pthread_condattr_init(&attributes)
+        pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
+        pthread_cond_init(filled, &attributes)
+        pthread_condattr_destroy(&attributes)
+    }
+
+    deinit {
+        pthread_cond_destroy(filled)
+        pthread_mutex_destroy(lock)
+        filled.deallocate()
+        lock.deallocate()
+    }
+
+    /// Appends an element. Returns false if the mailbox is full or closed.
+    @discardableResult
+    public func put(_ element: Element) -> Bool {
+        pthread_mutex_lock(lock)
+        defer { pthread_mutex_unlock(lock) }
+        if isClosed || elements.count >= capacity { return false }
+        elements.append(element)
+        if isWaiting { pthread_cond_signal(filled) }
+        return true
+    }
+
+    /// Appends several elements with one wake-up. Empties `batch`, but keeps its capacity.
+    public func put(all batch: inout [Element]) {
+        if batch.isEmpty { return }
+        pthread_mutex_lock(lock)
+        defer { pthread_mutex_unlock(lock) }
+        if elements.isEmpty { swap(&elements, &batch) } else { elements.append(contentsOf: batch) }
+        batch.removeAll(keepingCapacity: true)
+        if isWaiting { pthread_cond_signal(filled) }
+    }
+
+    /// Moves all elements to `taken`, which must be empty. Sleeps while there are none, at most until
+    /// `deadline`. Returns false if the mailbox is closed and empty.
+    public func take(into taken: inout [Element], until deadline: UInt64? = nil) -> Bool {
+        precondition(taken.isEmpty)
+        pthread_mutex_lock(lock)
+        defer { pthread_mutex_unlock(lock) }
+        while elements.isEmpty && !isClosed {
+            isWaiting = true
+            defer { isWaiting = false }
+            guard let deadline else {
+                pthread_cond_wait(filled, lock)
+                continue
+            }
+            var time = timespec()
+            time.tv_sec = Int(deadline / 1_000_000_000)
+            time.tv_nsec = Int(deadline % 1_000_000_000)
+            if pthread_cond_timedwait(filled, lock, &time) == ETIMEDOUT { break }
+        }
+        swap(&elements, &taken)
+        return !(taken.isEmpty && isClosed)
+    }
+
+    /// Moves all elements to `taken`, which must be empty, without sleeping. Returns false if the mailbox is
+    /// closed and empty.
+    @discardableResult
+    public func takeNow(into taken: inout [Element]) -> Bool {
+        precondition(taken.isEmpty)
+        pthread_mutex_lock(lock)
+        defer { pthread_mutex_unlock(lock) }
+        swap(&elements, &taken)
+        return !(taken.isEmpty && isClosed)
+    }
+
+    /// Refuses new elements. Waiting ones can still be taken.
+    public func close() {
+        pthread_mutex_lock(lock)
+        defer { pthread_mutex_unlock(lock) }
+        isClosed = true
+        pthread_cond_broadcast(filled)
+    }
+}

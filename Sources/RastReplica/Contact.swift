@@ -1,0 +1,128 @@
+// Another node that this one talks to: its address among several candidates, and its last report (rule 30).
+public import RaftCore
+public import RastWire
+
+/// A peer, and the address at which this node tries to reach it.
+///
+/// Log, `--peers` and the peer itself may disagree, and each may be the outdated one. So an address stays
+/// while the peer answers there, and the others are tried in turn while it does not.
+public struct Contact: Sendable {
+    public let id: NodeID
+    /// The URL for requests of this node; nil while none is known.
+    public private(set) var peerURL: String?
+    /// The last response to `announce`. Anybody can send a request, so only responses count.
+    public private(set) var report: NodeReport?
+    /// The peer has no route `announce`, so it reads only format 1.
+    private(set) var isFirstRelease = false
+    /// The last request of the peer that named this cluster, until the peer answers.
+    private(set) var claim: NodeReport?
+    /// The entry in `--peers`.
+    private let named: String?
+    private var record: MemberRecord?
+    private var lastAnsweredURL: String?
+    /// The time of the oldest request since the last response.
+    private var unansweredSince: Instant?
+    private var switchedAt = Instant(nanoseconds: 0)
+    private var isClaimTried = false
+    var nextAskAt = Instant(nanoseconds: 0)
+    /// On the leader: the end of its log at an earlier time, until the peer has reached it.
+    var lag: (goal: LogIndex, since: Instant)?
+
+    init(_ id: NodeID, named: String?) {
+        self.id = id
+        self.named = named
+        peerURL = named
+    }
+
+    /// The URL for clients, if the peer or the log has one.
+    public var clientURL: String? { isFirstRelease ? nil : report?.urls.client ?? record?.urls.client }
+
+    /// The newest format that the peer reads; nil until it has answered.
+    public var reads: FormatVersion? { isFirstRelease ? .first : report?.reads }
+
+    var allows: FormatVersion? { isFirstRelease ? .first : report?.allows }
+
+    func isSilent(at now: Instant, for time: Interval) -> Bool {
+        unansweredSince.map { now - $0 >= time } ?? false
+    }
+
+    // Events ------------------------------------------------------------------------------------------------
+
+    mutating func asked(at now: Instant) { unansweredSince = unansweredSince ?? now }
+
+    mutating func answered() {
+        unansweredSince = nil
+        lastAnsweredURL = peerURL
+        claim = nil
+    }
+
+    /// The peer has answered `announce`. Without a report, it does not know that route.
+    mutating func answered(with report: NodeReport?) {
+        // Another program, or an empty node, at the old address must not hold back a move.
+        if report?.cluster == nil, record != nil, let claim, !isClaimTried, claim.urls.peer != peerURL,
+            claim.urls.peer != record?.urls.peer
+        {
+            return
+        }
+        answered()
+        self.report = report
+        self.report?.members = nil
+        isFirstRelease = report == nil
+    }
+
+    mutating func claimed(_ request: NodeReport) {
+        if request.incarnation != claim?.incarnation { isClaimTried = false }
+        claim = request
+    }
+
+    /// Takes the log's record. A new address in it is used at once.
+    mutating func update(_ new: MemberRecord?, at now: Instant, isSecure: Bool) {
+        guard let new, new != record else { return }
+        let isMoved = new.urls.peer != record?.urls.peer
+        if let report, report.urls != new.urls, new.urls != record?.urls { self.report = nil }
+        record = new
+        guard isMoved, candidates(isSecure: isSecure).contains(new.urls.peer) else { return }
+        // A log that is catching up passes through addresses that are long outdated.
+        let isReached = lastAnsweredURL != nil && lastAnsweredURL == peerURL && unansweredSince == nil
+        if !isReached || report?.urls.peer == new.urls.peer { use(new.urls.peer, at: now) }
+    }
+
+    // Choice of the address ---------------------------------------------------------------------------------
+
+    /// Tries another address if the peer is silent. A peer that answers is never displaced by a claim, which
+    /// may come from a copy of its data directory.
+    mutating func chooseAddress(at now: Instant, timeout: Interval, isSecure: Bool) {
+        guard peerURL == nil || isSilent(at: now, for: timeout) else { return }
+        let candidates = candidates(isSecure: isSecure)
+        if let url = claim?.urls.peer, !isClaimTried, candidates.contains(url) {
+            isClaimTried = true
+            return use(url, at: now)
+        }
+        guard !candidates.isEmpty, peerURL == nil || now >= switchedAt + timeout + timeout else { return }
+        let next = candidates.firstIndex { $0 == peerURL }.map { $0 + 1 } ?? 0
+        use(candidates[next % candidates.count], at: now)
+    }
+
+    private mutating func use(_ url: String, at now: Instant) {
+        if url != peerURL { nextAskAt = now }
+        peerURL = url
+        switchedAt = now
+    }
+
+    /// `isSecure`: this node's own peer URL has TLS.
+    private func candidates(isSecure: Bool) -> [String] {
+        let own = (claim ?? report)?.urls.peer
+        if let named {
+            guard let record, record.overridesPeers || (own ?? record.urls.peer) != record.urls.peer else {
+                return [named]
+            }
+        }
+        var urls: [String] = []
+        for case let url? in [own, record?.urls.peer, named, lastAnsweredURL] where !urls.contains(url) {
+            urls.append(url)
+        }
+        // Silence must not lead back to a connection without TLS. Only the peer itself can ask for one.
+        guard isSecure, urls.contains(where: { $0.hasPrefix("https:") }) else { return urls }
+        return urls.filter { $0.hasPrefix("https:") || $0 == own }
+    }
+}

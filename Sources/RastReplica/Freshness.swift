@@ -1,0 +1,41 @@
+// How old a member's applied state is at most, for local reads with a limit (rule 31).
+public import RaftCore
+
+/// The last time at which a follower had everything that its leader reported as committed.
+///
+/// Contact with the leader is not enough: a node that is catching up hears heartbeats too.
+struct Freshness: Sendable {
+    private var currentAt: Instant?
+    /// The oldest heartbeat whose commit index was not applied when the next one arrived.
+    private var awaited: (commit: LogIndex, at: Instant)?
+
+    /// After a pause of this process, heartbeats may have waited in their socket for as long.
+    var distrustedUntil = Instant(nanoseconds: 0)
+
+    mutating func heard(commit: LogIndex, applied: LogIndex, at now: Instant) {
+        guard now >= distrustedUntil else { return }
+        currentAt = time(applied: applied)
+        if awaited.map({ $0.commit <= applied }) ?? true { awaited = (commit, now) }
+    }
+
+    func time(applied: LogIndex) -> Instant? {
+        guard let awaited, awaited.commit <= applied else { return currentAt }
+        return awaited.at
+    }
+}
+
+extension Replica {
+    /// Whether the applied state is known to have been the cluster's within `limit`.
+    public func isFresh(within limit: Interval) -> Bool {
+        guard clusterIdentity == .consistent else { return false }
+        guard let peers = raft.leadership?.peers else {
+            return freshness.time(applied: applied).map { now - $0 <= limit } ?? false
+        }
+        // A leader that is cut off may have a successor.
+        return raft.log.term(at: applied) == raft.term
+            && raft.membership.isQuorum { id in
+                id == settings.node
+                    || peers.contains { $0.id == id && $0.incarnation != nil && now - $0.lastHeard <= limit }
+            }
+    }
+}

@@ -1,0 +1,84 @@
+// Conditions of the members that an operator should correct, each with the command that helps.
+public import RaftCore
+internal import RastWire
+
+/// A warning in `/status`.
+public struct MemberWarning: Hashable, Sendable {
+    /// A stable name for programs.
+    public let code: String
+    public let member: NodeID?
+    public let message: String
+    public let command: String?
+
+    fileprivate init(_ code: String, _ member: NodeID?, _ message: String, command: String? = nil) {
+        self.code = code
+        self.member = member
+        self.message = message
+        self.command = command
+    }
+}
+
+extension Replica {
+    /// A learner is behind if it has not reached an earlier end of the leader's log for this long.
+    private static let catchUpTimeMax = Interval.milliseconds(10_000)
+
+    public var warnings: [MemberWarning] {
+        if isRemoved {
+            let text = "Node \(settings.node) was removed from the cluster. Stop it, and delete its data."
+            return [MemberWarning("removed", settings.node, text)]
+        }
+        guard isRunning, knownConfiguration.index > .zero else { return [] }
+        let members = latestMembership
+        var warnings = members.all.compactMap { warning(about: $0, in: members) }
+        let count = members.voters.count
+        let isGrowing = members.rising.contains { members.roster[$0]?.replaces == nil && isAnswering($0) }
+        if count % 2 == 0, members.outgoing.isEmpty, !isGrowing {
+            let learner = members.learners.first(where: isAnswering)
+            warnings.append(
+                MemberWarning(
+                    "even_voters", nil,
+                    "An even number of voters, \(count), tolerates no more failures than \(count - 1). "
+                        + "Add or remove one.",
+                    command: learner.map { "rast members promote \($0)" } ?? joinCommand + " --role voter"))
+        }
+        for holder in holders(of: settings.newestFormat) {
+            let text = "Format \(settings.newestFormat) is not active, because \(holder)."
+            warnings.append(MemberWarning("format_held_back", holder.id, text))
+        }
+        return warnings
+    }
+
+    private var joinCommand: String {
+        "rast serve --join \(settings.urls.peer) --listen HOST:PORT --data DIR"
+    }
+
+    private func warning(about id: NodeID, in members: Membership) -> MemberWarning? {
+        guard id != settings.node else { return nil }
+        if let reads = contacts[id]?.reads, reads < members.roster.format {
+            let text =
+                "Member \(id) cannot read format \(members.roster.format), and gets no data. Upgrade it."
+            return MemberWarning("member_outdated", id, text)
+        }
+        if let record = members.roster[id], !record.hasStarted {
+            let text = "Member \(id) was added, but has never answered at \(record.urls.peer). Start it."
+            return MemberWarning("member_not_started", id, text, command: joinCommand + " --id \(id)")
+        }
+        if !isAnswering(id) {
+            if let new = members.roster.records.first(where: { $0.replaces == id })?.id {
+                return MemberWarning(
+                    "member_down", id, "Member \(id) does not answer. Member \(new) will replace it.")
+            }
+            let (role, action) = members.isVoter(id) ? ("Voter", "replace") : ("Learner", "remove")
+            return MemberWarning(
+                "member_down", id, "\(role) \(id) does not answer. Start it, or \(action) it.",
+                command: "rast members \(action) \(id)" + (members.isVoter(id) ? " --url URL" : ""))
+        }
+        guard !members.isVoter(id), raft.leadership != nil,
+            let since = contacts[id]?.lag?.since, now - since > Self.catchUpTimeMax
+        else { return nil }
+        return MemberWarning(
+            "learner_behind", id,
+            "Learner \(id) has not caught up for \((now - since).milliseconds / 1_000) s. "
+                + "Check its log, disk and network, or remove it.", command: "rast members remove \(id)")
+    }
+}

@@ -1,0 +1,68 @@
+// Recovery of the applied state: the snapshot's store, and then every committed entry after it (rule 11).
+public import RaftCore
+public import RastKeyValue
+public import RastWire
+
+/// The applied state during recovery.
+public struct Replay: Sendable {
+    public private(set) var store: Store
+    /// The memberships in the applied entries, in order.
+    public private(set) var configurations: [ClusterConfiguration] = []
+    /// The bytes of the applied entries' lines.
+    private(set) var bytes = 0
+    private(set) var checkpoints: StateHashCheckpoints
+
+    /// The number of entries between state-hash checkpoints.
+    public static let checkpointInterval: UInt64 = 1_024
+
+    /// - Parameters:
+    ///   - store: the store of the snapshot, or an empty one.
+    ///   - interval: see ``Replica/Settings/checkpointInterval``.
+    public init(_ store: Store = Store(), checkpointsEvery interval: UInt64 = checkpointInterval) {
+        self.store = store
+        checkpoints = StateHashCheckpoints(every: interval)
+    }
+
+    /// Applies the committed entry at `line` in `bytes`. Every entry must be applied once, in order.
+    public mutating func apply(_ bytes: Span<UInt8>, _ line: EntryLine) {
+        let command = bytes.extracting(line.command)
+        _ = store.apply(command, index: line.id.index.rawValue)
+        self.bytes += line.line.count
+        if checkpoints.isCheckpoint(line.id.index) { checkpoints.add(line.id.index, store.hash) }
+        if let membership = MembershipCommand.membership(in: command) {
+            configurations.append(ClusterConfiguration(index: line.id.index, membership: membership))
+        }
+    }
+}
+
+extension EntryBlock {
+    /// The configurations in this block.
+    var configurations: [ClusterConfiguration] {
+        var found: [ClusterConfiguration] = []
+        for place in starts.indices {
+            let index = first + UInt64(place)
+            withCommand(at: index) { command in
+                guard let membership = MembershipCommand.membership(in: command) else { return }
+                found.append(ClusterConfiguration(index: index, membership: membership))
+            }
+        }
+        return found
+    }
+}
+
+extension MembershipCommand {
+    /// The membership in a command, or nil. An entry in a form that this version does not write contains
+    /// none, on all nodes alike.
+    static func membership(in command: Span<UInt8>) -> Membership? { (try? read(command)) ?? nil }
+}
+
+extension Message {
+    /// The same append with the configurations among its entries.
+    func naming(_ configurations: [ClusterConfiguration], in append: Append) -> Message {
+        let named = Append(
+            after: append.after, runs: append.runs, commit: append.commit,
+            recoveryIndex: append.recoveryIndex,
+            recoveryIncarnation: append.recoveryIncarnation, configurations: configurations)
+        return Message(from: from, to: to, incarnation: incarnation, term: term, body: .append(named))
+    }
+}

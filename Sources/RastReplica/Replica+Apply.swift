@@ -1,0 +1,101 @@
+// Applies committed entries to the store, each once and in order, and answers the waiting clients.
+internal import RaftCore
+internal import RastKeyValue
+internal import RastWire
+
+/// How far committed entries are applied, and the effort that this iteration still has for them.
+///
+/// Large transactions that are committed together would hold the loop for long. The effort depends only on
+/// the entries, not on a clock, so a simulation stops at the same ones.
+public struct ApplyProgress: Sendable {
+    /// The shell's clock in nanoseconds, only for measurements and never for decisions. Nil in a simulation.
+    public var stopwatch: (@Sendable () -> UInt64)?
+    /// The duration of each application of committed entries, since this array was last emptied.
+    public var nanoseconds: [UInt64] = []
+    var committed = LogIndex.zero
+    var effortLeft = Self.effortMax
+
+    /// This many puts take 10 to 20 ms. The entry that exceeds it is still applied.
+    static let effortMax = 20_000
+    /// An entry has the effort of one more put for each of these.
+    static let bytesPerEffort = 1_024
+}
+
+extension Replica {
+    /// Whether committed entries wait for the next iteration.
+    public var hasUnappliedEntries: Bool { applied < progress.committed }
+
+    /// Entries up to `index` are committed.
+    mutating func apply(through index: LogIndex) {
+        progress.committed = max(progress.committed, index)
+        applyCommitted()
+    }
+
+    /// Applies committed entries until the iteration's effort is spent. The next iteration continues.
+    mutating func applyCommitted() {
+        let began = progress.stopwatch?()
+        defer {
+            if let began, let ended = progress.stopwatch?() { progress.nanoseconds.append(ended &- began) }
+        }
+        let index = progress.committed
+        while applied < index, progress.effortLeft > 0 {
+            let effort = store.effort
+            let next = applied.next
+            var reply = Reply.none
+            let isAwaited = waiting.hasWrites
+            let isHere = cache.withCommand(at: next) {
+                reply = store.apply($0, index: next.rawValue, isAwaited: isAwaited)
+            }
+            guard isHere else { preconditionFailure("entries that are not applied are in the cache") }
+            applied = next
+            if checkpoints.isCheckpoint(next) { checkpoints.add(next, store.hash) }
+            let bytes = cache.lineBytes(at: next)
+            progress.effortLeft -= 1 + bytes / ApplyProgress.bytesPerEffort + store.effort - effort
+            proposalBytes = max(0, proposalBytes - bytes)
+            bytesSinceSnapshot += bytes
+            if leaseClock != nil { noteLease(reply, at: next) }
+            if !isAwaited { continue }
+            answerWaiting(for: next, reply)
+        }
+        clusterClock.follow(store.clusterTime, at: now, leads: raft.role == .leader)
+        updateLeases()
+    }
+
+    private mutating func answerWaiting(for index: LogIndex, _ reply: Reply) {
+        guard let term = raft.log.term(at: index) else { return }
+        let ticket = waiting.applied(index, of: term) {
+            effects.append(.failed($0, .timedOut(.notApplied)))
+        }
+        guard let ticket else { return }
+        effects.append(.replied(ticket, reply, revision: store.revision))
+    }
+}
+
+/// Cluster time (rule 21): the last applied time stamp, plus the time measured by this node's clock since
+/// then. On a leader it never goes back. On other nodes it is an estimate for display.
+struct ClusterClock: Sendable {
+    private var base: ClusterTime
+    /// Nil if no entry was applied since the start. Then the age of `base` is unknown.
+    private var since: Instant?
+
+    init(_ applied: ClusterTime) { base = applied }
+
+    /// This node becomes the leader.
+    mutating func begin(at now: Instant, from applied: ClusterTime) {
+        base = applied
+        since = now
+    }
+
+    /// Entries were applied. A leader continues with its own clock, but never behind the time stamps of
+    /// earlier leaders.
+    mutating func follow(_ applied: ClusterTime, at now: Instant, leads: Bool) {
+        if leads, applied <= time(at: now) { return }
+        base = applied
+        since = now
+    }
+
+    func time(at now: Instant) -> ClusterTime {
+        guard let since else { return base }
+        return ClusterTime(milliseconds: base.milliseconds + (now - since).milliseconds)
+    }
+}

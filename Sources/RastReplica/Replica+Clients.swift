@@ -1,0 +1,257 @@
+// Client requests: writes are proposed, and reads wait for a read round.
+public import RaftCore
+public import RastKeyValue
+internal import RastWire
+
+extension Replica {
+    /// Writes one key. Answered by `.replied` or `.failed`.
+    public mutating func put(
+        key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
+        precondition: borrowing Precondition, lifetime: Lifetime = .unbounded,
+        idempotencyKey: IdempotencyKey? = nil,
+        for ticket: Ticket, until deadline: Instant
+    ) {
+        let growth = StoreGrowth(
+            keyCount: key.count, contentTypeCount: contentType.count, valueCount: value.count,
+            lifetime: lifetime, idempotencyKey: idempotencyKey)
+        guard let place = propose(growth, replacing: key, idempotencyKey, for: ticket, until: deadline) else {
+            return
+        }
+        let time = clusterTime
+        let before = cache.bytes
+        cache.append(index: place.index, term: place.term) {
+            Command.appendPut(
+                key: key, value: value, contentType: contentType, precondition: precondition,
+                lifetime: lifetime, idempotencyKey: idempotencyKey, at: time, to: &$0)
+        }
+        proposalBytes += cache.bytes - before
+    }
+
+    public mutating func delete(
+        key: Span<UInt8>, precondition: borrowing Precondition, idempotencyKey: IdempotencyKey? = nil,
+        for ticket: Ticket,
+        until deadline: Instant
+    ) {
+        guard
+            let place = propose(
+                StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline)
+        else { return }
+        let time = clusterTime
+        let before = cache.bytes
+        cache.append(index: place.index, term: place.term) {
+            Command.appendDelete(
+                key: key, precondition: precondition, idempotencyKey: idempotencyKey, at: time, to: &$0)
+        }
+        proposalBytes += cache.bytes - before
+    }
+
+    /// Runs a transaction at one revision. Answered by `.replied` or `.failed`.
+    public mutating func transact(
+        _ transaction: Transaction, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
+        until deadline: Instant
+    ) {
+        propose(
+            StoreGrowth(transaction, idempotencyKey: idempotencyKey), idempotencyKey, for: ticket,
+            until: deadline
+        ) {
+            Command.append(transaction, idempotencyKey: idempotencyKey, at: $0, to: &$1)
+        }
+    }
+
+    /// Deletes a range of keys at one revision. Answered by `.replied` or `.failed`.
+    public mutating func delete(
+        _ range: KeyRange, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket, until deadline: Instant
+    ) {
+        propose(StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline) {
+            Command.appendDelete(range: range, idempotencyKey: idempotencyKey, at: $0, to: &$1)
+        }
+    }
+
+    /// Grants a lease with this id, or with a new one if it is nil. Answered by `.replied` or `.failed`.
+    public mutating func grant(
+        _ lease: UInt64?, ttlMilliseconds: UInt64, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
+        until deadline: Instant
+    ) {
+        propose(.lease(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline) {
+            Command.appendGrant(
+                lease, ttlMilliseconds: ttlMilliseconds, idempotencyKey: idempotencyKey, at: $0, to: &$1)
+        }
+    }
+
+    /// Ends a lease and deletes its keys at one revision. Answered by `.replied` or `.failed`.
+    ///
+    /// With `prefixes`, the reply is `.leaseForbidden` unless each key begins with one of them.
+    public mutating func revoke(
+        _ lease: UInt64, within prefixes: [[UInt8]]? = nil, idempotencyKey: IdempotencyKey? = nil,
+        for ticket: Ticket, until deadline: Instant
+    ) {
+        if prefixes != nil, knownLeader != nil, usableFormat < .restrictedRevoke {
+            return effects.append(.failed(ticket, .formatNotActive(.restrictedRevoke)))
+        }
+        guard
+            let place = propose(
+                StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline)
+        else { return }
+        proposedLeaseEnds.addRevocation(of: lease, at: place.index)
+        append(at: place) {
+            if let prefixes {
+                Command.appendRevoke(lease, within: prefixes, idempotencyKey: idempotencyKey, at: $0, to: &$1)
+            } else {
+                Command.appendRevoke(lease, idempotencyKey: idempotencyKey, at: $0, to: &$1)
+            }
+        }
+    }
+
+    /// Starts a linearizable read. `.readable` follows when the store may be read for it.
+    ///
+    /// By default, a follower fails the read and names the leader. With `onFollower`, it requests a read
+    /// index from the leader, and reads its own store when that index is applied (thesis §6.4).
+    public mutating func read(for ticket: Ticket, until deadline: Instant, onFollower: Bool = false) {
+        guard isServing, raft.leadership != nil || onFollower && knownLeader != nil else {
+            effects.append(.failed(ticket, unavailableFailure))
+            return
+        }
+        // The named peers may be a cluster that has acknowledged later writes.
+        if let conflict = clusterConflict {
+            return effects.append(.failed(ticket, .noLeader(conflict)))
+        }
+        guard waiting.readsCount < settings.readsMax else {
+            effects.append(.failed(ticket, .overloaded))
+            return
+        }
+        let read = waiting.addRead(for: ticket, until: deadline)
+        step(raft.leadership != nil ? .read(read) : .requestReadIndex(read))
+    }
+
+    /// Starts a local read of a state that has at least `revision`. `.readable` follows when that is applied.
+    public mutating func read(atLeast revision: Revision, for ticket: Ticket, until deadline: Instant) {
+        if stateIntegrity != .trusted {
+            effects.append(.failed(ticket, unavailableFailure))
+        } else if store.revision >= revision {
+            effects.append(.readable(ticket))
+        } else if waiting.readsCount < settings.readsMax {
+            waiting.add(Waiting.LocalRead(ticket: ticket, deadline: deadline, threshold: .revision(revision)))
+        } else {
+            effects.append(.failed(ticket, .overloaded))
+        }
+    }
+
+    /// Proposes the command that `append` encodes, if this node may propose. Otherwise the request fails.
+    private mutating func propose(
+        _ growth: StoreGrowth, _ idempotencyKey: IdempotencyKey?, for ticket: Ticket, until deadline: Instant,
+        _ append: (ClusterTime, inout [UInt8]) -> Void
+    ) {
+        guard let place = propose(growth, idempotencyKey, for: ticket, until: deadline) else { return }
+        self.append(at: place, append)
+    }
+
+    /// Encodes the command of a proposed entry.
+    mutating func append(at place: EntryID, _ append: (ClusterTime, inout [UInt8]) -> Void) {
+        let time = clusterTime
+        let before = cache.bytes
+        cache.append(index: place.index, term: place.term) { append(time, &$0) }
+        proposalBytes += cache.bytes - before
+    }
+
+    /// Proposes an entry. If this node may not propose, the request fails.
+    ///
+    /// - Parameters:
+    ///   - growth: the memory that the write adds to the store.
+    ///   - key: the key that a put replaces; otherwise empty.
+    ///   - idempotencyKey: the client's idempotency key.
+    ///   - ticket: the client.
+    ///   - deadline: the end of the client's time limit.
+    /// - Returns: the entry's id; nil if the request failed.
+    private mutating func propose(
+        _ growth: StoreGrowth, replacing key: Span<UInt8> = Span(), _ idempotencyKey: IdempotencyKey?,
+        for ticket: Ticket,
+        until deadline: Instant
+    ) -> EntryID? {
+        guard isServing, raft.leadership != nil else {
+            effects.append(.failed(ticket, unavailableFailure))
+            return nil
+        }
+        guard waiting.writesCount < settings.proposalsMax, proposalBytes < settings.proposalBytesMax else {
+            effects.append(.failed(ticket, .overloaded))
+            return nil
+        }
+        guard !raft.lacksDiskSpace else {
+            effects.append(.failed(ticket, .diskFull))
+            return nil
+        }
+        // Most writes fit. This test of plain fields saves them a call that copies the whole replica.
+        let taken = store.memoryBytes + max(waiting.growthBytes, proposalBytes)
+        if taken + growth.bytes + growth.answerBytes > settings.storeBytesMax,
+            let failure = checkMemory(for: growth, replacing: key, idempotencyKey)
+        {
+            effects.append(.failed(ticket, failure))
+            return nil
+        }
+        guard !hasNoStateMajority else {
+            effects.append(.failed(ticket, .noLeader(.noStateMajority)))
+            return nil
+        }
+        if let unavailability = clusterConflict {
+            effects.append(.failed(ticket, .noLeader(unavailability)))
+            return nil
+        }
+        guard let place = proposeEntry() else {
+            effects.append(.failed(ticket, .noLeader(.election)))
+            return nil
+        }
+        waiting.add(
+            Waiting.Write(
+                index: place.index, term: place.term, ticket: ticket, deadline: deadline,
+                growthBytes: growth.bytes + growth.answerBytes))
+        return place
+    }
+
+    /// Proposes an entry and returns its id, or nil if consensus refuses.
+    mutating func proposeEntry() -> EntryID? {
+        raft.step(.propose(count: 1), into: &outputs)
+        guard case .appended(let index, _, let term) = outputs.removeLast() else { return nil }
+        return EntryID(term: term, index: index)
+    }
+
+    var isServing: Bool { isRunning && !isClosing && !hasDiskFailed && stateIntegrity == .trusted }
+
+    /// The reason why this node accepts no writes beside the named peers.
+    @inline(__always)
+    var clusterConflict: Unavailability? {
+        switch clusterIdentity {
+        case .consistent: nil
+        case .checking(let peers): .starting(waitingFor: peers)
+        case .conflicting: .otherCluster
+        }
+    }
+
+    /// The leader, if it is this node or was active within the election timeout.
+    var knownLeader: NodeID? {
+        guard isRunning, let leader = raft.leader else { return nil }
+        if leader == settings.node { return leader }
+        // The leader takes no forwarded requests from a removed node.
+        if contacts.isRemoved { return nil }
+        guard let heard = raft.lastLeaderContact, now - heard <= settings.electionTimeout else { return nil }
+        return leader
+    }
+
+    /// The failure of a request that needs the leader, while this node does not serve it.
+    var unavailableFailure: RequestFailure {
+        if let leader = knownLeader, leader != settings.node { return .notLeader(leader) }
+        return .noLeader(unavailability)
+    }
+
+    var unavailability: Unavailability {
+        if hasDiskFailed { return .diskFailed }
+        if isRemoved, !isClosing { return .removed }
+        if bootstrap.hasLostData, !bootstrap.isComplete { return .lostData }
+        if isClosing { return .closing }
+        guard isRunning else { return .starting(waitingFor: bootstrap.missingPeers) }
+        if raft.votingStatus == .corrupted { return .corrupted }
+        if stateIntegrity != .trusted { return .divergedState }
+        if case .conflicting = clusterIdentity { return .otherCluster }
+        guard let since = leaderlessSince else { return .election }
+        let isLong = (now - since).nanoseconds > 2 * settings.electionTimeout.nanoseconds
+        return isLong ? .noQuorum : .election
+    }
+}

@@ -1,0 +1,68 @@
+// Completed disk operations, and entries read from disk.
+public import RaftCore
+public import RastWire
+
+extension Replica {
+    /// The shell has stored everything that must be durable before the first message to a peer.
+    public mutating func started() {
+        isStarted = true
+        identityCheckEnds = now + settings.electionTimeout + settings.electionTimeout
+        updateClusterIdentity()
+    }
+
+    public mutating func persisted(_ write: WriteID) {
+        diskBusySince = nil
+        step(.persisted(write))
+        if incomingSnapshot != nil { finishInstalling(write) }
+    }
+
+    public mutating func stored(_ hardState: HardState) { step(.persistedVote(hardState)) }
+
+    public mutating func storedIdentity() { identityStored() }
+
+    public mutating func clearedCorruption() { effects.append(.report(.recovered)) }
+
+    /// A write or sync has failed, so no further write becomes durable in this process (rule 10). This node
+    /// neither leads nor votes nor acknowledges. It still answers local reads.
+    public mutating func diskFailed() {
+        guard !hasDiskFailed else { return }
+        hasDiskFailed = true
+        if isRunning { step(.retire) }
+    }
+
+    /// The lines requested by `.load` for a peer. Blocks that are no longer in the log are dropped. By Log
+    /// Matching, a block whose last entry is in the log belongs to it completely.
+    public mutating func loaded(_ blocks: [EntryBlock], for peer: NodeID) {
+        if peer == settings.node { return loadedForRepair(blocks) }
+        loadedBlocks.removeAll { $0.peer == peer }
+        if raft.role == .leader {
+            for block in blocks where block.count > 0 {
+                let line = Int(block.starts[block.count - 1])
+                guard let entry = try? EntryLine.read(block.bytes.span, at: line),
+                    raft.log.term(at: entry.id.index) == entry.id.term, entry.id.index == block.last
+                else { continue }
+                loadedBlocks.append(LoadedBlock(peer: peer, block: block))
+            }
+        }
+        step(.fetched(for: peer))
+    }
+
+    /// The lines requested by `.load` could not be read. The replica retries after a heartbeat interval, so
+    /// that a failing disk is not overloaded.
+    public mutating func notLoaded(for peer: NodeID) {
+        if peer == settings.node {
+            repair?.isLoading = false
+            repair?.resumeAt = now + settings.heartbeat
+        } else {
+            loadedBlocks.removeAll { $0.peer == peer }
+            step(.fetched(for: peer))
+            step(.connectionLost(to: peer))
+        }
+    }
+
+    /// An entry on disk is corrupted. This node steps down, and is repaired after its next start (rule 12).
+    public mutating func foundCorruption(at index: LogIndex) {
+        effects.append(.report(.corruptedEntry(index)))
+        step(.retire)
+    }
+}

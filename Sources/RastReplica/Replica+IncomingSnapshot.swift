@@ -1,0 +1,196 @@
+// Receives a snapshot in chunks, and replaces log and store by it (§7).
+internal import RaftCore
+public import RastKeyValue
+public import RastWire
+
+/// A received snapshot that was read back and verified.
+public struct OpenedSnapshot: Sendable {
+    public let head: SnapshotHead
+    public let store: Store
+    /// The checksum and the length of the file.
+    public let sum: UInt32
+    public let bytes: UInt64
+    public init(head: SnapshotHead, store: Store, sum: UInt32, bytes: UInt64) {
+        self.head = head
+        self.store = store
+        self.sum = sum
+        self.bytes = bytes
+    }
+}
+
+/// A snapshot that is being received. Its last entry, checksum and length identify the file.
+struct IncomingSnapshotTransfer: Sendable {
+    let snapshot: EntryID
+    let sum: UInt32
+    let bytes: UInt64
+    /// The bytes that are on disk, and the bytes that were submitted to it.
+    var next: UInt64 = 0
+    var submitted: UInt64 = 0
+    /// The request of the last chunk, until it is answered.
+    var pendingAnswer: (exchange: Exchange, message: Message)?
+    var phase = TransferPhase.receiving
+
+    enum TransferPhase: Sendable {
+        case receiving
+        /// The file is complete on disk, and is being read back.
+        case opening
+        /// The snapshot is installed in memory, and the journal is storing it.
+        case installing(WriteID, StoredSnapshot)
+        /// This node applies its own log to the snapshot, to repair its state.
+        case repairing
+    }
+
+    init(_ chunk: Message.Chunk) {
+        snapshot = chunk.snapshot
+        sum = chunk.sum
+        bytes = chunk.bytes
+    }
+
+    func matches(_ chunk: Message.Chunk) -> Bool {
+        chunk.snapshot == snapshot && chunk.sum == sum && chunk.bytes == bytes
+    }
+}
+
+extension Replica {
+    /// Receives a chunk from this term's leader. It is answered when the chunk is on disk.
+    mutating func receivedChunk(_ exchange: Exchange, _ message: Message) {
+        guard case .chunk(let chunk) = message.body, let bytes = incomingChunk else { return }
+        incomingChunk = nil
+        if incomingSnapshot.map({ !$0.matches(chunk) }) ?? true {
+            // Another file must start with its first byte, and must wait while the current one is being
+            // verified.
+            guard chunk.offset == 0, canReceiveAnother else {
+                step(.answerChunk(exchange, message, next: 0, isInstalled: false))
+                return
+            }
+            incomingSnapshot = IncomingSnapshotTransfer(chunk)
+            effects.append(.report(.receivesSnapshot(chunk.snapshot, from: message.from, bytes: chunk.bytes)))
+        }
+        guard let one = incomingSnapshot else { return }
+        guard case .receiving = one.phase, chunk.offset == one.submitted, one.pendingAnswer == nil else {
+            step(.answerChunk(exchange, message, next: one.next, isInstalled: false))
+            return
+        }
+        incomingSnapshot?.submitted += UInt64(bytes.count)
+        incomingSnapshot?.pendingAnswer = (exchange, message)
+        effects.append(
+            .receiveChunk(
+                bytes, offset: chunk.offset, isLast: chunk.offset + UInt64(bytes.count) == chunk.bytes))
+    }
+
+    private var canReceiveAnother: Bool {
+        guard let incomingSnapshot else { return true }
+        guard case .receiving = incomingSnapshot.phase else { return false }
+        return incomingSnapshot.submitted == incomingSnapshot.next
+    }
+
+    /// The disk has written everything up to `next`. The last chunk counts only when the whole file is
+    /// synced.
+    public mutating func received(upTo next: UInt64) {
+        guard let one = incomingSnapshot, case .receiving = one.phase, next == one.submitted else { return }
+        incomingSnapshot?.next = next
+        if next < one.bytes {
+            answerChunk(next: next, isInstalled: false)
+        } else {
+            incomingSnapshot?.phase = .opening
+            effects.append(.openSnapshot(one.snapshot))
+        }
+    }
+
+    /// The disk had no space for the chunk. The transfer starts again, after a pause.
+    public mutating func notReceived() {
+        guard let one = incomingSnapshot, case .receiving = one.phase else { return }
+        answerChunk(next: 0, isInstalled: false)
+        incomingSnapshot = nil
+    }
+
+    private mutating func answerChunk(next: UInt64, isInstalled: Bool) {
+        guard let pendingAnswer = incomingSnapshot?.pendingAnswer else { return }
+        incomingSnapshot?.pendingAnswer = nil
+        step(
+            .answerChunk(pendingAnswer.exchange, pendingAnswer.message, next: next, isInstalled: isInstalled))
+    }
+
+    /// The result of `.openSnapshot`, or nil if the file differs from the announced snapshot.
+    public mutating func opened(_ opened: OpenedSnapshot?) {
+        guard let one = incomingSnapshot, case .opening = one.phase else { return }
+        guard let opened, opened.head.last == one.snapshot, opened.head.cluster == bootstrap.cluster,
+            opened.sum == one.sum, opened.bytes == one.bytes, isRunning, !hasDiskFailed
+        else {
+            effects.append(.report(.invalidSnapshot(one.snapshot)))
+            answerChunk(next: 0, isInstalled: false)
+            incomingSnapshot = nil
+            return
+        }
+        if stateIntegrity != .trusted {
+            // A repair ends at the last applied entry, which must not be before the snapshot's.
+            progress.effortLeft = .max
+            if hasUnappliedEntries { applyCommitted() }
+        }
+        if stateIntegrity != .trusted, opened.head.last.index <= raft.commit {
+            guard stateIntegrity == .diverged, beginRepair(opened) else {
+                return dropIncomingSnapshot(one.snapshot)
+            }
+            incomingSnapshot?.phase = .repairing
+            return
+        }
+        self.opened = opened
+        step(.install(one.snapshot, opened.head.configuration))
+        self.opened = nil
+    }
+
+    /// The snapshot is no longer needed, because the log has caught up by itself.
+    mutating func dropIncomingSnapshot(_ snapshot: EntryID) {
+        answerChunk(next: 0, isInstalled: false)
+        incomingSnapshot = nil
+    }
+
+    /// Consensus has installed the snapshot. Store, log cache and waiting clients follow.
+    mutating func install(_ write: WriteID, _ id: EntryID, discardsLog: Bool) {
+        guard let opened else { preconditionFailure("an installed snapshot was opened before") }
+        let stored = StoredSnapshot(
+            id: id, configuration: opened.head.configuration, sum: opened.sum, bytes: opened.bytes)
+        incomingSnapshot?.phase = .installing(write, stored)
+        if discardsLog {
+            cache = LogCache()
+            proposalBytes = 0
+            submitted = id.index
+            waiting.truncate(after: id.index)
+        } else {
+            for index in applied.next.rawValue...id.index.rawValue {
+                proposalBytes -= cache.lineBytes(at: LogIndex(index))
+            }
+            proposalBytes = max(0, proposalBytes)
+        }
+        effects.append(.release(store))
+        store = opened.store
+        checkpoints.forget()
+        repair = nil
+        applied = id.index
+        bytesSinceSnapshot = 0
+        clusterClock.follow(store.clusterTime, at: now, leads: false)
+        waiting.skip(through: id.index) { effects.append(.failed($0, .timedOut(.unknown))) }
+        markDirectory(for: opened.head.configuration)
+        effects.append(.installSnapshot(id, discardsLog: discardsLog, write))
+    }
+
+    /// A write is durable. If it includes the installed snapshot, the transfer is complete.
+    mutating func finishInstalling(_ write: WriteID) {
+        guard let one = incomingSnapshot, case .installing(let own, let stored) = one.phase,
+            own.sequence <= write.sequence
+        else { return }
+        snapshot = stored
+        effects.append(.report(.installedSnapshot(stored.id, bytes: stored.bytes)))
+        answerChunk(next: stored.bytes, isInstalled: true)
+        incomingSnapshot = nil
+        mustCompact = true
+        becomeTrusted()
+    }
+
+    /// The snapshot has repaired this node's state.
+    mutating func answerRepaired() {
+        guard let one = incomingSnapshot else { return }
+        answerChunk(next: one.bytes, isInstalled: true)
+        incomingSnapshot = nil
+    }
+}

@@ -1,0 +1,136 @@
+// Expiry of leases and keys: the leader measures their time, and proposes entries that end them (rule 22).
+public import RaftCore
+public import RastKeyValue
+
+/// The result of a keepalive.
+public enum KeepAliveResult: Hashable, Sendable {
+    /// The lease is extended by its full time, from the arrival of the keepalive.
+    case alive(Lease)
+    /// There is no such lease.
+    case absent
+    /// An entry that ends the lease is proposed. `.readable` follows again when it is applied.
+    case held
+    /// This node no longer leads.
+    case failed(RequestFailure)
+}
+
+extension Replica {
+    /// The current cluster time, as this node estimates it.
+    public var clusterTime: ClusterTime { clusterClock.time(at: now) }
+
+    /// Extends a lease. The caller must have started a read when the request arrived, and received its
+    /// `.readable`.
+    ///
+    /// - Parameters:
+    ///   - lease: the id of the lease.
+    ///   - arrival: the arrival of the request, from which the lease's time counts.
+    ///   - ticket: the client.
+    ///   - deadline: the end of the client's time limit, in case the result is `.held`.
+    /// - Returns: the lease, or the reason why it could not be extended.
+    public mutating func keepAlive(
+        _ lease: UInt64, since arrival: Instant, for ticket: Ticket, until deadline: Instant
+    ) -> KeepAliveResult {
+        guard raft.role == .leader, leaseClock != nil else { return .failed(unavailableFailure) }
+        if let expiry = proposedLeaseEnds.expiry, expiry.leases.contains(lease) {
+            waiting.add(
+                Waiting.LocalRead(ticket: ticket, deadline: deadline, threshold: .index(expiry.index)))
+            return .held
+        }
+        // The client's lease may have ended since the arrival, and its id may belong to a new lease.
+        guard let found = store.lease(lease), leaseClock?.wasGranted(lease, by: arrival) == true else {
+            return .absent
+        }
+        let end = arrival + .milliseconds(found.ttlMilliseconds)
+        // A later keepalive may have been processed before this one.
+        if let known = leaseClock?.deadline(lease), known < end { leaseClock?.set(lease, until: end) }
+        return .alive(found)
+    }
+
+    /// The time of the last `tick`.
+    public var time: Instant { now }
+
+    /// The time until the lease expires without a further keepalive. Nil if this node does not lead.
+    public func remaining(_ lease: UInt64) -> Interval? { remainingTimes(lease) }
+
+    /// A function like ``remaining(_:)``, for the current state of all leases.
+    public var remainingTimes: (UInt64) -> Interval? {
+        let (clock, now) = (leaseClock, now)
+        return { lease in
+            guard let deadline = clock?.deadline(lease) else { return nil }
+            return deadline > now ? deadline - now : .milliseconds(0)
+        }
+    }
+
+    /// The maximum number of leases in one expiry entry.
+    private static let expiredMax = 2_000
+    /// The maximum time between cluster time stamps in the log while keys can expire, in milliseconds. A new
+    /// leader continues from the last one.
+    private static let stampInterval: UInt64 = 5_000
+
+    /// Proposes an entry that ends expired leases and keys. Only one is in progress at a time.
+    mutating func proposeExpiry() {
+        guard raft.role == .leader, isServing, proposedLeaseEnds.expiry == nil, !raft.lacksDiskSpace,
+            !hasNoStateMajority,
+            clusterIdentity == .consistent, let isLeaseDue = leaseClock?.isDue(now)
+        else { return }
+        let time = clusterTime
+        let nextExpiry = store.nextExpiry
+        let isKeyDue = nextExpiry.map { $0 <= time } ?? false
+        guard isLeaseDue || isKeyDue else {
+            if nextExpiry != nil, time.milliseconds >= store.clusterTime.milliseconds + Self.stampInterval,
+                applied == raft.log.lastIndex, let place = proposeEntry()
+            {
+                append(at: place) { Command.appendNone(at: $0, to: &$1) }
+            }
+            return
+        }
+        let due = isLeaseDue ? takeDueLeases() : []
+        guard !due.isEmpty || isKeyDue else { return }
+        guard let place = proposeEntry() else {
+            for lease in due { leaseClock?.set(lease, until: now) }
+            return
+        }
+        append(at: place) { Command.appendExpire(due, at: $0, to: &$1) }
+        proposedLeaseEnds.expiry = ProposedLeaseEnds.Expiry(index: place.index, leases: due)
+    }
+
+    /// The expired leases without those that a proposed entry revokes: after that entry, the id may belong to
+    /// a new lease.
+    private mutating func takeDueLeases() -> [UInt64] {
+        leaseClock?.takeDue(now, limit: Self.expiredMax, except: proposedLeaseEnds.revokedLeases) ?? []
+    }
+
+    /// The leader has applied the entry at `index`. Its effect is recorded before the next entry is applied,
+    /// which may grant the same id again.
+    mutating func noteLease(_ reply: Reply, at index: LogIndex) {
+        switch reply {
+        case .granted(let lease, let ttl): leaseClock?.grant(lease, at: now, until: now + .milliseconds(ttl))
+        case .revoked(let lease, _, _): leaseClock?.remove(lease)
+        case .none, .malformed:
+            finishExpiry(through: index)
+        case .written, .deleted, .conditionFailed, .transacted, .tooManyKeys, .answerTooLarge, .leaseExists,
+            .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull, .leaseForbidden:
+            return
+        }
+    }
+
+    /// The expired leases have ended. Leases with too many keys for one revision are still due.
+    private mutating func finishExpiry(through index: LogIndex) {
+        guard let expiry = proposedLeaseEnds.expiry, expiry.index <= index else { return }
+        proposedLeaseEnds.expiry = nil
+        for lease in expiry.leases where store.lease(lease) != nil { leaseClock?.set(lease, until: now) }
+    }
+
+    /// Entries were applied. If the leader's first entry is among them, the leader starts to measure leases.
+    mutating func updateLeases() {
+        proposedLeaseEnds.forgetRevocations(through: applied)
+        guard raft.role == .leader, leaseClock == nil, raft.log.term(at: applied) == raft.term else { return }
+        // Keepalives to earlier leaders are not known, so each lease gets its full time.
+        var clock = LeaseClock()
+        store.forEachLease { lease in
+            clock.set(lease.id, until: now + .milliseconds(lease.ttlMilliseconds))
+            return true
+        }
+        leaseClock = clock
+    }
+}

@@ -1,0 +1,231 @@
+// Translates consensus outputs into effects. Only here, ids of entries are replaced by their bytes.
+internal import RaftCore
+internal import RastKeyValue
+internal import RastWire
+
+extension Replica {
+    /// Passes one input to consensus, and carries out all resulting outputs.
+    mutating func step(_ input: RaftInput) {
+        raft.step(input, into: &outputs)
+        // Carrying out an output may append further ones, which are processed after it.
+        guard !outputs.isEmpty, !isCarryingOut else { return }
+        isCarryingOut = true
+        defer { isCarryingOut = false }
+        var at = 0
+        while at < outputs.count {
+            carryOut(outputs[at])
+            at += 1
+        }
+        outputs.removeAll(keepingCapacity: true)
+    }
+
+    private mutating func carryOut(_ output: RaftOutput) {
+        switch output {
+        case .appended(let first, _, let term): appendNone(at: first, in: term)
+        case .refused: return
+        case .truncated(let after): truncate(after: after)
+        case .accepted(let first, let last): accept(first, last)
+        case .persist(let write, let through): persist(write, through: through)
+        case .persistVote(let hardState): effects.append(.storeVote(hardState))
+        case .replicate(let peer, let after, let through): replicate(to: peer, after: after, through: through)
+        case .send(let message): send(message)
+        case .answer(let exchange, let message): answer(exchange, message)
+        case .commit(let index): apply(through: index)
+        case .readable(let id, let index): confirm(id, at: index)
+        case .unreadable(let id): refuseRead(id)
+        case .became(let role, let term, let leader): became(role, term, leader)
+        case .transferred(let isDone):
+            effects.append(.report(.transferred(isDone)))
+            stepDownIfDiverged()
+        case .recovered: effects.append(.clearCorruption)
+        case .configurationAppended(let configuration, let term): appendMembership(configuration, in: term)
+        case .changeRefused: proposedChange = nil
+        case .configurationChanged(let configuration, let isCommitted):
+            configurationChanged(configuration, isCommitted)
+        case .rejoined:
+            bootstrap.hasLostData = false
+            effects.append(.rejoined(raft.hardState))
+            effects.append(.report(.rejoined))
+        case .rolledBack(let peer, let incarnation): noteRollback(by: peer, incarnation: incarnation)
+        case .commitContradicted(let leader, let commit):
+            effects.append(.report(.setsDataAside(leader: leader, commit: commit)))
+            effects.append(.setDataAside)
+        case .needsSnapshot(let peer): beginSnapshot(to: peer)
+        case .chunk(let exchange, let message): receivedChunk(exchange, message)
+        case .chunkReceived(let peer, let id, let next, let isInstalled):
+            chunkReceived(peer, id, next: next, isInstalled: isInstalled)
+        case .installed(let write, let id, let discardsLog): install(write, id, discardsLog: discardsLog)
+        case .staleSnapshot(let id): dropIncomingSnapshot(id)
+        }
+    }
+
+    /// A new leader's first entry, which changes no key (§8).
+    private mutating func appendNone(at index: LogIndex, in term: Term) {
+        let time = clusterClock.time(at: now)
+        cache.append(index: index, term: term) { Command.appendNone(at: time, to: &$0) }
+        proposalBytes += cache.lineBytes(at: index)
+    }
+
+    /// The initial membership, as first entry of a new log, or a change of the membership.
+    private mutating func appendMembership(_ configuration: ClusterConfiguration, in term: Term) {
+        if let proposedChange { noteChange(proposedChange, at: configuration.index) }
+        proposedChange = nil
+        let time = clusterClock.time(at: now).milliseconds
+        cache.append(index: configuration.index, term: term) {
+            MembershipCommand.append(configuration.membership, atMilliseconds: time, to: &$0)
+        }
+        proposalBytes += cache.lineBytes(at: configuration.index)
+    }
+
+    private mutating func configurationChanged(_ configuration: ClusterConfiguration, _ isCommitted: Bool) {
+        markDirectory(for: configuration)
+        if isCommitted {
+            admit(under: configuration)
+            finishMemberRequest(under: configuration)
+        }
+        updateContacts()
+        reportActiveFormat()
+        updateClusterIdentity()
+        // The quorum has changed, so the leader compares the state hashes again.
+        hashRound = nil
+        effects.append(.report(.membership(configuration.membership, isCommitted: isCommitted)))
+    }
+
+    private mutating func truncate(after index: LogIndex) {
+        let before = cache.bytes
+        cache.truncate(after: index)
+        proposalBytes = max(0, proposalBytes - (before - cache.bytes))
+        submitted = min(submitted, index)
+        waiting.truncate(after: index)
+    }
+
+    private mutating func accept(_ first: LogIndex, _ last: LogIndex) {
+        guard let block = incoming else { preconditionFailure("only an append's entries are accepted") }
+        incoming = nil
+        let kept = first == block.first ? block : block.part(from: first, through: last)
+        proposalBytes += kept.bytes.count
+        subtractDiskSpace(kept.bytes.count)
+        cache.append(kept)
+    }
+
+    private mutating func persist(_ write: WriteID, through: EntryID) {
+        cache.close()
+        guard let lines = cache.lines(after: submitted, through: through.index, bytesMax: .max) else {
+            preconditionFailure("entries that are not durable are in the cache")
+        }
+        effects.append(.persist(write, lines.slices, first: submitted.next, last: through))
+        submitted = through.index
+    }
+
+    private mutating func replicate(to peer: NodeID, after: EntryID, through: LogIndex) {
+        // An append may describe at most `runsMax` terms. This many entries can never have more.
+        let through = min(through, after.index + UInt64(Envelope.runsMax))
+        if let lines = lines(for: peer, after: after.index, through: through) {
+            raft.step(.sent(to: peer, through: lines.through), into: &outputs)
+        } else {
+            effects.append(.load(after: after.index, through: through, for: peer))
+            raft.step(.fetching(for: peer), into: &outputs)
+        }
+    }
+
+    /// The next lines for a peer, from the cache or from blocks that were read for it.
+    private func lines(
+        for peer: NodeID, after: LogIndex, through: LogIndex
+    ) -> (slices: [ByteSlice], through: LogIndex)? {
+        let limit = settings.appendBytesMax
+        if let lines = cache.lines(after: after, through: through, bytesMax: limit) { return lines }
+        for one in loadedBlocks where one.peer == peer {
+            let block = one.block
+            guard block.first <= after.next, after.next <= block.last else { continue }
+            let last = min(block.last, through)
+            let end = max(block.fit(from: after.next, through: last, in: limit), after.next)
+            return ([ByteSlice(block.bytes, block.range(from: after.next, through: end))], end)
+        }
+        return nil
+    }
+
+    /// Sends a request to a peer. The entries of an append are looked up here, and the bytes of a chunk are
+    /// passed in.
+    mutating func send(_ message: Message, _ given: [ByteSlice] = []) {
+        guard let cluster = bootstrap.cluster else { return }
+        var head: [UInt8] = []
+        head.reserveCapacity(192)
+        var hashExchange: StateHashExchange?
+        if case .heartbeat = message.body { hashExchange = hashRequest(for: message.to) }
+        var envelope = Envelope(cluster: cluster, message: message, hashExchange: hashExchange)
+        envelope.format = logFormat
+        if case .heartbeat = message.body, raft.log.term(at: raft.commit) == raft.term {
+            envelope.leaderCommit = raft.commit
+        }
+        envelope.encode(into: &head)
+        var body = given
+        if case .append(let append) = message.body, append.count > 0 {
+            let through = append.after.index + append.count
+            guard let lines = lines(for: message.to, after: append.after.index, through: through),
+                lines.through == through
+            else { preconditionFailure("entries are sent in the iteration in which they were offered") }
+            body = lines.slices
+            loadedBlocks.removeAll { $0.peer == message.to && $0.block.last <= through }
+        }
+        effects.append(
+            .send(
+                PeerRequest(
+                    to: message.to, channel: PeerChannel(of: message.body), route: envelope.route, head: head,
+                    body: body)))
+    }
+
+    private mutating func answer(_ exchange: Exchange, _ message: Message) {
+        guard let cluster = bootstrap.cluster else { return }
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(160)
+        var hashExchange: StateHashExchange?
+        if case .heard = message.body { hashExchange = hashAnswer }
+        Envelope(cluster: cluster, message: message, hashExchange: hashExchange).encode(into: &bytes)
+        effects.append(.answer(exchange, bytes))
+    }
+
+    private mutating func confirm(_ id: ReadID, at index: LogIndex) {
+        guard let ticket = waiting.confirm(id, at: index, applied: applied) else { return }
+        effects.append(.readable(ticket))
+    }
+
+    private mutating func refuseRead(_ id: ReadID) {
+        guard let ticket = waiting.finish(id) else { return }
+        effects.append(.failed(ticket, unavailableFailure))
+    }
+
+    private mutating func became(_ role: Role, _ term: Term, _ leader: NodeID?) {
+        leaderlessSince = leader == nil ? leaderlessSince ?? now : nil
+        lastLeader = leader ?? lastLeader
+        formats.ofLeader = .first
+        if role == .leader {
+            clusterClock.begin(at: now, from: store.clusterTime)
+        } else {
+            leaseClock = nil
+            proposedLeaseEnds = ProposedLeaseEnds()
+            loadedBlocks.removeAll()
+            outgoingSnapshots.removeAll()
+            admissions.removeAll()
+            failMemberRequests()
+            divergedPeers.removeAll()
+            hashRound = nil
+            hasNoStateMajority = false
+            stepDownIfDiverged()
+        }
+        effects.append(.report(.became(role, term, leader: leader)))
+    }
+}
+
+extension PeerChannel {
+    /// Messages that may wait for a disk or a long append never precede a heartbeat or a read round (rule
+    /// 16).
+    init(of body: Message.Body) {
+        switch body {
+        case .append, .appended, .full, .rejected: self = .appends
+        case .vote, .voted: self = .votes
+        case .chunk, .chunkReceived: self = .snapshots
+        case .heartbeat, .heard, .preVote, .preVoted, .timeoutNow, .noted, .readIndex, .readIndexed:
+            self = .quick
+        }
+    }
+}

@@ -1,0 +1,123 @@
+// Messages of peers: decoded, checked for the right cluster and receiver, and passed to consensus.
+public import RaftCore
+internal import RastKeyValue
+public import RastWire
+
+extension Replica {
+    /// Processes a peer's request on one of the `/raft/…` routes. Answered by `.answer` or `.refuse`, now or
+    /// later.
+    public mutating func receivedRequest(_ route: PeerRoute, body: Span<UInt8>, exchange: Exchange) {
+        do throws(WireError) {
+            if route == .hello { return try receivedHelloRequest(Hello(body), exchange) }
+            if route == .announce { return try receivedAnnouncement(NodeReport(body), exchange) }
+            if route == .join { return try receivedJoin(JoinRequest(body), exchange) }
+            guard isRunning, !hasDiskFailed, let cluster = bootstrap.cluster else {
+                effects.append(.refuse(exchange, .notReady("this node does not take part in consensus yet")))
+                return
+            }
+            if raft.votingStatus == .retired, route == .append || route == .snapshot {
+                effects.append(.refuse(exchange, .notReady("this node's log is corrupted: restart the node")))
+                return
+            }
+            let (envelope, rest) = try Envelope.request(route, body)
+            guard envelope.format <= settings.newestFormat else {
+                throw WireError(offset: 0, problem: .format)
+            }
+            if let refusal = refusal(of: envelope, in: cluster) {
+                effects.append(.refuse(exchange, .wrongCluster(refusal)))
+                return
+            }
+            var message = envelope.message
+            if case .append(let append) = message.body, append.count > 0 {
+                let block = try EntryBlock(body, in: rest, after: append.after, runs: append.runs)
+                if !block.configurations.isEmpty {
+                    message = message.naming(block.configurations, in: append)
+                }
+                incoming = block
+                refuseIfTooLarge(block)
+            } else if case .chunk = message.body {
+                incomingChunk = unsafe body.extracting(rest).withUnsafeBufferPointer { unsafe Array($0) }
+            }
+            requestedHash = envelope.hashExchange
+            step(.received(message, exchange: exchange))
+            incoming = nil
+            incomingChunk = nil
+            requestedHash = nil
+            if message.term == raft.term, raft.leader == message.from { learn(fromLeader: envelope) }
+        } catch {
+            effects.append(.refuse(exchange, .malformed(error.description)))
+            effects.append(.report(.refusedPeer(nil, error.description)))
+        }
+    }
+
+    private mutating func learn(fromLeader envelope: Envelope) {
+        formats.ofLeader = max(formats.ofLeader, envelope.format)
+        if let commit = envelope.leaderCommit { freshness.heard(commit: commit, applied: applied, at: now) }
+        if let hashExchange = envelope.hashExchange { learnMajorityHash(hashExchange) }
+    }
+
+    /// Processes a peer's response with status 200 to a request of this incarnation.
+    public mutating func receivedResponse(from peer: NodeID, route: PeerRoute, body: Span<UInt8>) {
+        do throws(WireError) {
+            if route == .hello {
+                try receivedHelloResponse(by: peer, Hello(body))
+                return
+            }
+            if route == .announce { return try receivedReport(NodeReport(body), from: peer) }
+            guard isRunning, let cluster = bootstrap.cluster else { return }
+            let envelope = try Envelope.answer(route, body)
+            guard envelope.message.from == peer, refusal(of: envelope, in: cluster) == nil else {
+                effects.append(.report(.refusedPeer(peer, "a response for another node or cluster")))
+                return
+            }
+            // Two disks with one id would be two votes. Requests need no such check: an earlier disk lacks
+            // the entry that replaced it, so it wins no election.
+            if raft.membership.roster.supersedes(envelope.message.incarnation, of: peer) {
+                return effects.append(
+                    .report(.refusedPeer(peer, "its data directory was replaced by another one: empty it")))
+            }
+            // An address that answers heartbeats or votes stays, even if an `announce` is lost.
+            if route != .append, let at = contacts.position(of: peer) { contacts.all[at].answered() }
+            step(.received(envelope.message, exchange: Exchange(0)))
+            if case .heard = envelope.message.body, raft.role == .leader, envelope.message.term == raft.term {
+                receivedHash(envelope.hashExchange ?? .nothing, from: peer, in: envelope.message.incarnation)
+            }
+        } catch {
+            effects.append(.report(.refusedPeer(peer, error.description)))
+            switch route {
+            case .append: connectionLost(peer, .appends)
+            case .snapshot: connectionLost(peer, .snapshots)
+            case .hello, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex, .announce, .join: return
+            }
+        }
+    }
+
+    /// A connection to a peer broke, or a request on it was refused. Requests in flight on it get no
+    /// response.
+    public mutating func connectionLost(_ peer: NodeID, _ channel: PeerChannel) {
+        switch channel {
+        case .appends: if isRunning { step(.connectionLost(to: peer)) }
+        case .snapshots: abandonChunk(to: peer)
+        case .votes, .quick, .announcements: return
+        }
+    }
+
+    private func refusal(of envelope: Envelope, in cluster: ClusterID) -> String? {
+        let message = envelope.message
+        if envelope.cluster != cluster {
+            return "this node belongs to cluster \(cluster), the message is for cluster \(envelope.cluster)"
+        }
+        if message.to != settings.node {
+            return "this is node \(settings.node), the message is for node \(message.to)"
+        }
+        // The leader may belong to a later configuration than the last one in this node's log (thesis §4.1).
+        // From format 2 on, `--peers` need not name it either.
+        let isKnown =
+            envelope.format >= .memberRecords || message.body.isAnswer
+            || raft.membership.contains(message.from) || settings.peers.contains(message.from)
+        if message.from == settings.node || !isKnown {
+            return "node \(message.from) is not a peer of node \(settings.node)"
+        }
+        return nil
+    }
+}

@@ -1,0 +1,94 @@
+internal import Glibc
+internal import Logging
+// How a node divides its memory between store, connections, log cache and history.
+internal import RastAPI
+internal import RastKeyValue
+
+/// The parts of a process's memory.
+///
+/// The constants come from measurements with stores of 100 to 400 MB, in values of 20 bytes to 1 MB.
+public struct MemoryPlan: Hashable, Sendable {
+    /// For keys, leases and kept responses.
+    public let storeBytes: Int
+    /// For the bodies and responses of all connections.
+    public let connectionBytes: Int
+    /// For entries that are kept for peers, or not applied yet.
+    public let logCacheBytes: Int
+
+    /// The memory of a node without keys.
+    private static let programBytes = 24 << 20
+    private static let logCacheBytesMax = 64 << 20
+    /// The most memory that a full store takes, in tenths of its size.
+    ///
+    /// There are two copies while all keys are overwritten during a snapshot, and while a follower reads a
+    /// snapshot that replaces its store. The allocator adds a tenth.
+    private static let storeTenths = 22
+
+    /// - Parameters:
+    ///   - memory: the memory of the process.
+    ///   - configuration: the limits of its flags. With little memory, connections get less: an eighth.
+    public init(memory: UInt64, for configuration: NodeConfiguration) {
+        let memory = Int(clamping: min(memory, 1 << 50))
+        let leastForConnections = NodeConfiguration.connectionBytesMin(values: configuration.valueBytesMax)
+        connectionBytes = min(configuration.connectionBytesMax, max(memory / 8, leastForConnections))
+        logCacheBytes = min(Self.logCacheBytesMax, memory / 16)
+        // The kernel needs a part for sockets, page tables, and files that are being written.
+        let left =
+            memory - memory / 16 - Self.programBytes - connectionBytes - logCacheBytes
+            - configuration.store.memoryBytes
+        storeBytes = max(left / Self.storeTenths * 10, memory / 16, 1 << 20)
+    }
+
+    /// The memory for each store if `count` nodes share this machine; nil if its memory is not known.
+    public static func storeBytes(ofEach count: Int, for configuration: NodeConfiguration) -> Int? {
+        MemoryLimit.ofMemory().map {
+            MemoryPlan(memory: $0.bytes / UInt64(max(1, count)), for: configuration).storeBytes
+        }
+    }
+}
+
+extension MemoryLimit {
+    /// The memory that `ulimit -v` or `ulimit -d` leaves to a running node. These limits also count the
+    /// program, its libraries and the threads' stacks, used or not.
+    static func ofAddresses(threads: Int) -> MemoryLimit? {
+        guard let limit = ofAddresses() else { return nil }
+        var stack = rlimit()
+        let isBounded =
+            getrlimit(__rlimit_resource_t(RLIMIT_STACK.rawValue), &stack) == 0 && stack.rlim_cur < 1 << 40
+        let taken =
+            ProcessNumbers.now(startedAt: 0).virtualBytes
+            + UInt64(threads) * (isBounded ? UInt64(stack.rlim_cur) : 8 << 20)
+        return MemoryLimit(bytes: limit.bytes > taken ? limit.bytes - taken : 0, reason: limit.reason)
+    }
+}
+
+extension NodeConfiguration {
+    /// Sets memory limits that no flag gives, and lowers those that this process has no memory for. (A node
+    /// that runs out of memory ends at once.)
+    mutating func fitMemory(threads: Int, _ log: Logger) {
+        let limits = [MemoryLimit.ofMemory(), MemoryLimit.ofAddresses(threads: threads)].compactMap { $0 }
+        guard let limit = limits.min(by: { $0.bytes < $1.bytes }) else {
+            log.warning("this system does not say how much memory there is: give --max-store-bytes")
+            return
+        }
+        let plan = MemoryPlan(memory: limit.bytes, for: self)
+        if plan.connectionBytes < connectionBytesMax {
+            log.warning(
+                """
+                memory is short here (\(limit)): connections may take \(plan.connectionBytes) bytes \
+                together, not the \(connectionBytesMax) of --max-connection-memory
+                """)
+            connectionBytesMax = plan.connectionBytes
+        }
+        logCacheBytes = plan.logCacheBytes
+        if let storeBytesMax, storeBytesMax > plan.storeBytes {
+            log.warning(
+                """
+                --max-store-bytes \(storeBytesMax) is more than this node has memory for (\(limit)): beyond \
+                \(plan.storeBytes) bytes it may be ended while it writes or receives a snapshot
+                """)
+        }
+        storeBytesMax = storeBytesMax ?? plan.storeBytes
+        log.info("the store may take \(storeBytesMax ?? 0) bytes of memory; the process has \(limit)")
+    }
+}

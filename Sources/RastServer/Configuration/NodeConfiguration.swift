@@ -1,0 +1,231 @@
+public import RaftCore
+// A node's settings and their checks: `rast serve` sets them from its flags (Interface §12).
+internal import RastAPI
+public import RastKeyValue
+public import RastNetwork
+internal import RastWire
+
+/// A node's settings.
+public struct NodeConfiguration: Sendable {
+    public var node: NodeID
+    public var listen: HostPort
+    /// The URL that clients get for this node.
+    public var advertise: BaseURL
+    /// The members that `--peers` names, including this node, sorted by id.
+    public var peers: [Peer]
+    /// Whether `--peers` is given.
+    let hasNamedPeers: Bool
+    public var advertisePeer: BaseURL?
+    public var join: JoinSettings?
+    /// The members in the response to `join`, at a start without data.
+    var joinedMembers: ReportedMembers?
+    /// No newer format is activated.
+    public var heldFormat: FormatVersion?
+    public var data: String
+    public var heartbeat = Defaults.heartbeat
+    public var electionTimeout = Defaults.electionTimeout
+    public var valueBytesMax = Defaults.valueBytesMax
+    public var segmentBytes = Defaults.segmentBytes
+    /// A snapshot is taken after this many bytes or entries of the log.
+    public var snapshotBytes = Defaults.snapshotBytes
+    public var snapshotEntries = Defaults.snapshotEntries
+    /// The part of the log that stays though a snapshot covers it.
+    public var logTailBytes = Defaults.logTailBytes
+    /// The disk space that is kept free for the next snapshot. After a large snapshot it is more (rule 13).
+    public var diskReserveBytes = Defaults.diskReserveBytes
+    /// The limits of the store while this node leads. They must be the same on all nodes.
+    public var store = Store.Settings.standard
+    /// The memory that the store may take while this node leads; nil: what the process has left for it.
+    public var storeBytesMax: Int?
+    public var connectionsMax = Defaults.connectionsMax
+    /// The memory that bodies and responses of all connections may take together.
+    public var connectionBytesMax = Defaults.connectionBytesMax
+    /// The end of the log that stays in memory, in bytes.
+    var logCacheBytes = 64 << 20
+    /// How long a request's head may take to arrive. A body may take as long, and a second more for each
+    /// 16 KiB.
+    public var headTime = Defaults.headTime
+    public var idleTime = Defaults.idleTime
+    /// Origins of web pages that may send requests, besides the node's own (`https://kv.example.com`).
+    public var allowedOrigins: [String] = []
+    /// Host names that requests may use; empty: any.
+    public var allowedHosts: [String] = []
+    /// Whether clients are redirected to the leader. Otherwise this node forwards their requests.
+    public var mayRedirect = true
+    /// Requests that take at least this long are logged.
+    public var slowRequest = Defaults.slowRequest
+    public var security: SecuritySettings
+    /// The most TLS handshakes that may be unfinished.
+    var handshakesMax = 1_024
+    public var process = ProcessSettings()
+
+    /// The defaults of `rast serve`.
+    public enum Defaults {
+        public static let heartbeat = Raft.Settings.defaultHeartbeat
+        public static let electionTimeout = Raft.Settings.defaultElectionTimeout
+        public static let valueBytesMax = 1 << 20
+        public static let segmentBytes = 64 << 20
+        public static let snapshotBytes = 256 << 20
+        public static let snapshotEntries = 1_000_000
+        public static let logTailBytes = 64 << 20
+        public static let diskReserveBytes = 64 << 20
+        public static let connectionsMax = 10_000
+        public static let connectionBytesMax = 256 << 20
+        public static let headTime = Interval.milliseconds(10_000)
+        /// Longer than the 60 s of common load balancers, so that these close idle connections first. A
+        /// request on a connection that the node is just closing would fail.
+        public static let idleTime = Interval.milliseconds(75_000)
+        public static let slowRequest = Interval.milliseconds(1_000)
+    }
+
+    public struct Peer: Hashable, Sendable {
+        public let id: NodeID
+        public let url: BaseURL
+        public init(id: NodeID, url: BaseURL) {
+            self.id = id
+            self.url = url
+        }
+    }
+
+    /// - Throws: ``UsageError`` if the parts do not fit together.
+    public init(
+        node: NodeID, listen: HostPort, advertise: BaseURL?, peers: [Peer], data: String,
+        security: SecuritySettings = SecuritySettings()
+    ) throws(UsageError) {
+        self.node = node
+        self.listen = listen
+        self.data = data
+        hasNamedPeers = !peers.isEmpty
+        let own = peers.first { $0.id == node }
+        self.security = security
+        var url = own?.url ?? BaseURL(listen.locallyReachable)
+        if security.peerListen != nil {
+            // `--peers` names the address for peers then.
+            url = BaseURL(
+                listen == listen.locallyReachable
+                    ? listen : HostPort(host: url.place.host, port: listen.port), isSecure: url.isSecure)
+        }
+        self.advertise = advertise ?? security.clientURL(from: url)
+        if !peers.isEmpty && own == nil {
+            let ids = peers.map(\.id.description).joined(separator: ", ")
+            throw UsageError("--peers names \(ids) but not this node, \(node): it expects all members.")
+        }
+        self.peers = (peers.isEmpty ? [Peer(id: node, url: self.advertise)] : peers).sorted { $0.id < $1.id }
+    }
+
+    /// Reads `1=http://…,2=http://…`.
+    public static func peers(_ text: String) throws(UsageError) -> [Peer] {
+        var peers: [Peer] = []
+        for part in text.split(separator: ",", omittingEmptySubsequences: false) {
+            let sides = part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            guard sides.count == 2 else {
+                throw UsageError("--peers expects ID=URL,ID=URL,…, not \"\(part)\".")
+            }
+            let id = try nodeID(String(sides[0]), for: "--peers")
+            if peers.contains(where: { $0.id == id }) { throw UsageError("--peers names node \(id) twice.") }
+            let url = try BaseURL(String(sides[1]), for: "--peers")
+            if let other = peers.first(where: { $0.url.isSameAddress(as: url) }) {
+                throw UsageError(
+                    "--peers names \(url) for node \(other.id) and node \(id): each node needs its own URL.")
+            }
+            peers.append(Peer(id: id, url: url))
+        }
+        return peers
+    }
+
+    /// Reads a node's id: a positive integer, at most 2^53−1.
+    public static func nodeID(_ text: String, for option: String) throws(UsageError) -> NodeID {
+        guard let number = UInt64(text), number > 0, number <= maxSafeInteger else {
+            throw UsageError("\(option) expects a node's id, an integer from 1 on, not \"\(text)\".")
+        }
+        return NodeID(number)
+    }
+
+    /// Checks that the settings are valid: times that allow elections, sizes within limits, trusted peers.
+    ///
+    /// - Throws: ``UsageError`` that says what to change.
+    public func check() throws(UsageError) {
+        if heartbeat.milliseconds < 1 { throw UsageError("--heartbeat expects at least 1ms.") }
+        if electionTimeout.nanoseconds < 2 * heartbeat.nanoseconds {
+            throw UsageError(
+                "--election-timeout (\(electionTimeout.milliseconds)ms) expects at least twice --heartbeat "
+                    + "(\(heartbeat.milliseconds)ms).")
+        }
+        if !(1...(64 << 20)).contains(valueBytesMax) {
+            throw UsageError("--max-value-size expects 1 to 67108864 bytes.")
+        }
+        if connectionBytesMax < Self.connectionBytesMin(values: valueBytesMax) {
+            throw UsageError(
+                "--max-connection-memory expects at least 1048576 bytes, and four times --max-value-size.")
+        }
+        if segmentBytes < (1 << 20) || segmentBytes > (1 << 30) {
+            throw UsageError("--segment-size expects 1048576 to 1073741824 bytes.")
+        }
+        if snapshotBytes < (64 << 10) || snapshotBytes > (1 << 40) {
+            throw UsageError("--snapshot-bytes expects 65536 to 1099511627776 bytes.")
+        }
+        if snapshotEntries < 100 || snapshotEntries > 1_000_000_000 {
+            throw UsageError("--snapshot-entries expects 100 to 1000000000.")
+        }
+        if logTailBytes < 0 || logTailBytes > (1 << 40) {
+            throw UsageError("--log-tail expects 0 to 1099511627776 bytes.")
+        }
+        if diskReserveBytes < 0 || diskReserveBytes > (1 << 40) {
+            throw UsageError("--disk-reserve expects 0 to 1099511627776 bytes.")
+        }
+        if let storeBytesMax, storeBytesMax < 1 || storeBytesMax > (1 << 50) {
+            throw UsageError("--max-store-bytes expects 1 to 1125899906842624 bytes.")
+        }
+        if !Store.Settings.historyEventsRange.contains(store.historyEvents) {
+            throw UsageError("--history-events expects 1 to 10000000.")
+        }
+        if !Store.Settings.historyBytesRange.contains(store.historyBytes) {
+            throw UsageError("--history-bytes expects 1 to 17179869184 bytes.")
+        }
+        for origin in allowedOrigins where !OriginPolicy.isOrigin(origin) {
+            throw UsageError(
+                "--allow-origin expects origins such as https://kv.example.com, not \"\(origin)\".")
+        }
+        for host in allowedHosts where !OriginPolicy.isHost(host) {
+            throw UsageError("--allow-host expects names such as kv.example.com, not \"\(host)\".")
+        }
+        try security.check()
+        if let join { try check(join) }
+        if let port = security.peerListen?.port, port == 0 || port == listen.port {
+            throw UsageError("--peer-listen expects a port of its own, neither 0 nor that of --listen.")
+        }
+        for peer in peers where peer.id != node { try security.check(peer: "Node \(peer.id)", at: peer.url) }
+    }
+
+    /// The origins and hosts that requests may name. Peers and redirected clients use the node's own URLs, so
+    /// these hosts are always allowed.
+    var acceptedPlaces: OriginPolicy? {
+        if allowedOrigins.isEmpty && allowedHosts.isEmpty && !security.acceptsTLS { return nil }
+        let own = [advertise, peerURL].map(\.place.host)
+        return OriginPolicy(
+            origins: allowedOrigins, hosts: allowedHosts.isEmpty ? [] : allowedHosts + own,
+            schemes: security.requiresTLS ? .https : security.acceptsTLS ? .both : .http)
+    }
+
+    /// The least memory that all connections need if values have at most `valueBytesMax` bytes.
+    static func connectionBytesMin(values valueBytesMax: Int) -> Int { Swift.max(1 << 20, 4 * valueBytesMax) }
+
+    func peer(_ id: NodeID) -> Peer? { peers.first { $0.id == id } }
+}
+
+/// Reads a duration such as `500ms`, `2s`, `1.5s`, `10m` or `1h`, or a number of seconds; nil if the text is
+/// none.
+public func interval(_ text: String) -> Interval? {
+    let units: [(String, Double)] = [("ms", 1e6), ("s", 1e9), ("m", 60e9), ("h", 3_600e9), ("", 1e9)]
+    for (unit, nanoseconds) in units where text.hasSuffix(unit) {
+        let digits = text.dropLast(unit.count)
+        guard !digits.isEmpty, digits.allSatisfy({ $0.isASCII && ($0.isNumber || $0 == ".") }),
+            let number = Double(digits), number.isFinite, number * nanoseconds < 1e18
+        else { return nil }
+        return Interval(nanoseconds: UInt64(number * nanoseconds))
+    }
+    return nil
+}
+
+/// The version of this program.
+public let version = "0.1.0"

@@ -1,0 +1,93 @@
+public import Logging
+// Settings of the process, and the flags that a running node takes over from a changed configuration.
+public import RaftCore
+internal import RastKeyValue
+
+/// Settings that concern the process, not the member of the cluster.
+public struct ProcessSettings: Sendable {
+    public var logLevel = Logger.Level.info
+    /// How long a node that was asked to stop still accepts requests, while `/readyz` answers 503.
+    public var drainTime = Interval.milliseconds(0)
+
+    public init() {}
+}
+
+extension NodeConfiguration {
+    /// A flag whose value can differ when the configuration is read again.
+    private struct Flag: Sendable {
+        let name: String
+        /// Whether a running node can take the new value over.
+        let isReloadable: Bool
+        let differs: @Sendable (NodeConfiguration, NodeConfiguration) -> Bool
+        let copy: @Sendable (NodeConfiguration, inout NodeConfiguration) -> Void
+
+        init<Value: Equatable & Sendable>(
+            _ name: String, _ path: any WritableKeyPath<NodeConfiguration, Value> & Sendable,
+            isReloadable: Bool = false
+        ) {
+            self.name = name
+            self.isReloadable = isReloadable
+            differs = { $0[keyPath: path] != $1[keyPath: path] }
+            copy = { $1[keyPath: path] = $0[keyPath: path] }
+        }
+    }
+
+    private static let flags: [Flag] = [
+        Flag("--log-level", \.process.logLevel, isReloadable: true),
+        Flag("--drain-time", \.process.drainTime, isReloadable: true),
+        Flag("--slow-request", \.slowRequest, isReloadable: true),
+        Flag("--head-time", \.headTime, isReloadable: true),
+        Flag("--idle-time", \.idleTime, isReloadable: true),
+        Flag("--allow-origin", \.allowedOrigins, isReloadable: true),
+        Flag("--allow-host", \.allowedHosts, isReloadable: true),
+        Flag("--redirect", \.mayRedirect, isReloadable: true),
+        Flag("--log-tail", \.logTailBytes, isReloadable: true),
+        Flag("--disk-reserve", \.diskReserveBytes, isReloadable: true),
+        Flag("--id", \.node),
+        Flag("--listen", \.listen),
+        Flag("--advertise", \.advertise),
+        Flag("--peers", \.peers),
+        Flag("--advertise-peer", \.advertisePeer),
+        Flag("--join", \.join),
+        Flag("--hold-format", \.heldFormat),
+        Flag("--data", \.data),
+        Flag("--heartbeat", \.heartbeat),
+        Flag("--election-timeout", \.electionTimeout),
+        Flag("--max-value-size", \.valueBytesMax),
+        Flag("--segment-size", \.segmentBytes),
+        Flag("--snapshot-bytes", \.snapshotBytes),
+        Flag("--snapshot-entries", \.snapshotEntries),
+        Flag("--history-events", \.store.historyEvents),
+        Flag("--history-bytes", \.store.historyBytes),
+        Flag("--max-store-bytes", \.storeBytesMax),
+        Flag("--max-connections", \.connectionsMax),
+        Flag("--max-connection-memory", \.connectionBytesMax),
+        Flag("--tls-cert", \.security.clientTLS.certificate),
+        Flag("--tls-key", \.security.clientTLS.key),
+        Flag("--tls-client-ca", \.security.clientTLS.authority),
+        Flag("--allow-plain-http", \.security.allowsPlainHTTP),
+        Flag("--tokens", \.security.tokensFile),
+        Flag("--open-metrics", \.security.areMetricsOpen),
+        Flag("--audit-log", \.security.auditFile),
+        Flag("--peer-tls-cert", \.security.peerTLS.certificate),
+        Flag("--peer-tls-key", \.security.peerTLS.key),
+        Flag("--peer-tls-ca", \.security.peerTLS.authority),
+        Flag("--peer-secret-file", \.security.peerSecretFile),
+        Flag("--peer-listen", \.security.peerListen),
+        Flag("--insecure-peers", \.security.allowsInsecurePeers),
+    ]
+
+    /// The flags with another value in `new`: those that a running node takes over, and those that need a
+    /// restart.
+    package func changes(to new: NodeConfiguration) -> (reloaded: [String], restart: [String]) {
+        let changed = Self.flags.filter { $0.differs(self, new) }
+        return (
+            changed.filter(\.isReloadable).map(\.name), changed.filter { !$0.isReloadable }.map(\.name)
+        )
+    }
+
+    /// Takes over the settings that a running node can change.
+    mutating func reload(from new: NodeConfiguration) {
+        for flag in Self.flags where flag.isReloadable { flag.copy(new, &self) }
+    }
+}

@@ -1,0 +1,85 @@
+// The flags for TLS, tokens and the proofs of peers, and the checks between them (Interface §9, §11).
+internal import RaftCore
+public import RastNetwork
+
+/// The files and switches that protect a node.
+public struct SecuritySettings: Equatable, Sendable {
+    /// The paths of PEM files.
+    public struct TLSFiles: Equatable, Sendable {
+        public var certificate: String?
+        public var key: String?
+        /// The CAs that sign the certificates of the other side.
+        public var authority: String?
+
+        public init(certificate: String? = nil, key: String? = nil, authority: String? = nil) {
+            self.certificate = certificate
+            self.key = key
+            self.authority = authority
+        }
+
+        var paths: [String] { [certificate, key, authority].compactMap { $0 } }
+    }
+
+    public var clientTLS = TLSFiles()
+    public var peerTLS = TLSFiles()
+    public var peerSecretFile: String?
+    public var tokensFile: String?
+    public var auditFile: String?
+    /// The only address at which peers are served; nil: they share the address of clients.
+    public var peerListen: HostPort?
+    /// Whether peers without a proof are accepted. The node still offers its own.
+    public var allowsInsecurePeers = false
+    /// Whether clients may use plain HTTP though the node has a certificate.
+    public var allowsPlainHTTP = false
+    public var areMetricsOpen = false
+
+    public init() {}
+
+    var acceptsTLS: Bool { clientTLS.certificate != nil || peerTLS.certificate != nil }
+    var requiresTLS: Bool { clientTLS.certificate != nil && !allowsPlainHTTP }
+    var authenticatesClients: Bool { tokensFile != nil || clientTLS.authority != nil }
+    var authenticatesPeers: Bool { peerSecretFile != nil || peerTLS.certificate != nil }
+
+    /// Whether requests are checked or recorded at all.
+    var isActive: Bool {
+        acceptsTLS || authenticatesClients || authenticatesPeers || auditFile != nil || peerListen != nil
+    }
+
+    /// Whether connections to a peer use TLS. Mutual TLS that is required applies to any URL.
+    func usesTLS(to peer: BaseURL) -> Bool {
+        peer.isSecure || peerTLS.certificate != nil && !allowsInsecurePeers
+    }
+
+    /// The URL with the scheme that clients of this node have to use.
+    func clientURL(from url: BaseURL) -> BaseURL {
+        acceptsTLS && !allowsPlainHTTP ? BaseURL(url.place, isSecure: requiresTLS) : url
+    }
+
+    /// - Throws: ``UsageError`` if a flag lacks another one.
+    func check() throws(UsageError) {
+        let needs: [(flag: String, value: String?, other: String, otherValue: String?)] = [
+            ("--tls-cert", clientTLS.certificate, "--tls-key", clientTLS.key),
+            ("--tls-key", clientTLS.key, "--tls-cert", clientTLS.certificate),
+            ("--tls-client-ca", clientTLS.authority, "--tls-cert", clientTLS.certificate),
+            ("--peer-tls-cert", peerTLS.certificate, "--peer-tls-key", peerTLS.key),
+            ("--peer-tls-key", peerTLS.key, "--peer-tls-cert", peerTLS.certificate),
+            ("--peer-tls-cert", peerTLS.certificate, "--peer-tls-ca", peerTLS.authority),
+            ("--peer-tls-ca", peerTLS.authority, "--peer-tls-cert", peerTLS.certificate ?? peerSecretFile),
+        ]
+        for need in needs {
+            guard let value = need.value, need.otherValue == nil else { continue }
+            throw UsageError("\(need.flag) \(value) needs \(need.other) too.")
+        }
+    }
+
+    /// - Throws: ``UsageError`` if the peer is on another machine, and nothing proves its identity.
+    func check(peer name: String, at url: BaseURL) throws(UsageError) {
+        if allowsInsecurePeers || authenticatesPeers || url.isLoopback { return }
+        throw UsageError(
+            """
+            \(name) at \(url) is on another machine, and its identity cannot be verified: anyone who reaches \
+            this node's port could join the cluster. Give --peer-tls-cert or --peer-secret-file, or \
+            --insecure-peers if the network is trusted.
+            """)
+    }
+}

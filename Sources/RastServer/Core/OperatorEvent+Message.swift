@@ -1,0 +1,188 @@
+internal import Logging
+// The replica's events as log messages for the operator: what has happened, and what to do.
+internal import RaftCore
+internal import RastReplica
+internal import RastWire
+
+extension OperatorEvent {
+    var level: Logger.Level {
+        switch self {
+        case .became, .joinedCluster, .recovered, .transferred, .snapshotTaken, .sendsSnapshot,
+            .receivesSnapshot,
+            .installedSnapshot, .membership, .stateRepaired, .clustersMatch:
+            .info
+        case .waitingFor, .members(.formatActive), .admits, .admitted, .rejoined, .majorityDiskFull(false),
+            .storeBelowLimit,
+            .lostData:
+            .notice
+        case .refusedPeer, .diskStalls, .members(.removed), .members(.expected), .divergedPeer,
+            .readmitsRolledBack,
+            .storeNearsLimit:
+            .warning
+        case .majorityDiskFull(true), .otherCluster, .conflictingClusters, .setsDataAside,
+            .corruptedEntry,
+            .invalidSnapshot, .storeFull, .divergedState,
+            .noStateMajority:
+            .error
+        }
+    }
+
+    /// `urls`: those of the nodes that this one waits for.
+    func message(urls: [String]) -> String {
+        switch self {
+        case .became(let role, let term, let leader):
+            switch leader {
+            case let leader? where role != .leader: "\(role) in term \(term) of leader \(leader)"
+            default: "\(role) in term \(term)"
+            }
+        case .waitingFor(let nodes):
+            """
+            the first start needs every named node once: waiting for node \
+            \(nodes.map(\.description).joined(separator: ", ")) at \(urls.joined(separator: ", "))
+            """
+        case .joinedCluster(let id): "member of cluster \(id)"
+        case .otherCluster, .conflictingClusters, .clustersMatch, .readmitsRolledBack, .setsDataAside:
+            mismatchMessage
+        case .lostData:
+            "this node is new or has lost its data: it copies everything from the leader"
+        case .diskStalls:
+            "the disk has completed nothing for two seconds: leadership is transferred if possible"
+        case .majorityDiskFull(let lack): Self.message(othersLackSpace: lack)
+        case .storeNearsLimit, .storeFull, .storeBelowLimit: storeMessage
+        case .transferred(true): "leadership is transferred"
+        case .transferred(false): "leadership could not be transferred"
+        case .recovered: "this node's log is healthy again"
+        case .refusedPeer(let node, let reason):
+            "a message \(node.map { "of node \($0) " } ?? "")was refused: \(reason)"
+        case .corruptedEntry(let index):
+            """
+            entry \(index) is corrupted on this node's disk, so this node leads no more. Restart it: the \
+            other nodes repair it
+            """
+        case .snapshotTaken(let id, let bytes): "snapshot at entry \(id): \(bytes) bytes"
+        case .sendsSnapshot(let id, let peer):
+            "node \(peer) needs entries that the log no longer has: it gets the snapshot at entry \(id)"
+        case .receivesSnapshot(let id, let node, let bytes):
+            "node \(node) sends the snapshot at entry \(id): \(bytes) bytes"
+        case .installedSnapshot(let id, let bytes):
+            "the snapshot at entry \(id), \(bytes) bytes, is this node's state from now on"
+        case .invalidSnapshot(let id):
+            "the snapshot at entry \(id) does not match its announcement: it is requested again"
+        case .admits(let node, isMember: false):
+            """
+            node \(node) is named by --peers and has no data: it becomes a learner, and a voter once it has \
+            caught up
+            """
+        case .admits(let node, isMember: true):
+            "node \(node) is new or has lost its data: it becomes a learner, and copies all data"
+        case .admitted:
+            "this node follows as a learner: it votes only once it has caught up and was promoted"
+        case .rejoined: "this node has all entries up to the one that readmitted it"
+        case .divergedState, .stateRepaired, .divergedPeer, .noStateMajority: stateMessage
+        case .members(let event): event.message
+        case .membership(let membership, let isCommitted): membership.message(isCommitted: isCommitted)
+        }
+    }
+}
+
+extension OperatorEvent {
+    private static func message(othersLackSpace lack: Bool) -> String {
+        lack
+            ? """
+            the disks of too many members are full, so no write could be committed: writes are refused with \
+            507, and reads go on. /status lists the members: free some space there, or enlarge their volumes
+            """ : "a majority has disk space again: writes are accepted"
+    }
+
+    /// The store's size in memory.
+    private var storeMessage: String {
+        switch self {
+        case .storeNearsLimit(let bytes, let bytesMax):
+            """
+            the store takes \(bytes) bytes of memory, \(bytes / max(1, bytesMax / 100)) % of the \(bytesMax) \
+            that it may take on this node (--max-store-bytes). Beyond 100 % a leader refuses writes that add \
+            to it, and a follower may run out of memory: delete keys, or give this node more memory
+            """
+        case .storeFull(let bytes, let bytesMax):
+            """
+            the store is full: it takes \(bytes) of the \(bytesMax) bytes of memory that it may. Writes that \
+            add to it are refused with 507; reads and deletes go on. Delete keys, or raise --max-store-bytes \
+            on nodes that have more memory
+            """
+        default: "the store has memory again: all writes are accepted"
+        }
+    }
+
+    /// Data that do not fit together: of another cluster, older ones, and those of a majority.
+    private var mismatchMessage: String {
+        switch self {
+        case .otherCluster(let node, let id):
+            """
+            node \(node) holds data of another cluster, \(id): correct --peers. If both are meant to be \
+            one cluster, first find out which has the right data: it may not be this node
+            """
+        case .conflictingClusters(let nodes):
+            """
+            node \(nodes.map(\.description).joined(separator: ", ")) and this one are named as peers, and \
+            hold data of different clusters: this node accepts no writes until that is corrected. Keep the \
+            data directory of the node whose data you want, empty those of the others, and start these again
+            """
+        case .clustersMatch: "all peers belong to this cluster, or are empty: writes are accepted again"
+        case .readmitsRolledBack(let node):
+            """
+            node \(node) started from an older state of its disk, and lacks what it had acknowledged: it \
+            becomes a learner, and a voter again once it has caught up. Was a copy or a snapshot of its \
+            volume restored?
+            """
+        case .setsDataAside(let leader, let commit):
+            """
+            leader \(leader) was elected without entries that are committed here, up to \(commit): a \
+            majority of the members has lost data. This node moves its own data aside and takes the leader's \
+            state. To get the lost entries back, read them there with `rast log`
+            """
+        default: ""
+        }
+    }
+
+    /// The comparison of the members' states.
+    private var stateMessage: String {
+        switch self {
+        case .divergedState(let index):
+            """
+            this node's state after entry \(index) is not what a majority of the members made of the same \
+            log: it neither leads nor serves until it has installed the snapshot of a member of that \
+            majority. Nothing has to be done, but check this machine's memory
+            """
+        case .divergedPeer(let node):
+            "node \(node) has found that its state is not the majority's: it gets this node's snapshot"
+        case .noStateMajority(let index):
+            """
+            no majority of the members has the same state after entry \(index): writes are refused, because \
+            no node knows which state is right. Take a backup of each node, compare them, and restore one
+            """
+        default: "this node's state is the majority's again"
+        }
+    }
+}
+
+extension MemberEvent {
+    fileprivate var message: String {
+        switch self {
+        case .formatActive(let format):
+            "format \(format) is active: versions of rast that do not read it refuse this data directory"
+        case .expected(let url):
+            "no node in --peers answers, but a cluster expects this node: restart it with --join \(url)"
+        case .removed: "this node was removed from the cluster: stop it, and delete its data directory"
+        }
+    }
+}
+
+extension Membership {
+    fileprivate func message(isCommitted: Bool) -> String {
+        func list(_ nodes: [NodeID]) -> String { nodes.map(\.description).joined(separator: ", ") }
+        var text = "members \(isCommitted ? "are" : "become"): voters \(list(voters))"
+        if !outgoing.isEmpty { text += ", together with the previous voters, \(list(outgoing))" }
+        if !learners.isEmpty { text += "; learners \(list(learners))" }
+        return text
+    }
+}

@@ -1,0 +1,152 @@
+internal import Logging
+internal import RaftCore
+// Refusals and failures as responses, and the count of all responses.
+internal import RastAPI
+internal import RastHTTP
+internal import RastNetwork
+internal import RastWire
+
+extension Frontend {
+    /// Answers that there is no result: where else to ask, or what is known of the outcome.
+    mutating func fail(_ slot: Int, _ failure: CoreFailure) {
+        if holds(slot, failure) { return }
+        guard let head = connections[slot].head, let request = connections[slot].request else { return }
+        let isUnreadable = connections[slot].remainder(head) == .unreadable
+        let mayRedirect = request.mayRedirect && connections[slot].origin == nil
+        continueBeforeRefusal(slot)
+        let answer = answer(slot, closing: isUnreadable)
+        let start = connections[slot].outbound.bytes.count
+        switch failure {
+        case .notLeader(let leader, let url?, _) where mayRedirect:
+            let bytes = connections[slot].inbound.bytes
+            answer.appendRedirect(
+                leader: leader.rawValue, url: Array(url.description.utf8).span, head: head,
+                in: bytes.span.extracting(connections[slot].inbound.unread),
+                to: &connections[slot].outbound.bytes)
+        case .notLeader(_, _, let noLeader), .noLeader(let noLeader):
+            answer.append(noLeader, to: &connections[slot].outbound.bytes)
+        case .timedOut(let outcome):
+            answer.appendTimeout(
+                request.action.isRead ? nil : outcome, to: &connections[slot].outbound.bytes)
+        case .storeFull(let bytes, let bytesMax):
+            answer.appendStoreFull(
+                bytes: UInt64(bytes), bytesMax: UInt64(bytesMax), to: &connections[slot].outbound.bytes)
+        case .refused(let refusal): answer.append(refusal, to: &connections[slot].outbound.bytes)
+        }
+        endProblem(slot, from: start, isUnreadable: isUnreadable)
+    }
+
+    /// Answers with a refusal. `closing`: nothing more can be read on the connection.
+    mutating func refuse(_ slot: Int, _ refusal: Refusal, closing: Bool = false) {
+        // A peer would take the refusal for the response to an earlier request, which may be applied.
+        guard connections[slot].peerRequests.isEmpty else {
+            count(slot, status: refusal.status)
+            return stopReading(slot)
+        }
+        var isUnreadable = true
+        if !closing, let head = connections[slot].head {
+            isUnreadable = connections[slot].remainder(head) == .unreadable
+        }
+        // A caller without access is not invited to send its body, unless it would hang otherwise.
+        if !refusal.deniesAccess
+            || connections[slot].field(named: "user-agent")?.starts(with: "Java".utf8) == true
+        {
+            continueBeforeRefusal(slot)
+        }
+        let answer = answer(slot, closing: isUnreadable)
+        let start = connections[slot].outbound.bytes.count
+        if refusal.code == .unauthorized {
+            let offersBasic = connections[slot].field(named: "x-requested-with") == nil
+            answer.appendUnauthorized(
+                refusal, offersBasic: offersBasic, to: &connections[slot].outbound.bytes)
+        } else {
+            answer.append(refusal, to: &connections[slot].outbound.bytes)
+        }
+        endProblem(slot, from: start, isUnreadable: isUnreadable)
+    }
+
+    /// Sends `100 Continue` before a refusal if the client waits for it.
+    ///
+    /// Without it, Java 17's HttpClient never returns. Other clients see the refusal at the same moment, and
+    /// stop sending. If a body is much larger than usual, the refusal comes without it, so that none is sent.
+    private mutating func continueBeforeRefusal(_ slot: Int) {
+        guard connections[slot].awaitsContinue else { return }
+        if case .length(let length) = connections[slot].current.parser.head.framing,
+            length > Self.continuedBytesMax
+        {
+            return
+        }
+        connections[slot].appendContinue()
+    }
+    private static let continuedBytesMax = 8 << 20
+
+    /// The response is written, perhaps before the request was complete.
+    private mutating func endProblem(_ slot: Int, from start: Int, isUnreadable: Bool) {
+        count(slot, from: start)
+        if isUnreadable { return stopReading(slot) }
+        flushLater(slot)
+        guard let head = connections[slot].head,
+            case .missing(let bytes) = connections[slot].remainder(head)
+        else {
+            finishRequest(slot)
+            return
+        }
+        finishRequest(slot)
+        connections[slot].state = .discarding(bytes: bytes)
+        setDeadline(slot, after: configuration.headTime)
+    }
+
+    /// Drops the request under way, and ends the connection after the responses that are written.
+    private mutating func stopReading(_ slot: Int) {
+        flushLater(slot)
+        endLong(slot)
+        connections[slot].current.clear()
+        connections[slot].inbound.discard(to: &pool)
+        updateMemory(slot)
+        connections[slot].closesWhenSent = true
+        connections[slot].state = .head
+    }
+
+    // Counting --------------------------------------------------------------------------------------------
+
+    /// Counts the response that begins at `start` of the output, and logs a slow request.
+    mutating func count(_ slot: Int, from start: Int) {
+        count(slot, status: connections[slot].status(at: start))
+    }
+
+    mutating func count(_ slot: Int, status: Int) {
+        guard connections[slot].origin == nil else { return }
+        // Without a head there is no request, and no time.
+        let hasHead = connections[slot].current.hasHead
+        let duration = hasHead ? now - connections[slot].current.startedAt : 0
+        let method = hasHead ? connections[slot].current.parser.head.method : .other
+        responses.counts.observe(route(slot), method, status: status, nanoseconds: duration)
+        if access.audit != nil { audit(slot, status: status) }
+        if duration >= configuration.slowRequest.nanoseconds { logSlow(slot, status, duration) }
+    }
+
+    func route(_ slot: Int) -> Route? {
+        if connections[slot].current.hasRequest { return connections[slot].current.request.route }
+        guard let head = connections[slot].head, head.form == .origin || head.form == .absolute else {
+            return nil
+        }
+        let bytes = connections[slot].inbound.bytes
+        return Route.find(bytes.span.extracting(connections[slot].inbound.unread).extracting(head.path))
+    }
+
+    private func logSlow(_ slot: Int, _ status: Int, _ duration: UInt64) {
+        guard let head = connections[slot].head else { return }
+        let line = connections[slot].slice(head.methodName.lowerBound..<head.target.upperBound)
+        let text = String(decoding: line.bytes[line.range].prefix(200), as: UTF8.self)
+        log.log(
+            .warning, "slow request: \(text) took \(duration / 1_000_000) ms and was answered with \(status)",
+            limitedAs: .slowRequests)
+    }
+}
+
+extension RequestAction {
+    /// Whether its outcome cannot be unknown.
+    fileprivate var isRead: Bool {
+        [.read, .list, .backup, .watch, .leases, .lease, .keepAlive].contains(self)
+    }
+}

@@ -1,0 +1,198 @@
+internal import Logging
+// The memory that all connections hold together, and which ones are closed when it is short (Interface §10).
+internal import RastAPI
+internal import RastHTTP
+internal import RastKeyValue
+internal import RastNetwork
+
+/// The memory that connections hold beyond small buffers.
+struct ConnectionMemory {
+    var bytesHeld = 0
+    /// Streams that wait for memory for their next chunk.
+    var starved: [SlotToken] = []
+    /// The part of ``bytesHeld`` that is taken by large events.
+    fileprivate var largeEventBytes = 0
+    /// When slow connections were last looked for.
+    fileprivate var checkedAt: UInt64 = 0
+
+    /// Smaller buffers and responses are always granted.
+    fileprivate static let smallBytesMax = BufferPool.bufferBytes
+    /// Connections without progress for this time are closed when others need their memory.
+    fileprivate static let slowNanoseconds: UInt64 = 2_000_000_000
+    /// Watchers are closed before others, and after this time: they can continue at their cursor.
+    fileprivate static let slowWatcherNanoseconds: UInt64 = 100_000_000
+    fileprivate static let checkInterval: UInt64 = 10_000_000
+
+    /// When the next iteration is due though nothing happens: by then, other watchers may count as slow.
+    func wakeAt(_ now: UInt64) -> UInt64 { starved.isEmpty ? .max : now + Self.slowWatcherNanoseconds }
+}
+
+extension Frontend {
+    /// The memory beyond the limit that only peers and probes may hold.
+    private var reservedBytes: Int { max(64 << 20, 4 * limits.requests.peerBytesMax) }
+
+    /// Updates the sum after a connection has come to hold more or less.
+    mutating func updateMemory(_ slot: Int) {
+        let held = connections[slot].bytesHeld
+        memory.bytesHeld += held - connections[slot].load.bytesCounted
+        connections[slot].load.bytesCounted = held
+    }
+
+    /// Whether a connection may hold `count` further bytes. Slow connections are closed for it if need be.
+    mutating func hasMemory(for count: Int, _ slot: Int) -> Bool {
+        let limit = bytesMax(slot)
+        if memory.bytesHeld + count <= limit { return true }
+        releaseLargeEvents(isMemoryShort: true)
+        closeSlow(except: slot, downTo: limit - count)
+        return memory.bytesHeld + count <= limit
+    }
+
+    /// How large a response may become whose size is not known in advance.
+    mutating func responseBytesMax(_ slot: Int) -> Int {
+        // Has slow connections closed where memory is short.
+        _ = hasMemory(for: ListRequest.pageBytesMax, slot)
+        return max(bytesMax(slot) - memory.bytesHeld, ConnectionMemory.smallBytesMax)
+    }
+
+    /// Whether one more large value may be too much.
+    var isMemoryShort: Bool {
+        memory.bytesHeld + configuration.valueBytesMax > configuration.connectionBytesMax
+    }
+
+    private func bytesMax(_ slot: Int) -> Int {
+        let isReserved =
+            connections[slot].current.hasRequest
+            && connections[slot].current.request.action.isServedBeyondLimit
+        return configuration.connectionBytesMax + (isReserved ? reservedBytes : 0)
+    }
+
+    /// The response from `start` on belongs to a request that changed nothing. If it is large and there is no
+    /// memory for it, 429 takes its place.
+    mutating func limitMemory(_ slot: Int, from start: Int) {
+        let count = connections[slot].outbound.bytes.count - start
+        if count <= ConnectionMemory.smallBytesMax || hasMemory(for: count, slot) { return }
+        connections[slot].outbound.truncate(from: start)
+        answer(slot).append(Refusal.bodyMemoryFull, to: &connections[slot].outbound.bytes)
+    }
+
+    /// Sends a large response at once, so that only the part counts that the kernel does not take.
+    mutating func sendIfLarge(_ slot: Int) {
+        guard connections[slot].outbound.count > ConnectionMemory.smallBytesMax else { return }
+        // Any other result is handled when the iteration's flush tries again.
+        if connections[slot].origin == nil, connections[slot].flush() == .blocked { noteBlocked(slot) }
+        updateMemory(slot)
+    }
+
+    /// The kernel takes no more bytes for a connection.
+    mutating func noteBlocked(_ slot: Int) {
+        if connections[slot].load.blockedSince == nil {
+            connections[slot].load.blockedSince = now
+            connections[slot].load.progress.unsent = 0
+        }
+        let unsent = connections[slot].outbound.count
+        if unsent != connections[slot].load.progress.unsent {
+            connections[slot].load.progress = (now, unsent)
+        }
+        updateMemory(slot)
+    }
+
+    // Large events ----------------------------------------------------------------------------------------
+
+    /// Releases large events that nobody needs, and updates the sum.
+    mutating func releaseLargeEvents(isMemoryShort: Bool = false) {
+        if watches.large.isEmpty { return }
+        watches.large.releaseUnused(at: now, isMemoryShort: isMemoryShort)
+        updateLargeEventMemory()
+    }
+
+    mutating func updateLargeEventMemory() {
+        memory.bytesHeld += watches.large.bytes - memory.largeEventBytes
+        memory.largeEventBytes = watches.large.bytes
+    }
+
+    // Streams without memory ------------------------------------------------------------------------------
+
+    /// Whether there is memory for the next part of a stream. If not, the stream continues when there is.
+    mutating func hasStreamMemory(for count: Int, _ slot: Int) -> Bool {
+        // If the limit is very low, a large part waits until no other connection holds anything.
+        let count = min(count, configuration.connectionBytesMax)
+        if hasMemory(for: count, slot) { return true }
+        if connections[slot].load.bytesAwaited == nil { memory.starved.append(connections.token(at: slot)) }
+        connections[slot].load.bytesAwaited = count
+        return false
+    }
+
+    /// Continues streams for which there is memory now.
+    mutating func resumeStarved() {
+        memory.starved.removeAll { !connections.contains($0) }
+        guard let first = memory.starved.first else { return }
+        // Has slow connections closed for the one that has waited for the longest time.
+        _ = hasMemory(for: connections[Int(first.slot)].load.bytesAwaited ?? 0, Int(first.slot))
+        var free = configuration.connectionBytesMax - memory.bytesHeld
+        var waiting: [SlotToken] = []
+        for token in memory.starved where connections.contains(token) {
+            // A stream that needs more than there is waits on. It would keep the loop busy otherwise.
+            let slot = Int(token.slot)
+            let bytes = connections[slot].load.bytesAwaited ?? 0
+            if bytes > free {
+                waiting.append(token)
+            } else {
+                free -= bytes
+                connections[slot].load.bytesAwaited = nil
+                makeRunnable(slot)
+            }
+        }
+        memory.starved = waiting
+    }
+
+    // Slow connections ------------------------------------------------------------------------------------
+
+    /// Closes slow connections, the slowest first, until all together hold at most `bytesMax`.
+    private mutating func closeSlow(except one: Int?, downTo bytesMax: Int) {
+        if now < memory.checkedAt + ConnectionMemory.checkInterval { return }
+        memory.checkedAt = now
+        var slow: [(isWatcher: Bool, since: UInt64, token: SlotToken)] = []
+        for slot in 0..<connections.limit where connections.isTaken(slot) && slot != one {
+            let load = connections[slot].load
+            guard load.bytesCounted > 0 || !load.largeEvents.isEmpty, let since = slowSince(slot) else {
+                continue
+            }
+            let (token, lastProgress) = (connections.token(at: slot), load.progress.at)
+            if connections[slot].watcher?.form != nil,
+                lastProgress + ConnectionMemory.slowWatcherNanoseconds <= now
+            {
+                slow.append((true, lastProgress, token))
+            } else if since + ConnectionMemory.slowNanoseconds <= now {
+                slow.append((false, since, token))
+            }
+        }
+        slow.sort { $0.isWatcher == $1.isWatcher ? $0.since < $1.since : $0.isWatcher }
+        // A little more than needed, or the next request would look for slow connections again.
+        let goal = bytesMax - configuration.connectionBytesMax / 8
+        var count = 0
+        for (isWatcher, _, token) in slow where memory.bytesHeld > goal && connections.contains(token) {
+            let slot = Int(token.slot)
+            if isWatcher {
+                close(slot)
+                releaseLargeEvents(isMemoryShort: true)
+            } else if case .body = connections[slot].state {
+                refuse(slot, .bodyMemoryFull, closing: true)
+            } else {
+                close(slot)
+            }
+            count += 1
+        }
+        if count > 0 {
+            log.warning("closed \(count) slow connections, because others needed their memory")
+        }
+    }
+
+    /// Since when a connection has made no progress with the memory that it holds; nil: it makes progress.
+    private func slowSince(_ slot: Int) -> UInt64? {
+        if let since = connections[slot].load.blockedSince { return since }
+        if connections[slot].origin == nil, case .body = connections[slot].state {
+            return connections[slot].current.startedAt
+        }
+        return nil
+    }
+}

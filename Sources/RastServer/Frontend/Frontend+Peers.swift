@@ -1,0 +1,142 @@
+internal import RaftCore
+// Peers' requests on this node's listener, and clients' requests that members forward to the leader
+// (Interface §9).
+internal import RastAPI
+internal import RastHTTP
+internal import RastNetwork
+internal import RastTLS
+internal import RastWire
+
+extension Frontend {
+    // Requests of peers -----------------------------------------------------------------------------------
+
+    /// Hands a peer's request to the core. The connection continues once the core has taken it.
+    mutating func submit(_ call: PeerCall, _ body: ByteSlice, _ slot: Int) {
+        let token = connections.token(at: slot)
+        markAsPeer(slot)
+        let security = connections[slot].security
+        let certificate = security?.session == nil ? try? security?.peerCertificate?.get() : nil
+        let number = connections[slot].peerRequests.add()
+        connections[slot].state = .submitting
+        schedule.submitting.append(token)
+        requests.append(
+            CoreRequest(
+                ticket: token, deadline: Instant(nanoseconds: now),
+                operation: .peer(call, body: body, number: number, certificate)))
+    }
+
+    mutating func markAsPeer(_ slot: Int) {
+        if connections[slot].isPeer { return }
+        connections[slot].isPeer = true
+        schedule.newPeers.append(connections.token(at: slot))
+    }
+
+    /// Registers peers' connections with a second poller. Their events are found there when thousands of
+    /// clients are ready.
+    mutating func registerPeers(with urgent: borrowing Poller) {
+        if schedule.newPeers.isEmpty { return }
+        for token in schedule.newPeers where connections.contains(token) {
+            // Without it, the peer waits in line with the clients.
+            try? urgent.add(connections[Int(token.slot)].socket, as: token, for: .changes)
+        }
+        schedule.newPeers.removeAll()
+    }
+
+    /// Answers a peer's request with `200`.
+    mutating func respond(to request: PeerRequestID, _ body: [UInt8], contentType: StaticString) {
+        var response: [UInt8] = []
+        response.reserveCapacity(160 + body.count)
+        ResponseWriter(responses.commonFields, ResponseOptions()).appendPeerResponse(
+            body.span, contentType: contentType, to: &response)
+        complete(request, response)
+    }
+
+    mutating func refuse(_ request: PeerRequestID, _ refusal: Refusal) {
+        var response: [UInt8] = []
+        ResponseWriter(responses.commonFields, ResponseOptions()).append(refusal, to: &response)
+        complete(request, response)
+    }
+
+    private mutating func complete(_ request: PeerRequestID, _ response: consuming [UInt8]) {
+        guard connections.contains(request.connection) else { return }
+        let slot = Int(request.connection.slot)
+        let wasFull = connections[slot].peerRequests.isFull
+        guard connections[slot].answerPeerRequest(request.number, response) else { return }
+        flushLater(slot)
+        if connections[slot].peerRequests.isEmpty {
+            if connections[slot].closesAfterPeerRequests { connections[slot].closesWhenSent = true }
+            makeRunnable(slot)
+        } else if wasFull {
+            makeRunnable(slot)
+        }
+    }
+
+    // Requests that a peer has forwarded ------------------------------------------------------------------
+
+    /// Executes a client's request for the peer that has forwarded it: as a connection without a socket,
+    /// whose response is the response to the peer.
+    mutating func execute(_ request: ByteSlice, for origin: PeerRequestID) {
+        let bytes = Array(request.bytes[request.range])
+        let token = connections.insert(Connection(executing: bytes, for: origin))
+        forwardedCount += 1
+        let slot = Int(token.slot)
+        updateMemory(slot)
+        process(slot)
+        guard connections.contains(token), connections[slot].outbound.isEmpty,
+            !connections[slot].isWaiting
+        else { return }
+        close(slot)
+        refuse(
+            origin,
+            .badRequest("the forwarded request is not complete, or may not be forwarded"))
+    }
+
+    /// Sends the responses to forwarded requests to the peers that wait for them.
+    mutating func deliverForwardedResponses() {
+        if schedule.forwardedResponses.isEmpty { return }
+        for token in schedule.forwardedResponses where connections.contains(token) {
+            let slot = Int(token.slot)
+            guard let origin = connections[slot].origin else { continue }
+            let response = connections[slot].outbound.bytes
+            close(slot)
+            respond(to: origin, response, contentType: "application/http")
+        }
+        schedule.forwardedResponses.removeAll(keepingCapacity: true)
+    }
+
+    // Requests that this node has forwarded ---------------------------------------------------------------
+
+    /// Sends the leader's response to the client.
+    mutating func passOn(_ response: ByteSlice, _ slot: Int) {
+        if holds(slot, refusedBy: response) { return }
+        let start = connections[slot].outbound.bytes.count
+        let bytes = response.bytes
+        let status = answer(slot).append(
+            forwarded: bytes.span.extracting(response.range), to: &connections[slot].outbound.bytes)
+        if status == nil {
+            // The leader has executed the request, and what it says of that is not HTTP.
+            lostForwarded(slot, wasSent: true, nil)
+        } else {
+            endResponse(slot, from: start)
+            sendIfLarge(slot)
+        }
+    }
+
+    /// There is no response of the leader.
+    mutating func lostForwarded(_ slot: Int, wasSent: Bool, _ noLeader: NoLeader?) {
+        if connections[slot].current.request.action == .members {
+            // This node answers what it knows itself.
+            request(.members, for: slot)
+        } else if let noLeader, !wasSent {
+            // Nothing was applied: the request has not left this node, or the leader has refused it. A leader
+            // that has just failed is replaced within a moment.
+            let isChanging = NoLeader(
+                reason: .notLeading, reachable: noLeader.reachable, missing: noLeader.missing,
+                lastLeader: noLeader.lastLeader)
+            if noLeader.reason == .unreachable, holds(slot, .noLeader(isChanging)) { return }
+            respond(slot) { $0.append(noLeader, to: &$1) }
+        } else {
+            fail(slot, .timedOut(.unknown))
+        }
+    }
+}

@@ -1,0 +1,163 @@
+internal import Logging
+internal import RaftCore
+// Client connections: everything between their sockets and the core.
+internal import RastAPI
+internal import RastAccess
+internal import RastHTTP
+internal import RastKeyValue
+internal import RastNetwork
+
+/// Accepts connections, reads requests, and sends responses, lists and events.
+///
+/// It knows neither the replica nor the journal nor peers. It hands requests to the core as ``CoreRequest``s,
+/// and gets ``CoreReply``s. A connection's functions take its slot in ``connections``.
+struct Frontend: ~Copyable {
+    private(set) var configuration: NodeConfiguration
+    let log: Logger
+    var entrance: Entrance
+    var access: AccessControl
+    var connections = SlotMap<Connection>()
+    /// For the core, which empties it.
+    var requests: [CoreRequest] = []
+    /// As the core last published it.
+    var core = CoreState()
+    /// Nanoseconds of the monotonic clock at the beginning of the iteration.
+    var now: UInt64 = 0
+    /// No new request is taken, and each response closes its connection.
+    var isStopping = false
+    /// `/readyz` answers 503 already, and each response closes its connection, so that clients go elsewhere.
+    var isLeaving = false
+    var held = HeldRequests()
+    var schedule = Schedule()
+    var budget = TimeBudget()
+    var timers = Timers()
+    var pool = BufferPool()
+    var memory = ConnectionMemory()
+    var reserve = ReservedConnections()
+    /// Connections without a socket: requests that peers have forwarded.
+    var forwardedCount = 0
+    var streams: OpenStreams
+    var watches = Watches()
+    var responses: ResponseContext
+    private(set) var limits: FrontendLimits
+    /// For lines of lists and events.
+    var scratch: [UInt8] = []
+
+    init(
+        _ configuration: NodeConfiguration, _ entrance: consuming Entrance, _ compression: Compression,
+        _ security: NodeSecurity, _ log: Logger
+    ) {
+        self.configuration = configuration
+        self.log = log
+        self.entrance = entrance
+        access = AccessControl(configuration.security, security)
+        streams = OpenStreams(compression: compression)
+        responses = ResponseContext(node: configuration.node)
+        limits = FrontendLimits(configuration)
+    }
+
+    mutating func beginIteration(at now: UInt64, _ core: CoreState) {
+        self.now = now
+        self.core = core
+        budget = TimeBudget(from: now)
+        responses.updateDate(at: now)
+    }
+
+    /// Takes over the settings that can change while the node runs.
+    mutating func reload(from changed: NodeConfiguration) {
+        configuration.reload(from: changed)
+        limits = FrontendLimits(configuration)
+    }
+
+    /// From now on, each response closes its connection. Watches and long polls end.
+    mutating func stop() {
+        isStopping = true
+        endWatches(.refused(.shuttingDown))
+    }
+
+    /// Whether there is something to do though no event comes.
+    var hasWork: Bool { !requests.isEmpty || !schedule.isEmpty }
+
+    /// When the next iteration is due though nothing happens.
+    var wakeAt: UInt64 {
+        var moment = min(timers.next ?? .max, memory.wakeAt(now))
+        if !streams.throttle.paused.isEmpty { moment = min(moment, streams.throttle.resumesAt) }
+        if let next = watches.wakeAt { moment = min(moment, next) }
+        return moment
+    }
+
+    var isBusy: Bool {
+        !schedule.unflushed.isEmpty || !schedule.sending.isEmpty || streams.count > 0 || hasRequestsInFlight
+    }
+
+    /// Whether a client is still to get a response, or the rest of one.
+    var hasRequestsInFlight: Bool {
+        for slot in 0..<connections.limit where connections.isTaken(slot) && connections[slot].isInFlight {
+            return true
+        }
+        return false
+    }
+}
+
+/// The limits that requests are read with.
+struct FrontendLimits {
+    let messages = HeadLimits()
+    let forwardedMessages = HeadLimits(
+        fieldBytesMax: HeadLimits().fieldBytesMax + AccessToken.forwardedBytesMax)
+    let requests: RequestLimits
+    /// Of requests that peers have forwarded: the first node has checked their origin and host.
+    let forwardedRequests: RequestLimits
+
+    init(_ configuration: NodeConfiguration) {
+        var limits = RequestLimits(
+            valueBytesMax: configuration.valueBytesMax,
+            // On its way to a peer, a value or a transaction grows by a third at most.
+            peerBytesMax: (2 << 20) + 2 * max(configuration.valueBytesMax, Request.transactionBytesMax),
+            mayRedirect: configuration.mayRedirect)
+        forwardedRequests = limits
+        limits.originPolicy = configuration.acceptedPlaces
+        requests = limits
+    }
+}
+
+/// The part that all responses have in common, and the number of responses.
+struct ResponseContext {
+    /// The date and the node's id.
+    private(set) var commonFields: CommonFields
+    private var updatedAt: UInt64 = 0
+    var counts = RequestCounts()
+
+    init(node: NodeID) { commonFields = CommonFields(node: node.rawValue) }
+
+    mutating func updateDate(at now: UInt64) {
+        guard now >= updatedAt + 1_000_000_000 else { return }
+        updatedAt = now
+        commonFields.setTime(secondsSince1970: Int(wallClockSeconds()))
+    }
+}
+
+/// Responses that are sent in chunks.
+struct OpenStreams {
+    let compression: Compression
+    var count = 0
+    /// How many of them are backups.
+    var backups = 0
+    var throttle = ListThrottle()
+
+    /// Each backup holds a state of the store.
+    static let backupsMax = 4
+
+    init(compression: Compression) { self.compression = compression }
+}
+
+/// Connections beyond the limit: peers and probes are served though all other places are taken.
+struct ReservedConnections {
+    /// In the order in which they came. Some may be closed.
+    var tokens: [SlotToken] = []
+    /// When the log last had that there are no descriptors.
+    var shortageLoggedAt: UInt64 = 0
+
+    static let countMax = 64
+    /// How long one may be silent.
+    static let idleTime = Interval.milliseconds(1_000)
+}

@@ -1,0 +1,92 @@
+// Work of connections that waits for a later moment, and the time that an iteration has for it.
+internal import DequeModule
+internal import RastNetwork
+
+/// Connections with deferred work, by the moment at which it is continued.
+struct Schedule {
+    /// Their output is flushed at the end of the iteration.
+    var unflushed: [UInt32] = []
+    /// Their output is large, and is sent in parts: each iteration continues the oldest ones.
+    var sending: Deque<SlotToken> = []
+    /// They are continued in the next iteration, before new events.
+    var runnable: [SlotToken] = []
+    /// Large responses that an earlier iteration had no time for, oldest first.
+    var postponed: Deque<SlotToken> = []
+    /// Responses that another thread is still to write.
+    var long = LongResponses()
+    /// They got a response, and have a further request in their buffer. They are continued in the same
+    /// iteration, if the core is still to take requests in it.
+    var answered: [SlotToken] = []
+    /// Peers' connections whose requests the core is taking. They are continued as soon as it has them.
+    var submitting: [SlotToken] = []
+    /// Responses to requests that peers have forwarded. They are delivered at the end of the iteration.
+    var forwardedResponses: [SlotToken] = []
+
+    /// Peers' connections that are not registered with the urgent poller yet.
+    var newPeers: [SlotToken] = []
+    /// The most connections that an iteration continues, and the most whose time is over: as many as the
+    /// poller reports at once.
+    static let continuedMax = 512
+
+    /// The list that is being worked off, kept for its memory.
+    var running: [SlotToken] = []
+
+    var isEmpty: Bool {
+        unflushed.isEmpty && sending.isEmpty && runnable.isEmpty && postponed.isEmpty && submitting.isEmpty
+            && forwardedResponses.isEmpty && !long.isDue
+    }
+}
+
+/// How much time an iteration has for clients. Peers, probes and small requests get through while many
+/// clients request much.
+struct TimeBudget {
+    /// After this moment, no further large response is begun.
+    private var largeEnd: UInt64 = .max
+    /// After this moment, no further request is processed, except those of peers.
+    private var end: UInt64 = .max
+    private var isPastLargeEnd = false
+    private var hasMadeLarge = false
+    private var steps = 0
+    private(set) var isOver = false
+
+    private static let largeTime: UInt64 = 2_000_000
+    /// An iteration sends parts of large responses for so long.
+    static let sendingTime: UInt64 = 2_000_000
+    private static let time: UInt64 = 10_000_000
+    /// A request takes about three steps.
+    private static let stepsPerCheck = 8
+    /// A value of so many bytes makes a response large. Lists and metrics always do.
+    static let largeBytes = 64 << 10
+    /// Another thread copies larger values into their responses.
+    static let copiedBytesMax = 1 << 20
+    /// Another thread writes pages of so many entries.
+    static let largePageEntries = 2_000
+
+    init() {}
+
+    /// - Parameter start: the beginning of the iteration.
+    init(from start: UInt64) {
+        largeEnd = start + Self.largeTime
+        end = start + Self.time
+    }
+
+    /// Whether a further large response is left to a later iteration. Each iteration makes one at least.
+    var isSpent: Bool { hasMadeLarge && isPastLargeEnd }
+
+    mutating func noteLargeResponse() {
+        hasMadeLarge = true
+        checkClock()
+    }
+
+    /// Checks the clock after every few steps.
+    mutating func noteStep() {
+        steps += 1
+        if steps % Self.stepsPerCheck == 0 { checkClock() }
+    }
+
+    mutating func checkClock() {
+        let now = monotonicNanoseconds()
+        isPastLargeEnd = isPastLargeEnd || now >= largeEnd
+        isOver = isOver || now >= end
+    }
+}

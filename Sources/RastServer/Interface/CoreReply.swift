@@ -1,0 +1,117 @@
+internal import RaftCore
+// Replies of the core to a frontend's requests.
+internal import RastAPI
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastWire
+
+/// The reply to the ``CoreRequest`` with the same ticket.
+///
+/// Records and stores are shared with the core, not copied. A frontend releases a store before the next batch
+/// is applied wherever it can: while it holds one, writes copy the parts of the tree that they change.
+struct CoreReply: Sendable {
+    let ticket: SlotToken
+    let result: CoreResult
+}
+
+/// (The large and rare results are indirect, so that those of a PUT and a GET stay small.)
+enum CoreResult: Sendable {
+    /// A write was applied; `revision` is the store's after it.
+    case written(Reply, revision: Revision)
+    /// The value may be sent.
+    case accepted
+    /// The request was not executed, or its outcome is not known.
+    indirect case failed(CoreFailure)
+
+    /// A key's record, if it exists, at the store's revision. `staleness`: of a local read.
+    case record(Record?, revision: Revision, staleness: Staleness?)
+    case changed
+    /// The key has not changed after `since`; the store has reached `revision`.
+    case unchanged(since: Revision, revision: Revision, exists: Bool)
+    /// The history tells whether keys have changed after `since`.
+    case hasEvents(since: Revision)
+    /// The frozen state. `staleness`: of a local read.
+    indirect case store(Store, staleness: Staleness?)
+    indirect case backup(SnapshotMetadata, Store, staleness: Staleness?)
+    indirect case leases(Store, LeaseTimes)
+    case leaseNotFound(revision: Revision)
+
+    /// A watch begins after this event.
+    case watch(after: EventID, revision: Revision)
+    /// A watch begins with the keys of this state.
+    indirect case currentState(Store)
+    /// The watch cannot begin where it should: the history has only events after `oldest`.
+    case compacted(oldest: Revision, revision: Revision)
+    /// The client has received an event after the cluster's last revision, so it is of another cluster.
+    indirect case unknownEvent(EventID, oldest: Revision, revision: Revision)
+    indirect case events(FoundEvents)
+    /// The next events of a watcher are not in the history any more, which has only those after `oldest`.
+    case eventsGone(oldest: Revision)
+
+    indirect case status(Status)
+    indirect case readiness([RastAPI.Readiness.Check])
+    indirect case members([Status.Member])
+    indirect case memberChange(MemberChangeResponse)
+    indirect case metrics(RastAPI.Metrics)
+    case snapshotStored(index: UInt64, bytes: UInt64)
+
+    /// The leader's response to a forwarded request, as HTTP.
+    case leaderResponse(ByteSlice)
+    /// There is no response of the leader. `wasSent`: it may have received the request.
+    indirect case notForwarded(wasSent: Bool, NoLeader)
+
+    /// The response to a peer's request, the given one on its connection.
+    case peerResponse([UInt8], number: UInt8)
+    indirect case peerRefusal(Refusal, number: UInt8)
+    /// A peer has forwarded this request of its client, as HTTP: it is to be executed as one of this node's.
+    case forwardedRequest(ByteSlice, number: UInt8)
+}
+
+/// Why a request got no answer from the store.
+enum CoreFailure: Sendable {
+    /// Another node leads; nothing was applied. `url` is nil if it is not known. A client that may not be
+    /// redirected gets `noLeader`.
+    case notLeader(NodeID, url: BaseURL?, NoLeader)
+    /// Nothing was applied.
+    case noLeader(NoLeader)
+    case timedOut(WriteOutcome)
+    case storeFull(bytes: Int, bytesMax: Int)
+    case refused(Refusal)
+}
+
+/// The events that an ``EventScan`` has found.
+struct FoundEvents: Sendable {
+    struct Match: Sendable {
+        let event: Event
+        /// Whether it is the last of its revision that is watched.
+        let isLast: Bool
+
+        /// The position after this event.
+        var cursor: EventID { isLast ? .end(of: event.revision) : event.id }
+    }
+    var matches: [Match] = []
+    /// All up to here was found, or is of other keys.
+    var cursor: EventID
+    /// Whether the scan has come to its end.
+    var isComplete: Bool
+}
+
+/// The latest events, for all live watchers.
+struct EventBatch: Sendable {
+    /// In order.
+    var events: [Event] = []
+    /// The batch has all events up to here.
+    var through: EventID
+    /// Events before the batch are missing: the history does not have them any more.
+    var hasGap = false
+}
+
+/// How long leases live without a further keepalive, at one moment.
+struct LeaseTimes: @unchecked Sendable {
+    // The closure of `Replica.remainingTimes` captures values only.
+    private let remaining: (UInt64) -> Interval?
+
+    init(_ remaining: @escaping (UInt64) -> Interval?) { self.remaining = remaining }
+
+    func milliseconds(_ lease: UInt64) -> UInt64 { remaining(lease)?.milliseconds ?? 0 }
+}

@@ -1,0 +1,118 @@
+internal import RaftCore
+// Requests of a frontend to the core, one for each request of a client or a peer.
+internal import RastAPI
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastReplica
+internal import RastTLS
+internal import RastWire
+
+/// A request for the core. The reply has the same ticket (``CoreReply``).
+///
+/// Keys and values are references into the connection's buffer, so no byte is copied on the way. In return,
+/// a connection does not write to its buffer until the core has taken the batch.
+struct CoreRequest: Sendable {
+    /// The connection that waits for the reply.
+    let ticket: SlotToken
+    /// When the client's time is over.
+    let deadline: Instant
+    let operation: CoreOperation
+}
+
+enum CoreOperation: Sendable {
+    // Writes are answered by `.written`, or by `.failed`.
+    case put(PutOperation)
+    case delete(key: ByteSlice, Precondition, IdempotencyKey?)
+    indirect case deleteRange(KeyRange, IdempotencyKey?)
+    indirect case transact(Transaction, IdempotencyKey?)
+    indirect case grant(LeaseRequest, IdempotencyKey?)
+    /// `within`: the prefixes that all keys of the lease must have; nil for any keys.
+    indirect case revoke(lease: UInt64, within: [[UInt8]]?, IdempotencyKey?)
+    /// Whether a value of this size would be accepted now, so that its client may send it. Answered by
+    /// `.accepted`, or by `.failed`.
+    case offer(key: ByteSlice, valueBytes: Int)
+
+    case read(ReadQuery, ReadGuarantee)
+    /// Events that one watcher lacks; answered in the same exchange by `.events`, or by `.eventsGone`.
+    indirect case scan(EventScan)
+
+    case status, readiness, members, metrics
+    /// The node takes a snapshot; answered by `.snapshotStored`.
+    case takeSnapshot
+    /// Leadership goes to this member, or to any that has caught up; answered by `.members`.
+    case transferLeadership(to: NodeID?)
+    /// Answered by `.memberChange`.
+    indirect case changeMembers(MemberRequest, isForced: Bool)
+
+    /// A client's request that the leader is to execute, as HTTP; answered by `.leaderResponse`, or by
+    /// `.notForwarded`.
+    indirect case forward(request: [UInt8], to: NodeID, timeout: Interval)
+    /// The client of a forwarded request waits no more; answered by `.notForwarded`.
+    case cancelForwarding(to: NodeID)
+
+    /// A request of a peer, the given one on its connection; answered by `.peerResponse`, `.peerRefusal` or
+    /// `.forwardedRequest`, now or later. The certificate is given if it is the sender's only proof.
+    case peer(PeerCall, body: ByteSlice, number: UInt8, Certificate?)
+}
+
+/// A value to be stored under a key.
+struct PutOperation: Sendable {
+    let key: ByteSlice
+    let value: ByteSlice
+    /// Empty: `application/octet-stream`.
+    let contentType: ByteSlice
+    let precondition: Precondition
+    let lifetime: Lifetime
+    let idempotencyKey: IdempotencyKey?
+}
+
+/// The part of the state that a read needs.
+enum ReadQuery: Sendable {
+    /// The record of a key; answered by `.record`.
+    case record(key: ByteSlice)
+    /// Whether a key has changed after this revision, or after the current one; answered by `.changed` or
+    /// `.unchanged`.
+    case change(key: ByteSlice, after: Revision?)
+    /// Whether the history has all events after this revision, or after the current one; answered by
+    /// `.hasEvents` or `.changed`.
+    case events(after: Revision?)
+    /// Where a watch begins that knows all up to this event, or up to now; answered by `.watch` or
+    /// `.compacted`.
+    case watch(after: EventID?)
+    /// As `.watch`, for a client that has received this event; also answered by `.unknownEvent`.
+    case resumedWatch(after: EventID)
+    /// The state that a watch begins with; answered by `.currentState`.
+    case currentState
+    /// The whole store, for a page or a stream of lines; answered by `.store`.
+    case store
+    /// The store and its metadata; answered by `.backup`.
+    case backup
+    /// The store, and how long leases live, which only the leader knows; answered by `.leases`.
+    case leases
+    /// A lease is kept alive from the moment of its client's request; answered by `.leases` or
+    /// `.leaseNotFound`.
+    case keepAlive(lease: UInt64, since: Instant)
+}
+
+/// How current the state is that a read is answered from.
+enum ReadGuarantee: Sendable {
+    /// It has everything that was acknowledged before the request, and this revision at least (rule 15). With
+    /// `requestsReadIndex`, a follower gets a read index from the leader; otherwise it fails with the
+    /// leader's name.
+    case linearizable(atLeast: Revision, requestsReadIndex: Bool)
+    /// It is this node's own, from this revision on.
+    case local(atLeast: Revision)
+    /// It is this node's own if that is at most so old. Otherwise the leader is asked (rule 31).
+    case bounded(atLeast: Revision, age: Interval)
+    /// An earlier reply to the same request had the guarantee, and its response was postponed.
+    case confirmed(isLocal: Bool)
+}
+
+/// Which events a watcher that is behind the live ones needs next.
+struct EventScan: Sendable {
+    let keys: WatchedKeys
+    let after: EventID
+    let through: Revision
+    /// The scan ends once it has found so much, and has found one event at least.
+    let bytesMax: Int
+}

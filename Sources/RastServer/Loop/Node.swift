@@ -1,0 +1,181 @@
+internal import Logging
+// One node: the event loop with its frontend and its core.
+internal import RaftCore
+internal import RastKeyValue
+internal import RastNetwork
+
+/// The event loop of a node. It decides nothing: it passes events to their owners, and requests and replies
+/// between them.
+struct Node: ~Copyable {
+    let log: Logger
+    var configuration: NodeConfiguration
+    var frontend: Frontend
+    var core: Core
+    var poller: Poller
+    /// Peers' connections and the wake-up of finished writes, once more. They must not wait behind thousands
+    /// of ready clients.
+    var urgent: Poller
+    let wake: LoopWaker
+    let signals: SignalInbox
+    let reloader: ConfigurationReloader
+    var shutdown = Shutdown.none
+    /// When the node was last asked to stop, without repetitions.
+    var stopRequestedAt: UInt64?
+    /// Nanoseconds of the monotonic clock at the beginning of the iteration.
+    var now: UInt64
+    var meter = LoopMeter()
+    /// While there are no descriptors, the listener is not polled until this moment.
+    var listensAgainAt: UInt64?
+
+    /// Runs until the node is asked to end.
+    mutating func run() throws(SystemError) {
+        try frontend.entrance.register(with: poller)
+        try poller.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
+        try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
+        try poller.add(signals.descriptor, as: EventSource.signals.token, for: .reading)
+        core.start()
+        while !isOver { try iterate() }
+    }
+
+    private var isOver: Bool {
+        if case .over = shutdown { return true }
+        return core.end != .none
+    }
+
+    /// Waits for events, and handles all of them.
+    ///
+    /// The order makes the batches: every request that is ready reaches the core before it decides. So one
+    /// write to the disk and one append to each peer carry them all, and each client gets one `send`.
+    private mutating func iterate() throws(SystemError) {
+        let count = try poller.wait(until: nextIteration())
+        now = monotonicNanoseconds()
+        meter.begin(at: now)
+        if let changed = reloader.takeChanged() { reload(changed) }
+        core.beginIteration(at: now)
+        frontend.beginIteration(at: now, core.state)
+        if let changed = reloader.security.credentials.takeChanged() {
+            frontend.reload(changed)
+            core.peers.reload(changed)
+        }
+        frontend.reviewAccess()
+        if poller.isFull {
+            // The kernel reports ready descriptors in turn, and a heartbeat may be behind thousands of them.
+            for index in 0..<(try urgent.wait(until: 0)) { take(urgent[index]) }
+        }
+        frontend.continueDeferred()
+        for index in 0..<count { take(poller[index]) }
+        core.expirePeerTimers()
+        frontend.expireTimers()
+        meter.note(.events)
+        exchange()
+        core.finishIteration()
+        meter.note(.requests)
+        frontend.take(&core.replies, core.state)
+        frontend.continueHeld()
+        frontend.flush()
+        core.flushPeers()
+        meter.note(.responses)
+        serveWatchers()
+        registerConnections()
+        continueShutdown()
+        let applying = core.meters.applying
+        if let message = meter.end(with: .watchers, applying: applying, &core.meters.loops) {
+            log.log(.warning, message, limitedAs: .longIterations)
+        }
+    }
+
+    /// When the next iteration is due though no event comes.
+    private func nextIteration() -> UInt64 {
+        if core.hasWork || frontend.hasWork { return 0 }
+        let moment = min(core.wakeAt, frontend.wakeAt, frontend.held.wakeAt)
+        switch shutdown {
+        case .none: return moment
+        case .announced(let until, _): return min(moment, until)
+        case .draining, .closingJournal, .over: return min(moment, now + 5_000_000)
+        }
+    }
+
+    /// Takes over the settings that can change while the node runs.
+    private mutating func reload(_ changed: NodeConfiguration) {
+        configuration.reload(from: changed)
+        core.configuration.reload(from: changed)
+        frontend.reload(from: changed)
+    }
+
+    private mutating func take(_ readiness: RastNetwork.PollerEvent) {
+        let slot = readiness.token.slot
+        switch slot & EventSource.kindMask {
+        case EventSource.connectionBits: frontend.take(readiness)
+        case EventSource.linkBits: core.take(readiness, ofLink: Int(slot & ~EventSource.kindMask))
+        default:
+            if readiness.token == EventSource.listener.token {
+                if !frontend.acceptConnections(polledBy: poller) { pauseListening() }
+            } else if readiness.token == EventSource.wake.token {
+                wake.clear()
+                core.takeResults()
+                core.takeHandshakes()
+                frontend.takeChunks()
+            } else {
+                while let signal = signals.next() { take(signal: signal) }
+            }
+        }
+    }
+
+    /// Passes requests to the core and replies back, until no connection has a further request. Only local
+    /// reads and the like have their replies here: the others wait for the end of the iteration or longer.
+    private mutating func exchange() {
+        while !frontend.requests.isEmpty {
+            core.execute(&frontend.requests)
+            frontend.take(&core.replies, core.state)
+            frontend.continueAnswered()
+        }
+    }
+
+    /// Gives the live watchers the events of this iteration.
+    private mutating func serveWatchers() {
+        while let cursor = frontend.eventsWantedAfter() { frontend.take(core.events(after: cursor)) }
+        frontend.serveWatchers()
+    }
+
+    // Polling ---------------------------------------------------------------------------------------------
+
+    private mutating func registerConnections() {
+        frontend.registerPeers(with: urgent)
+        core.peers.registerConnections(with: poller, urgent: urgent)
+        guard let moment = listensAgainAt, now >= moment else { return }
+        do throws(SystemError) {
+            try frontend.entrance.register(with: poller)
+            listensAgainAt = nil
+        } catch {
+            listensAgainAt = now + 100_000_000
+            log.error("the listener cannot be watched: \(error)")
+        }
+    }
+
+    /// A client waits that can be neither accepted nor refused: the loop must not spin on it.
+    private mutating func pauseListening() {
+        do throws(SystemError) {
+            try poller.remove(frontend.entrance.listener.descriptor)
+            listensAgainAt = now + 100_000_000
+        } catch {
+            log.error("the listener cannot be paused: \(error)")
+        }
+    }
+}
+
+/// The source of an event: the upper bits of the token's slot name the table that has the lower ones.
+enum EventSource {
+    static let connectionBits: UInt32 = 0
+    static let linkBits: UInt32 = 1 << 28
+    private static let fixedBits: UInt32 = 2 << 28
+    static let kindMask: UInt32 = 15 << 28
+
+    case listener, wake, signals
+    var token: SlotToken {
+        switch self {
+        case .listener: SlotToken(slot: Self.fixedBits, generation: 1)
+        case .wake: SlotToken(slot: Self.fixedBits | 1, generation: 1)
+        case .signals: SlotToken(slot: Self.fixedBits | 2, generation: 1)
+        }
+    }
+}

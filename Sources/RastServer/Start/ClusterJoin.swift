@@ -1,0 +1,127 @@
+internal import Glibc
+internal import Logging
+// `--join`: a node without data asks a cluster for its id and the members, before it starts (rule 30).
+internal import RaftCore
+internal import RastHTTP
+internal import RastNetwork
+internal import RastWire
+
+/// The blocking requests of a node that joins.
+struct ClusterJoin {
+    let configuration: NodeConfiguration
+    let settings: JoinSettings
+    let credentials: CredentialWatcher
+    let log: Logger
+
+    private static let pauseMicroseconds: UInt32 = 250_000
+
+    /// Asks until the node is a member. Meanwhile, it answers probes.
+    ///
+    /// - Throws: ``StartFailure`` if the cluster refuses the node, and waiting would not change that.
+    func run(at entrance: borrowing Entrance) throws(StartFailure) -> (node: NodeID, members: ReportedMembers)
+    {
+        if let joined = try askAll() { return joined }
+        let responder: StartResponder
+        do throws(SystemError) {
+            responder = try StartResponder(
+                at: try entrance.duplicate(), node: 0, limits: FrontendLimits(configuration).requests, nil)
+        } catch {
+            throw StartFailure("\(error).")
+        }
+        defer { responder.end() }
+        while true {
+            usleep(Self.pauseMicroseconds)
+            if let joined = try askAll() { return joined }
+        }
+    }
+
+    private func askAll() throws(StartFailure) -> (node: NodeID, members: ReportedMembers)? {
+        // All nodes may share one list.
+        let others = settings.urls.filter { !$0.isSameAddress(as: configuration.peerURL) }
+        if others.isEmpty {
+            throw StartFailure("--join names only this node, which has no data: name another member.")
+        }
+        for var url in others {
+            do throws(HandshakeFailure) {
+                var response = try ask(url)
+                if case .redirected(let text) = response {
+                    url = try leader(at: text)
+                    response = try ask(url)
+                }
+                if case .joined(let node, let members) = response { return (node, members) }
+            } catch {
+                if error.isRejection {
+                    throw StartFailure("Cannot join the cluster at \(url): \(error.reason)")
+                }
+                log.warning("waiting to join the cluster at \(url): \(error.reason)")
+            }
+        }
+        return nil
+    }
+
+    private func leader(at text: String) throws(HandshakeFailure) -> BaseURL {
+        let url: BaseURL
+        do throws(UsageError) {
+            url = try BaseURL(text, for: "The leader's address")
+            try configuration.security.check(peer: "The leader", at: url)
+        } catch {
+            throw HandshakeFailure(reason: error.description, isRejection: true)
+        }
+        if url == configuration.peerURL {
+            throw HandshakeFailure(reason: "it has not elected a new leader yet")
+        }
+        return url
+    }
+
+    private func ask(_ url: BaseURL) throws(HandshakeFailure) -> JoinResponse {
+        let deadline =
+            monotonicNanoseconds() + max(3_000_000_000, 4 * configuration.electionTimeout.nanoseconds)
+        let connection = PeerHandshake(try connect(to: url, until: deadline), to: url, until: deadline)
+        try connection.run(configuration.security, credentials.current)
+        let urls = MemberURLs(
+            client: configuration.advertise.description, peer: configuration.peerURL.description)
+        let body = JoinRequest(
+            node: settings.hasID ? configuration.node : nil, urls: urls, isVoter: settings.isVoter
+        ).encoded
+        let (path, session) = (PeerRoute.join.path.description, connection.security.session)
+        var request = Array("POST \(path) HTTP/1.1\r\nHost: \(url.place)\r\n".utf8)
+        if let proof = session?.nextProof(.request(path: Array(path.utf8)), body: [body[...]]) {
+            request += Array("Rast-Proof: ".utf8) + proof + "\r\n".utf8
+        }
+        request += "Content-Type: application/json\r\nContent-Length: \(body.count)\r\n\r\n".utf8
+        let (head, bytes) = try connection.exchange(request + body)
+        let content = Array(bytes[head.count...])
+        if head.status == 404 {
+            throw HandshakeFailure(reason: "it runs an older version: upgrade all members")
+        }
+        guard head.status == 200 else {
+            throw HandshakeFailure(
+                reason: PeerHandshake.detail(content, status: head.status),
+                isRejection: [400, 403, 409].contains(head.status))
+        }
+        guard
+            session?.verify(.response(status: 200), head.fields, in: bytes.span, body: content[...]) ?? true,
+            let response = try? JoinResponse(content.span)
+        else { throw HandshakeFailure(reason: "its response is not valid") }
+        return response
+    }
+
+    private func connect(to url: BaseURL, until deadline: UInt64) throws(HandshakeFailure) -> Descriptor {
+        var reason = "the name \(url.place.host) is not known"
+        let addresses = url.place.literal.map { [$0] } ?? Resolver.lookUp(url.place)
+        // A name may stand for all members, and one of them may be down, or be this node.
+        for address in addresses.shuffled() {
+            do throws(SystemError) {
+                let socket = try Descriptor.dial(address, from: nil)
+                guard socket.waitUntilReady(toWrite: true, deadline: deadline) else {
+                    throw SystemError("connect", code: ETIMEDOUT)
+                }
+                if let failure = socket.connectFailure() { throw failure }
+                return socket
+            } catch {
+                reason = error.reason
+            }
+        }
+        throw HandshakeFailure(reason: reason)
+    }
+}

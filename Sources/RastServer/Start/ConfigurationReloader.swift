@@ -1,0 +1,74 @@
+// SIGHUP: the configuration is read again, and a running node takes over the settings that it can change.
+internal import Logging
+internal import RastNetwork
+internal import Synchronization
+
+/// Reads the flags, the environment and `--config FILE` again.
+public typealias ConfigurationSource = @Sendable () throws(UsageError) -> NodeConfiguration
+
+/// Reads the configuration on a thread of its own, because a file can block. It works during the start, too.
+final class ConfigurationReloader: Sendable {
+    let security: NodeSecurity
+    private let source: ConfigurationSource
+    private let writer: LogWriter
+    private let log: Logger
+    /// The configuration as it was last read.
+    private let current: Mutex<NodeConfiguration>
+    /// Whether the event loop has not taken it over yet.
+    private let hasChanged = Atomic(false)
+
+    init(
+        _ current: NodeConfiguration, _ source: @escaping ConfigurationSource, _ writer: LogWriter,
+        _ security: NodeSecurity, _ log: Logger
+    ) {
+        self.security = security
+        self.current = Mutex(current)
+        self.source = source
+        self.writer = writer
+        self.log = log
+    }
+
+    /// Called for each SIGHUP.
+    func reload() {
+        security.reload()
+        do throws(SystemError) {
+            try Thread(named: "reload") { [self] in readAgain() }.detach()
+        } catch {
+            log.error("SIGHUP: the configuration cannot be read again (\(error)): nothing is changed")
+        }
+    }
+
+    private func readAgain() {
+        do throws(UsageError) {
+            let new = try source()
+            let changes = current.withLock { current in
+                let changes = current.changes(to: new)
+                current.reload(from: new)
+                return changes
+            }
+            hasChanged.store(true, ordering: .releasing)
+            var text = "SIGHUP: the configuration was read again. "
+            text +=
+                changes.reloaded.isEmpty
+                ? "Nothing has changed that a running node can take over"
+                : "New values: \(changes.reloaded.joined(separator: ", "))"
+            if !changes.restart.isEmpty {
+                text += ". After a restart only: \(changes.restart.joined(separator: ", "))"
+            }
+            // The message appears if either level allows it.
+            writer.level = min(writer.level, new.process.logLevel)
+            log.notice("\(text)")
+            writer.level = new.process.logLevel
+        } catch {
+            log.error("SIGHUP: the configuration is not valid, so nothing is changed: \(error)")
+        }
+    }
+
+    /// The configuration with the new settings, once after each change.
+    func takeChanged() -> NodeConfiguration? {
+        guard hasChanged.load(ordering: .relaxed), hasChanged.exchange(false, ordering: .acquiring) else {
+            return nil
+        }
+        return current.withLock { $0 }
+    }
+}

@@ -1,0 +1,216 @@
+internal import Logging
+internal import RaftCore
+// From a configuration to a running node: directory, recovery, threads, listener, event loop.
+internal import RastAPI
+internal import RastHTTP
+internal import RastJournal
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastReplica
+internal import RastWire
+
+/// Runs a node until it is asked to end (SIGTERM, SIGINT). Blocks.
+///
+/// - Parameters:
+///   - configuration: the node's settings.
+///   - logFormat: the format of log lines.
+///   - source: reads the settings again after SIGHUP.
+/// - Throws: ``StartFailure`` if the node cannot start or continue, with what to do about it, and
+///   ``UsageError`` if a certificate or another file of the options cannot be used.
+public func serve(
+    _ configuration: NodeConfiguration, logFormat: LogFormat = .text,
+    reloadingFrom source: @escaping ConfigurationSource
+) throws {
+    ignoreBrokenPipes()
+    ignoreFileSizeSignal()
+    useSingleMallocArena()
+    do {
+        // Threads inherit blocked signals, so this comes before any thread is started.
+        let signals = try SignalInbox(withHangUp: true)
+        let writer = try LogWriter(form: logFormat, level: configuration.process.logLevel)
+        defer { writer.close() }
+        var log = Logger(label: "rast") { _ in LogBackend(writer) }
+        if configuration.join?.hasID != false { log[metadataKey: "node"] = "\(configuration.node)" }
+        let security = try NodeSecurity(configuration, log)
+        let reloader = ConfigurationReloader(configuration, source, writer, security, log)
+        let directory = try DataDirectory.open(configuration.data, logger: log)
+        defer { directory.leave() }
+        let startSignals = try StartSignals(signals, reloader) { [log] signal in
+            log.notice("asked to stop (signal \(signal)) during the start: nothing was changed")
+            directory.leave()
+            writer.close()
+        }
+        var node = try Node.start(configuration, in: directory, signals, reloader, log)
+        startSignals.end()
+        try node.run()
+        node.close()
+        security.audit?.close()
+        if node.core.end == .withoutData { try startWithoutData(directory, log, writer) }
+    } catch  where !(error is StartFailure || error is UsageError) {
+        throw StartFailure("Cannot go on: \(error).")
+    }
+}
+
+extension Node {
+    fileprivate static func start(
+        _ configuration: NodeConfiguration, in directory: DataDirectory, _ signals: consuming SignalInbox,
+        _ reloader: ConfigurationReloader, _ log: Logger
+    ) throws(StartFailure) -> Node {
+        let began = monotonicNanoseconds()
+        // The port is taken before the log is read, so that a second start of a node fails at once.
+        let listener = try listen(configuration)
+        var configuration = configuration
+        let reachable = configuration.listen.locallyReachable
+        if reachable.port == 0 && configuration.advertise.place == reachable {
+            configuration.advertise = BaseURL(
+                HostPort(host: reachable.host, port: listener.address.port),
+                isSecure: configuration.advertise.isSecure)
+        }
+        fitDescriptorLimit(&configuration, log)
+        configuration.fitMemory(
+            threads: threads + (configuration.security.isActive ? securityThreads : 0), log)
+        let entrance: Entrance
+        do throws(SystemError) {
+            entrance = try Entrance(listener, configuration, reloader.security.credentials, log)
+        } catch {
+            throw StartFailure("\(error).")
+        }
+        var log = log
+        if let join = configuration.join {
+            if let owner = try directory.owner() {
+                if !join.hasID { configuration.node = owner }
+            } else {
+                let joining = ClusterJoin(
+                    configuration: configuration, settings: join, credentials: reloader.security.credentials,
+                    log: log)
+                (configuration.node, configuration.joinedMembers) = try joining.run(at: entrance)
+            }
+            configuration.peers = [.init(id: configuration.node, url: configuration.peerURL)]
+            log[metadataKey: "node"] = "\(configuration.node)"
+        }
+        let recovered = try recover(configuration, in: directory, entrance, log)
+        directory.closeToOthers()
+        let milliseconds = (monotonicNanoseconds() - began) / 1_000_000
+        log.info(
+            """
+            recovered \(directory.path) in \(milliseconds) ms: log up to \(recovered.log.last), committed up \
+            to \(recovered.log.commit), \(recovered.replay.store.count) keys, \
+            boot \(recovered.log.incarnation)
+            """)
+        do throws(SystemError) {
+            return try Node(configuration, in: directory, recovered, entrance, signals, reloader, log)
+        } catch {
+            throw StartFailure("\(error).")
+        }
+    }
+
+    private init(
+        _ configuration: NodeConfiguration, in directory: DataDirectory, _ recovered: RecoveredNode,
+        _ entrance: consuming Entrance, _ signals: consuming SignalInbox, _ reloader: ConfigurationReloader,
+        _ log: Logger
+    ) throws(SystemError) {
+        let wake = try LoopWaker()
+        let poller = try Poller()
+        let urgent = try Poller()
+        let disk = DiskThread(wake: wake)
+        let compression = try Compression(throttledBy: disk, wake: wake)
+        let core = try Core(
+            configuration, in: directory, recovered, disk, reloader.security.credentials, wake, log)
+        log.notice(
+            "listening at \(entrance.listener.addresses.map(\.description).joined(separator: " and "))")
+        for error in entrance.listener.missing { log.info("this machine has no such address: \(error)") }
+        frontend = Frontend(configuration, entrance, compression, reloader.security, log)
+        self.core = core
+        self.poller = poller
+        self.urgent = urgent
+        self.configuration = configuration
+        self.log = log
+        self.wake = wake
+        self.signals = signals
+        self.reloader = reloader
+        now = monotonicNanoseconds()
+    }
+
+    /// Reads the data directory. Meanwhile, clients and the log are told about the progress.
+    private static func recover(
+        _ configuration: NodeConfiguration, in directory: DataDirectory, _ entrance: borrowing Entrance,
+        _ log: Logger
+    ) throws(StartFailure) -> RecoveredNode {
+        let progress = StartProgress(of: RecoveredNode.bytesToRead(in: directory))
+        let responder: StartResponder
+        do throws(SystemError) {
+            responder = try StartResponder(
+                at: try entrance.duplicate(), node: configuration.node.rawValue,
+                limits: FrontendLimits(configuration).requests, progress)
+        } catch {
+            throw StartFailure("\(error).")
+        }
+        defer { responder.end() }
+        var logAt = monotonicNanoseconds() + 2_000_000_000
+        return try RecoveredNode(
+            node: configuration.node, settings: journalSettings(configuration), in: directory,
+            isRepairable: configuration.peers.count > 1 || configuration.join != nil, log
+        ) { file, offset, count in
+            progress.advance(by: count)
+            let now = monotonicNanoseconds()
+            guard now >= logAt else { return }
+            logAt = now + 2_000_000_000
+            log.info("reading \(file), from byte \(offset): \(progress.percent) % of the data are read")
+        }
+    }
+
+    private static func journalSettings(_ configuration: NodeConfiguration) -> JournalSettings {
+        var settings = JournalSettings()
+        // Everything in segments is written in whole pages.
+        settings.segmentBytes = UInt64(configuration.segmentBytes - configuration.segmentBytes % pageBytes)
+        settings.firstSegmentBytes = min(settings.firstSegmentBytes, settings.segmentBytes)
+        return settings
+    }
+
+    /// The number of threads beside the loop's, at most.
+    private static let threads = 8
+    /// Further ones for handshakes, credentials and the audit log.
+    private static let securityThreads = 4
+
+    /// Raises the soft limit of descriptors, which is often far below the hard one. If that is too low, fewer
+    /// connections are served: it would be worse if a log file could not be opened.
+    private static func fitDescriptorLimit(_ configuration: inout NodeConfiguration, _ log: Logger) {
+        let others = ReservedConnections.countMax + 64
+        let handshakes = configuration.security.acceptsTLS ? configuration.handshakesMax : 0
+        let wanted = configuration.connectionsMax + handshakes + others
+        let limit = raiseOpenFilesLimit(to: wanted)
+        if limit >= wanted { return }
+        configuration.handshakesMax = min(handshakes, max(1, limit / 8))
+        if limit >= configuration.connectionsMax + configuration.handshakesMax + others { return }
+        configuration.connectionsMax = max(1, limit - others - configuration.handshakesMax)
+        log.warning(
+            """
+            only \(limit) files may be open here: \(configuration.connectionsMax) connections are served at \
+            a time; raise ulimit -n to \(wanted) for --max-connections
+            """)
+    }
+
+    private static func listen(_ configuration: NodeConfiguration) throws(StartFailure) -> Listener {
+        var places = [(flag: "--listen", place: configuration.listen)]
+        if let place = configuration.security.peerListen { places.append(("--peer-listen", place)) }
+        var addresses: [SocketAddress] = []
+        for (flag, place) in places {
+            let found = place.listenAddresses()
+            if found.isEmpty { throw StartFailure("\(flag) \(place): the name \(place.host) is not known.") }
+            addresses += found
+        }
+        let listener: Listener
+        do throws(SystemError) {
+            listener = try Listener.listening(at: addresses)
+        } catch {
+            guard error.isAddressInUse else { throw StartFailure("\(error).") }
+            let (flag, place) = places.first { error.call.hasSuffix(":\($0.place.port)") } ?? places[0]
+            throw StartFailure(
+                "Port \(place.port) is taken: another program listens at \(place). Give another \(flag).")
+        }
+        if Set(listener.addresses.map(\.port)).count < places.count, let error = listener.missing.last {
+            throw StartFailure("\(error).")
+        }
+        return listener
+    }
+}

@@ -1,0 +1,68 @@
+// Throttles long background work while the log is being written.
+internal import Glibc
+internal import RastJournal
+internal import RastNetwork
+
+/// Pauses between the steps of one long task while the log is being written.
+///
+/// Only the length of the log depends on a snapshot. Without pauses, the snapshots of three nodes on a
+/// machine with two cores halve the rate of writes. All times are nanoseconds.
+final class BackgroundThrottle {
+    private let log: DiskThread
+    /// The thread's processor time at the beginning of the step.
+    private var began: UInt64
+    private var batches: UInt64
+    /// How long all further pauses may take together.
+    private var left: UInt64
+
+    /// A pause takes so many times the processor time of the step before it: the task gets a quarter of a
+    /// core.
+    private static let pauseRatio: UInt64 = 3
+    /// Shorter steps are put together.
+    private static let stepTimeMin: UInt64 = 1_000_000
+    private static let pauseMax: UInt64 = 250_000_000
+
+    /// The task begins, on this thread.
+    ///
+    /// - Parameters:
+    ///   - log: the thread whose writes have priority.
+    ///   - pausesMax: how long all pauses may take together.
+    init(for log: DiskThread, pausesMax: UInt64 = .max) {
+        self.log = log
+        left = pausesMax
+        began = threadNanoseconds()
+        batches = log.batches
+    }
+
+    /// A step is done. Sleeps if the log was written meanwhile.
+    func pause() {
+        let taken = threadNanoseconds() - began
+        guard taken >= Self.stepTimeMin else { return }
+        let before = batches
+        batches = log.batches
+        if batches != before {
+            let time = min(Self.pauseRatio * taken, Self.pauseMax, left)
+            left -= time
+            // There is no event to wait for: the pause limits the task's rate.
+            if time > 0 { usleep(UInt32(time / 1_000)) }
+        }
+        began = threadNanoseconds()
+    }
+}
+
+/// A data directory that is read with pauses.
+struct ThrottledStorage<Source: Storage>: Storage {
+    let source: Source
+    let throttle: BackgroundThrottle
+
+    func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { try source.logFiles() }
+
+    func snapshotFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] {
+        try source.snapshotFiles()
+    }
+
+    func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? {
+        throttle.pause()
+        return try source.read(file, offset: offset, count: count)
+    }
+}

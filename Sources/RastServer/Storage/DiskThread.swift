@@ -1,0 +1,115 @@
+// The disk thread: carries out the journal's operations in order, and returns their outcomes in batches.
+internal import Glibc
+internal import RastJournal
+internal import RastNetwork
+internal import Synchronization
+
+/// The outcome of one operation.
+struct DiskOutcome: Sendable {
+    let id: UInt64
+    let failure: DiskFailure?
+    /// The duration of a synced write; 0 for other operations.
+    var syncNanoseconds: UInt64 = 0
+}
+
+/// Takes operations and returns outcomes, so that the event loop never waits for a disk.
+final class DiskThread: Sendable {
+    private let operations = Mailbox<DiskOperation>()
+    private let outcomes = Mailbox<DiskOutcome>()
+    private let wake: LoopWaker
+    private let synced = Atomic<UInt64>(0)
+    private let waitsForSpace = Atomic(false)
+    private let lastRefusal = Mutex<DiskFailure?>(nil)
+    private let isClosed = Atomic(false)
+
+    /// Whether an operation found no disk space. It is repeated until it succeeds.
+    var isWaitingForSpace: Bool { waitsForSpace.load(ordering: .relaxed) }
+    /// Why that operation failed; nil if none waits.
+    var refusal: DiskFailure? { lastRefusal.withLock { $0 } }
+
+    /// The number of synced writes so far.
+    var batches: UInt64 { synced.load(ordering: .relaxed) }
+
+    init(wake: LoopWaker) { self.wake = wake }
+
+    /// Starts the thread. It is the only one that writes the journal's files.
+    func start(on directory: DataDirectory) throws(SystemError) {
+        try Thread(named: "disk") { [self] in run(PosixDisk(directory)) }.detach()
+    }
+
+    /// Takes operations, and empties `batch`.
+    func carryOut(_ batch: inout [DiskOperation]) { operations.put(all: &batch) }
+
+    /// Swaps the outcomes since the last call with the empty `taken`.
+    func takeOutcomes(into taken: inout [DiskOutcome]) { outcomes.takeNow(into: &taken) }
+
+    /// Ends the thread once all operations are done, or have found no space.
+    func close() {
+        isClosed.store(true, ordering: .relaxed)
+        operations.close()
+    }
+
+    /// Carries out an operation, and repeats it while it finds no disk space.
+    ///
+    /// Repeating is safe, since no node relies on these bytes yet. The failed attempt may have left any of
+    /// them in the page cache, marked as clean, so another sync alone would prove nothing. But all of them
+    /// are written again before that sync, and everything else in these files was synced before (rule 10).
+    private func carryOut(_ action: DiskAction, _ disk: PosixDisk) throws(DiskFailure) {
+        while true {
+            do throws(DiskFailure) {
+                try disk.carryOut(action)
+                return wait(for: nil)
+            } catch {
+                guard error.reason == .full, !action.mayFail(by: error), !isClosed.load(ordering: .relaxed)
+                else { throw error }
+                wait(for: error)
+                disk.freeSpace(for: action)
+                // No event reports that space was freed.
+                usleep(Self.retryMicroseconds)
+            }
+        }
+    }
+    private static let retryMicroseconds: UInt32 = 100_000
+
+    private func wait(for refusal: DiskFailure?) {
+        guard isWaitingForSpace != (refusal != nil) else { return }
+        lastRefusal.withLock { $0 = refusal }
+        waitsForSpace.store(refusal != nil, ordering: .relaxed)
+        wake.notify()
+    }
+
+    private func run(_ disk: PosixDisk) {
+        var taken: [DiskOperation] = []
+        var ended: [DiskOutcome] = []
+        var firstFailure: DiskFailure?
+        while operations.take(into: &taken) {
+            for operation in taken {
+                var failure = firstFailure
+                let began = monotonicNanoseconds()
+                if failure == nil {
+                    do {
+                        try carryOut(operation.action, disk)
+                    } catch {
+                        failure = error
+                        if !operation.action.mayFail(by: error) { firstFailure = error }
+                    }
+                }
+                var outcome = DiskOutcome(id: operation.id, failure: failure)
+                if operation.isSyncedWrite {
+                    outcome.syncNanoseconds = monotonicNanoseconds() - began
+                    synced.add(1, ordering: .relaxed)
+                }
+                ended.append(outcome)
+            }
+            taken.removeAll(keepingCapacity: true)
+            outcomes.put(all: &ended)
+            wake.notify()
+        }
+    }
+}
+
+extension DiskOperation {
+    fileprivate var isSyncedWrite: Bool {
+        if case .write(_, _, _, isSynced: true) = action { true } else { false }
+    }
+}

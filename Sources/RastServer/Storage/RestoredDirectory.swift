@@ -1,0 +1,255 @@
+internal import Glibc
+// Creates a data directory from a backup, for the first node of a new cluster
+// (docs/internals/storage-format.md).
+public import RaftCore
+internal import RastJournal
+public import RastKeyValue
+internal import RastNetwork
+internal import RastSnapshot
+public import RastWire
+
+/// A directory for a restored node.
+///
+/// The snapshot is first written to the file `restoring`, which exists from the beginning. While it exists,
+/// no node starts here. The last step renames it to the snapshot's own name. So after an interrupted restore,
+/// a node refuses the directory, and the next restore begins again.
+public final class RestoredDirectory {
+    private let directory: DataDirectory
+    private let disk: PosixDisk
+    private var draft = Descriptor.none
+    private let hasCreatedFolder: Bool
+    /// The directory is free for a restore. Files that the restore creates in it may be removed again.
+    private var isClaimed = false
+    /// The node's files that this restore has created, or an interrupted one before it.
+    private var created: [File] = []
+    /// Whether the snapshot has its final name.
+    private var isNamed = false
+    private var isComplete = false
+
+    /// The entry that the snapshot ends with. It represents everything that the backup's cluster had applied.
+    private static let id = EntryID(term: Term(1), index: LogIndex(1))
+
+    /// Claims a directory that does not exist, is empty, or has an interrupted restore.
+    ///
+    /// - Throws: `StartFailure` if it has anything else. Nothing is changed then.
+    public convenience init(at path: String) throws(StartFailure) {
+        try self.init(at: path, DirectoryCalls())
+    }
+
+    /// `calls`: the system calls, some of which fail in tests.
+    package init(at path: String, _ calls: DirectoryCalls) throws(StartFailure) {
+        ignoreFileSizeSignal()
+        hasCreatedFolder = try Self.content(of: path, calls) == nil
+        directory = try DataDirectory.openToRestore(path, calls)
+        disk = PosixDisk(directory)
+        // Another process may have changed the directory before it was locked.
+        let content = try Self.content(of: path, calls)
+        // An interrupted restore stays as it is if this one may not write to it.
+        isClaimed = content != .interrupted
+        let raw = calls.open(
+            DataDirectory.restoringName, in: directory.root.raw, O_WRONLY | O_CREAT,
+            mode: directory.access.file)
+        if raw < 0 { throw DataDirectory.failure("write \(path)/\(DataDirectory.restoringName)", -raw) }
+        draft = Descriptor(owning: raw)
+        isClaimed = true
+        if content == .interrupted { created = Self.files }
+        do throws(DiskFailure) {
+            // This file must be durable before any other one could be taken for a node's.
+            try disk.carryOut(.syncFolder(.root))
+            removeCreated()
+            try check(ftruncate(draft.raw, 0), "empty")
+        } catch {
+            throw StartFailure("Cannot restore: \(error.message).")
+        }
+    }
+
+    /// Claims a locked directory, and removes these files of a node, of which the caller has a copy. The mark
+    /// stays after a failure, so that no node starts with an empty directory.
+    init(replacing files: [File], in directory: DataDirectory) throws(StartFailure) {
+        ignoreFileSizeSignal()
+        hasCreatedFolder = false
+        self.directory = directory
+        disk = PosixDisk(directory)
+        let name = DataDirectory.restoringName
+        let raw = directory.calls.open(
+            name, in: directory.root.raw, O_WRONLY | O_CREAT, mode: directory.access.file)
+        if raw < 0 { throw DataDirectory.failure("write \(directory.path)/\(name)", -raw) }
+        draft = Descriptor(owning: raw)
+        do throws(DiskFailure) {
+            try disk.carryOut(.syncFolder(.root))
+            for file in files { try disk.carryOut(.remove(file)) }
+            for folder in [Folder.log, .snapshot, .root] { try disk.carryOut(.syncFolder(folder)) }
+            try check(ftruncate(draft.raw, 0), "empty")
+        } catch {
+            throw StartFailure("Cannot recover: \(error.message).")
+        }
+    }
+
+    deinit { if isClaimed && !isComplete { abandon() } }
+
+    /// Writes all files of the node, the snapshot last.
+    ///
+    /// - Parameters:
+    ///   - store: the state of the backup.
+    ///   - cluster: the new cluster's id.
+    ///   - node: the node that the directory is for. It is the only voter at first.
+    ///   - revision: the new store's revision, at least the backup's.
+    ///   - onChunk: is called with the size of each written chunk.
+    /// - Throws: `StartFailure` if the disk fails or is full. The files are removed then.
+    public func write(
+        _ store: Store, cluster: ClusterID, node: NodeID, revision: Revision,
+        onChunk: (Int) -> Void
+    ) throws(StartFailure) {
+        do throws(DiskFailure) {
+            try writeSmallFiles(cluster: cluster, node: node)
+            let metadata = SnapshotMetadata(
+                cluster: cluster, last: Self.id,
+                configuration: .init(index: .zero, membership: Membership(voters: [node])))
+            var encoder = SnapshotEncoder(metadata, of: store.forNewCluster(at: revision))
+            while let chunk = encoder.next() {
+                try write(chunk)
+                onChunk(chunk.count)
+            }
+            try check(fdatasync(draft.raw), "sync")
+            try finish()
+        } catch {
+            throw StartFailure("Cannot restore: \(error.message).")
+        }
+        isComplete = true
+    }
+
+    // Steps -----------------------------------------------------------------------------------------------
+
+    /// Writes identity, vote and log as after a first start: without a vote in term 1, and with a log that
+    /// begins after the snapshot.
+    private func writeSmallFiles(cluster: ClusterID, node: NodeID) throws(DiskFailure) {
+        // Random, so that it differs from those of an earlier incarnation (rule 2).
+        let incarnation = Incarnation(.random(in: 1..<1 << 52))
+        var identity: [UInt8] = []
+        Identity(cluster: cluster, node: node).encode(into: &identity)
+        var vote: [UInt8] = []
+        for count: UInt64 in 1...2 {
+            VoteSlot(
+                count: count, term: Self.id.term, vote: nil, incarnation: incarnation, hasLostData: false
+            ).encode(
+                into: &vote)
+        }
+        var segment: [UInt8] = []
+        SegmentHead(
+            cluster: cluster, node: node, incarnation: incarnation, segment: 1, after: 0, durable: 0,
+            base: Self.id
+        ).encode(into: &segment)
+        for (file, bytes) in [(File.identity, identity), (.vote, vote), (.segment(1), segment)] {
+            // Never overwrite a node's file, even if the folder did not list it.
+            if try directory.openToRead(file, O_NONBLOCK) != nil {
+                throw directory.failure("make", file, EEXIST)
+            }
+            created.append(file)
+            try disk.carryOut(.write(file, offset: 0, [ByteSlice(bytes)], isSynced: true))
+        }
+        try disk.carryOut(.syncFolder(.log))
+        try disk.carryOut(.syncFolder(.root))
+    }
+
+    private func finish() throws(DiskFailure) {
+        let (folder, name) = File.snapshot(Self.id).location
+        let result = directory.calls.renameNew(
+            DataDirectory.restoringName, in: directory.root.raw, to: name, in: directory.raw(of: folder))
+        if result < 0 { throw directory.failure("make", .snapshot(Self.id), -result) }
+        isNamed = true
+        // The new name is synced first, so that the disk has one of both names at any moment.
+        try disk.carryOut(.syncFolder(folder))
+        try disk.carryOut(.syncFolder(.root))
+    }
+
+    private func write(_ bytes: [UInt8]) throws(DiskFailure) {
+        var done = 0
+        while done < bytes.count {
+            let count = bytes.withUnsafeBytes {
+                Glibc.write(draft.raw, $0.baseAddress.map { $0 + done }, $0.count - done)
+            }
+            if count < 0 && errno == EINTR { continue }
+            if count == 0 { errno = ENOSPC }
+            try check(count <= 0 ? -1 : 0, "write")
+            done += count
+        }
+    }
+
+    private func check(_ result: Int32, _ verb: String) throws(DiskFailure) {
+        if result != 0 {
+            throw DataDirectory.diskFailure("\(verb) \(directory.path)/\(DataDirectory.restoringName)", errno)
+        }
+    }
+
+    // Content of the directory ----------------------------------------------------------------------------
+
+    private enum DirectoryContent { case empty, interrupted }
+
+    /// The files of a restore, except the snapshot.
+    private static let files = [File.segment(1), .vote, .identity]
+
+    /// Nil: the directory does not exist.
+    private static func content(
+        of path: String, _ calls: DirectoryCalls
+    ) throws(StartFailure) -> DirectoryContent? {
+        guard let names = try names(in: path, calls) else { return nil }
+        let isInterrupted = names.contains(DataDirectory.restoringName)
+        var mayHold: Set = ["lock", "log", "snapshot", "lost+found"]
+        if isInterrupted { mayHold.formUnion([DataDirectory.restoringName, "rast.json", "vote"]) }
+        var others = names.filter { !mayHold.contains($0) }
+        for folder in ["log", "snapshot"] where names.contains(folder) {
+            guard let inside = try Self.names(in: "\(path)/\(folder)", calls) else {
+                throw DataDirectory.failure("open \(path)/\(folder)", ENOENT)
+            }
+            others += inside.filter { !isInterrupted || folder != "log" || $0 != "1.ndjson" }
+                .map { "\(folder)/\($0)" }
+        }
+        guard let first = others.min() else { return isInterrupted ? .interrupted : .empty }
+        throw StartFailure(
+            "\(path) is not empty (it holds \(first)): give a new directory with --data; nothing was changed."
+        )
+    }
+
+    private static func names(in path: String, _ calls: DirectoryCalls) throws(StartFailure) -> [String]? {
+        let raw = calls.open(path, O_RDONLY | O_DIRECTORY)
+        if raw == -ENOENT { return nil }
+        if raw < 0 { throw DataDirectory.failure("open \(path)", -raw) }
+        let folder = Descriptor(owning: raw)
+        do throws(SystemError) {
+            return try calls.names(in: folder.raw)
+        } catch {
+            throw DataDirectory.failure("list \(path)", error.code)
+        }
+    }
+
+    /// Removes the files of a restore, except `restoring`. Those that could not be removed stay in `created`.
+    private func removeCreated() {
+        created.removeAll { file in
+            do throws(DiskFailure) {
+                try disk.carryOut(.remove(file))
+                return true
+            } catch {
+                return error.reason == .absent
+            }
+        }
+        try? disk.carryOut(.syncFolder(.log))
+        try? disk.carryOut(.syncFolder(.root))
+    }
+
+    private func abandon() {
+        let (folder, name) = File.snapshot(Self.id).location
+        // The sync may have failed after the rename.
+        if isNamed,
+            renameat(directory.raw(of: folder), name, directory.root.raw, DataDirectory.restoringName) != 0
+        {
+            return
+        }
+        removeCreated()
+        // The mark keeps a node from starting with the rest.
+        guard created.isEmpty else { return }
+        unlinkat(directory.root.raw, DataDirectory.restoringName, 0)
+        for folder in ["log", "snapshot"] { unlinkat(directory.root.raw, folder, AT_REMOVEDIR) }
+        unlinkat(directory.root.raw, "lock", 0)
+        if hasCreatedFolder { rmdir(directory.path) }
+    }
+}

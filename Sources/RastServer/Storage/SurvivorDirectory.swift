@@ -1,0 +1,130 @@
+internal import Glibc
+// Turns the data directory of a surviving member into that of a new cluster (docs/operations/recovery.md).
+public import RaftCore
+internal import RastJournal
+public import RastKeyValue
+internal import RastNetwork
+internal import RastReplica
+public import RastWire
+
+/// The locked directory of a member whose majority is lost, and everything that it holds.
+///
+/// A recovery first gives all files a second name in `before-recovery-N`. Then it continues like a restore,
+/// whose mark keeps nodes from starting. After an interruption, the next recovery reads that copy.
+public final class SurvivorDirectory {
+    public let node: NodeID
+    public let cluster: ClusterID
+    /// The last members in the log.
+    public let members: Membership?
+    /// The state after the whole log. Entries after `commit` count, since a client may have been answered.
+    public let store: Store
+    public let last: EntryID
+    public let commit: LogIndex
+    /// Set if the log lacks entries that were durable.
+    public let corruption: Corruption?
+    /// The node was still copying the data from its leader.
+    public let wasCatchingUp: Bool
+
+    private let directory: DataDirectory
+    private let copyName: String
+    private let isInterrupted: Bool
+
+    private static let copyPrefix = "before-recovery-"
+
+    /// The path of the copy, which is a complete data directory.
+    public var copyPath: String { "\(directory.path)/\(copyName)" }
+
+    /// Locks and reads the directory. Changes no data.
+    public init(at path: String, calls: DirectoryCalls = DirectoryCalls()) throws(StartFailure) {
+        // Opening it for writing would create a directory at a mistyped path.
+        _ = try DataDirectory.openToRead(path)
+        directory = try DataDirectory.openToRestore(path, calls)
+        let names: [String]
+        do throws(DiskFailure) {
+            names = try directory.names(in: .root)
+        } catch {
+            throw StartFailure("Cannot recover: \(error.message).")
+        }
+        let newest = names.filter { $0.hasPrefix(Self.copyPrefix) }
+            .compactMap { UInt32($0.dropFirst(Self.copyPrefix.count)) }.max()
+        isInterrupted = names.contains(DataDirectory.restoringName)
+        if isInterrupted, newest == nil {
+            throw StartFailure("\(path) holds a restore that was interrupted: run `rast restore` again.")
+        }
+        copyName = Self.copyPrefix + "\(UInt64(newest ?? 0) + (isInterrupted ? 0 : 1))"
+        let source = isInterrupted ? try DataDirectory.openToRead("\(path)/\(copyName)") : directory
+        let empty = StartFailure("\(path) holds no entries: recover another node, or restore a backup.")
+        guard let owner = try source.owner() else { throw empty }
+        let found = try RecoveredNode(
+            node: owner, settings: JournalSettings(), in: source, isRepairable: false)
+        guard let cluster = found.log.cluster, found.log.last.index > .zero else { throw empty }
+        var replay = found.replay
+        for block in found.log.tail {
+            for start in block.starts {
+                guard let line = try? EntryLine.read(block.bytes.span, at: Int(start)) else {
+                    preconditionFailure("recovery has verified the entries")
+                }
+                replay.apply(block.bytes.span, line)
+            }
+        }
+        node = owner
+        self.cluster = cluster
+        members = (replay.configurations.last ?? found.snapshot?.configuration)?.membership
+        store = replay.store
+        last = found.log.last
+        commit = found.log.commit
+        corruption = found.log.corruption
+        wasCatchingUp = found.log.hasLostData
+    }
+
+    /// Keeps the copy, and replaces the data by a cluster of this node alone.
+    public func rewrite(as cluster: ClusterID, revision: Revision) throws(StartFailure) {
+        var files: [File] = []
+        do throws(DiskFailure) {
+            for folder in [Folder.root, .log, .snapshot] {
+                files += try directory.names(in: folder).compactMap { File($0, in: folder) }
+            }
+            if !isInterrupted { try copy(files) }
+        } catch {
+            throw StartFailure("Cannot keep a copy: \(error.message). Nothing was changed.")
+        }
+        do throws(StartFailure) {
+            let restored = try RestoredDirectory(replacing: files, in: directory)
+            try restored.write(store, cluster: cluster, node: node, revision: revision) { _ in }
+        } catch {
+            throw StartFailure("\(error) The data are safe in \(copyPath): run `rast recover` again.")
+        }
+    }
+
+    private func copy(_ files: [File]) throws(DiskFailure) {
+        let folders = [
+            (Folder.root, copyName), (.log, "\(copyName)/log"), (.snapshot, "\(copyName)/snapshot"),
+        ]
+        func check(_ result: Int32, _ name: String) throws(DiskFailure) {
+            if result < 0 { throw DataDirectory.diskFailure("write \(directory.path)/\(name)", -result) }
+        }
+        for (_, name) in folders { try check(directory.calls.makeFolder(name, in: directory.root.raw), name) }
+        for (folder, name) in folders {
+            let raw = directory.calls.open(name, in: directory.root.raw, O_RDONLY | O_DIRECTORY)
+            try check(raw, name)
+            let target = Descriptor(owning: raw)
+            for file in files where file.folder == folder {
+                try directory.link(file, to: file.location.name, in: target)
+            }
+            try check(
+                DataDirectory.syncNames(of: target.raw, copyPath, directory.calls, directory.warnings), name)
+        }
+        try PosixDisk(directory).carryOut(.syncFolder(.root))
+    }
+}
+
+extension DataDirectory {
+    /// The node whose data these are; nil if it has never belonged to a cluster.
+    func owner() throws(StartFailure) -> NodeID? {
+        do throws(RecoveryError) {
+            return try Journal.owner(of: self)
+        } catch {
+            throw StartFailure("\(path): \(error).")
+        }
+    }
+}

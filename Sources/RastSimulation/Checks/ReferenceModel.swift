@@ -1,0 +1,263 @@
+// The reference model: the store and events that follow from the committed log, to check nodes and clients.
+internal import RaftCore
+internal import RastKeyValue
+internal import RastWire
+
+/// The reference model: a store that applies the committed entries, and the changes of keys that follow from
+/// them.
+///
+/// Changes are found by comparing the store before and after each entry. The store's own event history is not
+/// used, because it is under test.
+struct ReferenceModel {
+    private struct LoggedCommand {
+        let term: UInt64
+        let bytes: [UInt8]
+    }
+    private struct KeyChange {
+        let key: [UInt8]
+        /// Nil if the key was deleted or expired.
+        let record: Record?
+    }
+    private struct EventPosition: Hashable {
+        let revision: Revision
+        let place: UInt32
+    }
+
+    /// By index: every command that any node ever had.
+    private var commands: [[LoggedCommand]] = []
+    private var applied = 0
+    /// The number of events that watchers have received.
+    private(set) var receivedEventCount = 0
+    private var store = Store()
+    /// By index, from 1: the reply to each entry's client, and the store's revision then.
+    private var replies: [(reply: Reply, revision: Revision)] = []
+    private var keysCount = 0
+    /// Keys with this prefix have a TTL, and are never deleted by clients.
+    static let ttlPrefix = Array("~passing/".utf8)
+    var leases = LeaseHistory()
+    /// The first contradiction within the committed log.
+    private(set) var problem: String?
+    /// The keys of the list workload, since each of these revisions.
+    private var listVersions: [(since: Revision, keys: [[UInt8]])] = [(.empty, [])]
+    /// By revision.
+    private var changes: [[KeyChange]] = [[], []]
+    /// By idempotency key: the cluster time at which its write took effect.
+    private var effectTimes: [ArraySlice<UInt8>: ClusterTime] = [:]
+    /// The key of each event id, as first received. Ids are the same on every node.
+    private var keysByPosition: [EventPosition: [UInt8]] = [:]
+
+    /// Records entries that a member gave to its journal.
+    mutating func note(_ bytes: Span<UInt8>, _ range: Range<Int>) {
+        var offset = range.lowerBound
+        while offset < range.upperBound, let entry = try? EntryLine.read(bytes, at: offset) {
+            let index = Int(entry.id.index.rawValue)
+            let term = entry.id.term.rawValue
+            while commands.count <= index { commands.append([]) }
+            if !commands[index].contains(where: { $0.term == term }) {
+                var command: [UInt8] = []
+                for at in entry.command { command.append(bytes[at]) }
+                commands[index].append(LoggedCommand(term: term, bytes: command))
+            }
+            offset = entry.line.upperBound
+        }
+    }
+
+    /// Applies all committed entries.
+    mutating func advance(through table: EntryTable) {
+        while applied < table.committed.count {
+            let index = applied + 1
+            let term = table.committed[applied].record.term
+            guard index < commands.count, let command = commands[index].first(where: { $0.term == term })
+            else { return }
+            apply(command.bytes, index)
+            applied = index
+        }
+    }
+
+    private mutating func apply(_ command: [UInt8], _ index: Int) {
+        let before = store
+        let reply = store.apply(command.span, index: UInt64(index))
+        replies.append((reply, store.revision))
+        leases.follow(reply, at: index, in: store)
+        guard store.revision > before.revision else { return }
+        checkIdempotency(command, index)
+        var found: [KeyChange] = []
+        var (count, created) = (0, 0)
+        let revision = store.revision
+        store.forEach(in: .all) { record in
+            count += 1
+            guard record.revision == revision else { return true }
+            found.append(KeyChange(key: record.key, record: record))
+            if record.createdRevision == revision { created += 1 }
+            return true
+        }
+        // If the number of keys has grown by exactly the created ones, none was deleted.
+        defer { keysCount = count }
+        if count != keysCount + created {
+            let after = store
+            before.forEach(in: .all) { record in
+                let isThere = record.withKey { after.record($0) } != nil
+                if !isThere {
+                    found.append(KeyChange(key: record.key, record: nil))
+                    checkExpiry(record, at: after.clusterTime)
+                }
+                return true
+            }
+        }
+        changes.append(found)
+        guard found.contains(where: { $0.key.starts(with: ListTraversal.prefix) }) else { return }
+        var keys: [[UInt8]] = []
+        store.forEach(in: KeyRange(prefix: ListTraversal.prefix)) { record in
+            keys.append(record.key)
+            return true
+        }
+        listVersions.append((revision, keys))
+    }
+
+    /// A write with an idempotency key must take effect only once while its reply is kept (HTTP API §6).
+    ///
+    /// The key is parsed here, and not by the store's reader.
+    private mutating func checkIdempotency(_ command: [UInt8], _ index: Int) {
+        let mark = Array(",\"once\":{\"key\":\"".utf8)
+        guard let comma = command.firstIndex(of: UInt8(ascii: ",")), command[comma...].starts(with: mark)
+        else { return }
+        let name = command[(comma + mark.count)...].prefix { $0 != UInt8(ascii: "\"") }
+        let now = store.clusterTime
+        if let first = effectTimes[name],
+            now.milliseconds - first.milliseconds < IdempotencyKey.storedMilliseconds
+        {
+            problem = "idempotency: entry \(index) applies a second time the write \(Self.text(Array(name)))"
+        }
+        effectTimes[name] = now
+    }
+
+    /// A key with a TTL must not expire early.
+    private mutating func checkExpiry(_ record: Record, at time: ClusterTime) {
+        guard record.key.starts(with: Self.ttlPrefix) else { return }
+        if let end = record.expiry.end, end <= time { return }
+        let end = record.expiry.end.map { "\($0)" } ?? "-"
+        problem = "time: a key that expires at \(end) was removed at \(time)"
+    }
+
+    /// The key's record at a revision, or `.some(nil)` if it did not exist. Nil if the revision does not
+    /// exist yet.
+    func record(of key: [UInt8], at revision: Revision) -> Record?? {
+        guard revision <= store.revision else { return nil }
+        for at in (0...Int(revision.rawValue)).reversed() {
+            if let change = changes[at].first(where: { $0.key == key }) { return .some(change.record) }
+        }
+        return .some(nil)
+    }
+
+    /// The reply to the entry at `index`; nil if it is not committed yet.
+    func reply(at index: LogIndex) -> (reply: Reply, revision: Revision)? {
+        let position = Int(index.rawValue) - 1
+        return replies.indices.contains(position) ? replies[position] : nil
+    }
+
+    /// The keys of the list workload at a revision; nil if it does not exist yet.
+    func listKeys(at revision: Revision) -> [[UInt8]]? {
+        revision > store.revision ? nil : listVersions.last { $0.since <= revision }?.keys
+    }
+
+    /// The revisions that changed only keys for which `isOne` is true.
+    func revisions(of isOne: ([UInt8]) -> Bool) -> Set<Int> {
+        Set(changes.indices.filter { !changes[$0].isEmpty && changes[$0].allSatisfy { isOne($0.key) } })
+    }
+
+    private func expected(_ watcher: SimulatedWatcher, at revision: Int) -> [KeyChange] {
+        changes[revision].filter { change in
+            switch watcher.keys {
+            case .key(let key): change.key == key
+            case .prefix(let prefix): change.key.starts(with: prefix)
+            case .range(let range): range.contains(change.key.span)
+            }
+        }
+    }
+
+    // Events -----------------------------------------------------------------------------------------------
+
+    /// Checks that a received event is the next one for the watcher, and that it describes the change
+    /// correctly.
+    mutating func take(
+        _ event: RastKeyValue.Event, isLast: Bool, by watcher: SimulatedWatcher
+    ) throws(Violation) {
+        let revision = Int(event.revision.rawValue)
+        let name = "watch: watcher \(watcher.index + 1) receives \(revision).\(event.place)"
+        guard event.id > watcher.id else { throw Violation("\(name) after \(Self.text(watcher.id))") }
+        guard revision < changes.count else { throw Violation("\(name), and this revision does not exist") }
+        if event.revision > watcher.id.revision { try pass(watcher, through: revision - 1) }
+        let wanted = expected(watcher, at: revision)
+        let key = event.record.key
+        guard let change = wanted.first(where: { $0.key == key }), !watcher.seen.contains(key) else {
+            throw Violation(
+                "\(name), a change of \(Self.text(key)) that did not happen, or that it has received before")
+        }
+        guard Self.isKind(event.kind, of: change), Self.isSame(event.record, change.record) else {
+            throw Violation("\(name), and \(Self.text(key)) was changed differently")
+        }
+        let position = EventPosition(revision: event.revision, place: event.place)
+        guard keysByPosition[position] == nil || keysByPosition[position] == key else {
+            throw Violation("\(name) as \(Self.text(key)), and another key had this id before")
+        }
+        keysByPosition[position] = key
+        receivedEventCount += 1
+        watcher.seen.append(key)
+        watcher.id = event.id
+        guard isLast == (watcher.seen.count == wanted.count) else {
+            throw Violation("\(name) as the last: \(isLast), with \(watcher.seen.count) of \(wanted.count)")
+        }
+        if isLast { finish(watcher, at: revision) }
+    }
+
+    /// Checks that the watcher has received all events up to a revision.
+    mutating func pass(_ watcher: SimulatedWatcher, through revision: Int) throws(Violation) {
+        if let lost = firstMissedRevision(watcher, through: revision) {
+            throw Violation("watch: watcher \(watcher.index + 1) did not receive revision \(lost)")
+        }
+        finish(watcher, at: revision)
+    }
+
+    private func finish(_ watcher: SimulatedWatcher, at revision: Int) {
+        watcher.id = max(watcher.id, .end(of: Revision(UInt64(revision))))
+        watcher.seen = []
+    }
+
+    /// Whether the watcher has not received all events yet.
+    func hasMissedEvents(_ watcher: SimulatedWatcher) -> Bool {
+        firstMissedRevision(watcher, through: changes.count - 1) != nil
+    }
+
+    private func firstMissedRevision(_ watcher: SimulatedWatcher, through revision: Int) -> Int? {
+        var next = Int(watcher.id.revision.rawValue)
+        if !watcher.id.isEnd, next <= revision, expected(watcher, at: next).count > watcher.seen.count {
+            return next
+        }
+        next += 1
+        while next <= revision {
+            guard next < changes.count else { return next }
+            if !expected(watcher, at: next).isEmpty { return next }
+            next += 1
+        }
+        return nil
+    }
+
+    /// Clients delete ordinary keys. Keys with a TTL expire. Keys with a lease are deleted or expire.
+    private static func isKind(_ kind: RastKeyValue.Event.Kind, of change: KeyChange) -> Bool {
+        if change.record != nil { return kind == .put }
+        if change.key.starts(with: ttlPrefix) { return kind == .expire }
+        return kind == .delete || kind == .expire && change.key.starts(with: Array("~lease/".utf8))
+    }
+
+    private static func isSame(_ received: Record, _ real: Record?) -> Bool {
+        guard let real else { return true }
+        return received.revision == real.revision && received.createdRevision == real.createdRevision
+            && received.version == real.version && received.value == real.value
+    }
+
+    private static func text(_ id: EventID) -> String {
+        id.isEnd ? "\(id.revision)" : "\(id.revision).\(id.place)"
+    }
+
+    private static func text(_ key: [UInt8]) -> String { String(decoding: key, as: UTF8.self) }
+}

@@ -1,0 +1,125 @@
+// The end of a run: after the last fault, all nodes must become healthy and equal within a time limit.
+internal import RaftCore
+internal import RastKeyValue
+internal import RastReplica
+
+extension SimulatedCluster {
+    /// Ends all faults: links and clocks are repaired, and paused processes continue.
+    func endFaults() {
+        hasFaults = false
+        recoveryStart = now
+        trace.begin(now)
+        trace.text("faults end")
+        trace.end()
+        profile.disable()
+        for at in cutLinks.indices { cutLinks[at] = false }
+        for node in nodes {
+            node.crashesInOperation = false
+            node.pausesInRound = false
+            node.diskStalledUntil = 0
+            node.setClock(rate: 1_000, at: now)
+            if node.isPaused { queue.add(.wake(node.index), at: after(Self.millisecond)) }
+        }
+    }
+
+    /// Ends the run once the cluster has recovered, and fails after the limit. As an operator would, restarts
+    /// a node whose disk has failed.
+    func checkEnd() throws(Violation) {
+        guard now >= nextEndCheck else { return }
+        nextEndCheck = after(50 * Self.millisecond)
+        for node in nodes where node.isUp && !node.isPaused {
+            if node.hasDiskFailed || node.process?.replica.raft.votingStatus == .retired {
+                crash(node, isPower: false)
+            }
+        }
+        if let problem = unmetCondition() {
+            guard now < max(recoveryStart + Self.recoveryMax, runEnd + Self.recoveryMax / 4) else {
+                throw Violation(
+                    "liveness: \((now - recoveryStart) / 1_000_000_000) s after the faults: \(problem)")
+            }
+            return
+        }
+        hasEnded = now >= runEnd
+    }
+
+    /// Nodes that must be healthy at the end.
+    private var expected: [SimulatedNode] {
+        nodes.filter { $0.health != .unusable }
+    }
+
+    /// The first unmet condition of a recovered cluster; nil if there is none.
+    private func unmetCondition() -> String? {
+        var applied: LogIndex?
+        var hash: UInt64?
+        var leaders = 0
+        for node in expected {
+            guard node.isUp, node.isStarted, !node.isPaused, let its = node.process?.replica.applied else {
+                return "node \(node.id) is not up"
+            }
+            guard node.health == .healthy || node.process?.replica.raft.votingStatus == .healthy else {
+                return "node \(node.id) is not healthy"
+            }
+            guard applied == nil || applied == its else {
+                return "node \(node.id) has applied \(its), another one \(applied ?? .zero)"
+            }
+            applied = its
+            guard node.process?.replica.stateIntegrity == .trusted else {
+                return "node \(node.id) has not confirmed its state"
+            }
+            guard hash == nil || hash == node.process?.replica.store.hash else {
+                return "node \(node.id) has another store"
+            }
+            hash = node.process?.replica.store.hash
+            if node.process?.leads == true { leaders += 1 }
+            guard node.process?.replica.view.leader != nil else {
+                return "node \(node.id) knows no leader"
+            }
+        }
+        guard leaders > 0 else { return "there is no leader" }
+        guard admin.committed?.membership.roster.format == .newest || expected.count < nodes.count else {
+            return "the newest format is not active"
+        }
+        guard now >= runEnd else { return nil }
+        for client in clients where client.call != nil || client.callsSinceFaults < 2 {
+            return "client \(client.index) has no response"
+        }
+        if let client = workloadClients.first(where: { isThere($0.ttlKey) }) {
+            return "the key with a TTL of workload client \(client.index) does not expire"
+        }
+        if let lease = leasesSeen.last(where: { isThere($0) }) { return "lease \(lease) does not expire" }
+        for watcher in watchers where model.hasMissedEvents(watcher) {
+            return "watcher \(watcher.index + 1) has not received all events"
+        }
+        guard let applied, Int(applied.rawValue) >= table.committed.count else {
+            return "committed entries are not applied"
+        }
+        return nil
+    }
+
+    private func isThere(_ key: [UInt8]) -> Bool {
+        expected.contains { $0.process?.replica.store.record(key.span) != nil }
+    }
+
+    private func isThere(_ lease: UInt64) -> Bool {
+        expected.contains { $0.process?.replica.store.lease(lease) != nil }
+    }
+
+    /// Checks all recorded calls: by their revisions, and for each key also without them.
+    func checkHistory() throws(Violation) {
+        if let leader = expected.first(where: { $0.process?.leads == true }) {
+            for key in Self.keys.indices { finalRead(leader, key: key) }
+        }
+        // Keys of workload clients begin with `~`. Their calls are not in the history.
+        let others = model.revisions(of: { $0.first == UInt8(ascii: "~") })
+        if let problem = RevisionChecker.problem(in: history, others: others) { throw Violation(problem) }
+        for key in Self.keys.indices {
+            let calls = history.calls.filter { $0.key == key }
+            switch LinearizabilityChecker.verdict(of: calls, stepsMax: 100_000) {
+            case .linearizable: break
+            case .undecided: undecided += 1
+            case .notLinearizable:
+                throw Violation("linearizability: the calls on k\(key) have no valid order")
+            }
+        }
+    }
+}

@@ -1,0 +1,49 @@
+// Checks of replies to writes: each must follow from the committed log at that moment.
+internal import RaftCore
+internal import RastKeyValue
+internal import RastReplica
+
+extension SimulatedCluster {
+    private func proposed(for ticket: Ticket) -> EntryID? {
+        if let workloadAttempt = WorkloadAttempt.number(ticket) {
+            return workloadAttempts[workloadAttempt].proposed
+        }
+        guard ticket.rawValue < UInt64(attempts.count) else { return nil }
+        return attempts[Int(ticket.rawValue)].proposed
+    }
+
+    /// The term of the entry that is committed at `index`, if any is.
+    private func committedTerm(at index: LogIndex) -> UInt64? {
+        guard index > .zero, Int(index.rawValue) <= table.committed.count else { return nil }
+        return table.committed[Int(index.rawValue) - 1].record.term
+    }
+
+    /// The reply must belong to the client's own entry, and must be the one that the log defines.
+    func checkReply(
+        _ reply: Reply, _ revision: Revision, to ticket: Ticket, by node: SimulatedNode
+    ) throws(Violation) {
+        guard let entry = proposed(for: ticket) else { return }
+        guard committedTerm(at: entry.index) == entry.term.rawValue else {
+            throw Violation(
+                "reply: node \(node.id) replies for \(entry), which is not committed"
+            )
+        }
+        model.advance(through: table)
+        guard let due = model.reply(at: entry.index) else { return }
+        guard due.reply == reply, due.revision == revision else {
+            throw Violation(
+                "reply: node \(node.id) replies for \(entry) with \(reply) at revision \(revision), "
+                    + "and the log defines \(due.reply) at \(due.revision)")
+        }
+    }
+
+    /// Rule 18: a node reports a write as not applied only once an entry of another term is committed at its
+    /// index.
+    func checkNotApplied(_ ticket: Ticket, by node: SimulatedNode) throws(Violation) {
+        guard let entry = proposed(for: ticket) else { return }
+        guard let term = committedTerm(at: entry.index), term != entry.term.rawValue else {
+            throw Violation(
+                "reply: node \(node.id) reports \(entry) as not applied, but it was applied or may still be")
+        }
+    }
+}

@@ -1,0 +1,144 @@
+// Checks of terms, votes, replication progress and cluster time (§5.1, §5.3; thesis §4.2.3).
+internal import RaftCore
+internal import RastJournal
+internal import RastKeyValue
+internal import RastReplica
+internal import RastWire
+
+extension SimulatedCluster {
+    /// A node never acknowledges an append of an older term, and does not support a candidate while it hears
+    /// a leader.
+    func check(_ message: Message, of node: SimulatedNode, answering row: PeerExchange) throws(Violation) {
+        switch message.body {
+        case .appended:
+            guard message.term <= row.term else {
+                throw Violation(
+                    "append: node \(node.id) in term \(message.term) accepts an append of term \(row.term)"
+                )
+            }
+        case .preVoted(granted: true):
+            // Only contact before the request counts. The leader's own answer does not either.
+            guard let process = node.process, let leader = process.replica.raft.leader, leader != node.id,
+                let arrived = row.arrived, let heard = process.replica.raft.lastLeaderContact, heard < arrived
+            else { return }
+            let silence = arrived - heard
+            guard silence >= process.replica.settings.electionTimeout else {
+                throw Violation(
+                    "stickiness: node \(node.id) heard its leader \(silence.milliseconds) ms ago, and "
+                        + "would vote for \(message.to)")
+            }
+        case .append, .full, .rejected, .heartbeat, .heard, .preVote, .preVoted, .vote, .voted, .timeoutNow,
+            .noted, .readIndex, .readIndexed, .chunk, .chunkReceived:
+            return
+        }
+    }
+
+    /// §5.1: a node that receives a newer term adopts it.
+    func checkHeard(_ message: Message, by node: SimulatedNode) throws(Violation) {
+        switch message.body {
+        case .appended, .full, .rejected, .heard, .voted, .readIndexed: break
+        case .append, .heartbeat, .preVote, .preVoted, .vote, .timeoutNow, .noted, .readIndex, .chunk,
+            .chunkReceived:
+            return
+        }
+        guard let process = node.process, process.replica.raft.term < message.term else { return }
+        let view = process.replica.view
+        guard view.isRunning, message.to == node.id, view.cluster == clusterID else { return }
+        throw Violation(
+            "term: node \(node.id) receives term \(message.term), and stays in \(view.term)")
+    }
+
+    /// §5.2: a leader has the votes of a majority.
+    func checkElection(of node: SimulatedNode, in term: Term) throws(Violation) {
+        let at = Int(term.rawValue)
+        func isFor(_ voter: NodeID) -> Bool {
+            let voter = nodes[Int(voter.rawValue) - 1]
+            return voter === node
+                || [voter.votes, voter.lostVotes].contains { at < $0.count && $0[at] == node.id }
+        }
+        guard node.process?.replica.raft.membership.isQuorum(where: isFor) ?? false else {
+            throw Violation("election: node \(node.id) leads term \(term) without the votes of a majority")
+        }
+    }
+
+    /// Rule 2: once a peer answers as a new incarnation, the leader counts only entries that the peer holds.
+    ///
+    /// Two kinds of late answers are ignored: to requests from before the leadership, and from a peer that
+    /// has adopted a newer term. Its entries may have been replaced.
+    func checkMatch(_ node: SimulatedNode, of peer: SimulatedNode, after message: Message) throws(Violation) {
+        switch message.body {
+        case .preVoted, .voted: return
+        case .appended, .full, .rejected, .heard, .noted, .readIndexed, .chunkReceived, .append, .heartbeat,
+            .preVote, .vote, .timeoutNow, .readIndex, .chunk:
+            break
+        }
+        guard peer.isStarted, peer.health != .lostData,
+            let its = peer.process?.replica.raft, message.incarnation == its.incarnation,
+            message.term == its.term,
+            let process = node.process, process.replica.raft.term == message.term
+        else { return }
+        for progress in process.replica.raft.leadership?.peers ?? [] where progress.id == peer.id {
+            let count = Int(progress.match.rawValue)
+            // A restored older disk is detected with the next heartbeat response.
+            guard count > 0, peer.forgottenIncarnation == nil || progress.incarnation == its.incarnation
+            else { return }
+            let written = peer.durable.written
+            guard count <= written.count, count <= node.log.count,
+                written[count - 1] == node.log[count - 1]
+            else {
+                throw Violation(
+                    "match: node \(node.id) counts \(progress.match) on node \(peer.id), whose "
+                        + "disk holds \(peer.durable)")
+            }
+        }
+    }
+
+    /// Entries that Consensus counts as durable are on the disk.
+    func checkDurable(_ node: SimulatedNode) throws(Violation) {
+        guard node.isStarted, let index = node.process?.replica.raft.durable, index > .zero else { return }
+        let count = Int(index.rawValue)
+        let written = node.durable.written
+        guard count <= written.count, count <= node.log.count,
+            written[count - 1] == node.log[count - 1]
+        else {
+            throw Violation(
+                "durable: node \(node.id) counts entry \(index) as durable, and its disk holds "
+                    + "\(node.durable)")
+        }
+    }
+
+    /// The commit index in a batch names an entry that the disk holds and that is committed: a start applies
+    /// it (rule 11).
+    func checkStated(_ commit: Int, by node: SimulatedNode) throws(Violation) {
+        guard commit > 0 else { return }
+        guard commit <= node.durable.log.count, commit <= table.committed.count,
+            table.committed[commit - 1].record == node.durable.log[commit - 1]
+        else {
+            throw Violation(
+                "stated commit: node \(node.id) writes that \(commit) is committed, and a start would not "
+                    + "find that entry: the disk holds \(node.durable)")
+        }
+    }
+
+    /// A leader's cluster time starts at that of the log, and advances no faster than its clock (rule 21). So
+    /// no key expires early.
+    func checkClusterTime(_ node: SimulatedNode) {
+        guard let process = node.process, process.leads,
+            process.replica.raft.log.term(at: process.replica.applied) == process.replica.raft.term
+        else {
+            node.timeWhileLeading = nil
+            return
+        }
+        let (time, clock) = (process.replica.clusterTime.milliseconds, process.replica.time)
+        guard let since = node.timeWhileLeading, since.term == process.replica.raft.term else {
+            node.timeWhileLeading = (process.replica.raft.term, time, clock)
+            return
+        }
+        guard time <= since.time + (clock - since.clock).nanoseconds / Self.millisecond + 1 else {
+            pendingViolation = Violation(
+                "time: node \(node.id) leads since cluster time \(since.time), and has advanced it to "
+                    + "\(time) in \(clock - since.clock)")
+            return
+        }
+    }
+}

@@ -1,0 +1,360 @@
+// Workload clients: their requests for leases, transactions, lists and local reads, and checks of the
+// replies.
+internal import RaftCore
+internal import RastKeyValue
+internal import RastReplica
+
+extension SimulatedCluster {
+    static let accountsCount = 4
+    static let accountKeys = (0..<accountsCount).map { Array("~bank/\($0)".utf8) }
+    private static let moneyAtFirst = 100
+
+    /// Sends the client's next request, or repeats the last one.
+    func workloadStep(_ client: WorkloadClient) {
+        guard client.workloadAttempt == nil, now < runEnd else { return }
+        if client.request == nil {
+            client.request = nextRequest(client)
+            client.requestNumber += 1
+            client.tries = 0
+            client.hasIdempotencyKey = client.random.happens(700_000)
+            client.revisionAtStart = highestReceived
+        }
+        run(client)
+    }
+
+    private func nextRequest(_ client: WorkloadClient) -> WorkloadRequest {
+        let draw = client.random.index(100)
+        switch client.workload {
+        case .leases: break
+        case .lists: return nextListRequest(client)
+        case .contestedLeases: return nextContestedRequest(client)
+        case .localReads:
+            if draw < 30 { return .putWithTTL(ttlMilliseconds: client.random.draw(1_000...3_000)) }
+            // Reads the node's current revision, or the highest one that any client has received.
+            return .localRead(
+                key: client.random.index(Self.keys.count), atLeast: draw < 60 ? highestReceived : .empty)
+        case .accounts:
+            guard client.accounts[0] != nil else { return .openAccounts }
+            if draw < 30 { return .readAccounts }
+            let from = client.random.index(Self.accountsCount)
+            let to = (from + 1 + client.random.index(Self.accountsCount - 1)) % Self.accountsCount
+            return .transfer(from: from, to: to, 1 + client.random.index(20))
+        }
+        guard client.lease != nil else { return .grant(ttlMilliseconds: client.random.draw(1_000...3_000)) }
+        if !client.holdsKey { return .putWithLease }
+        if draw < 80 { return .keepAlive }
+        if draw < 88 { return .revoke }
+        // The client abandons its lease, which must expire.
+        client.lease = nil
+        return .grant(ttlMilliseconds: client.random.draw(1_000...3_000))
+    }
+
+    private func run(_ client: WorkloadClient) {
+        client.tries += 1
+        if client.random.happens(100_000) { client.node = client.random.index(nodes.count) }
+        let number = workloadAttempts.count
+        workloadAttempts.append(WorkloadAttempt(client: client.index, node: client.node))
+        client.workloadAttempt = number
+        let patience = client.random.draw(800 * Self.millisecond...3_000 * Self.millisecond)
+        queue.add(.workloadResponse(number, .lost), at: after(patience))
+        guard !isClientMessageLost else { return }
+        queue.add(.workloadRequest(number), at: after(client.random.longTailed(profile.messageTime)))
+    }
+
+    /// The request reaches the node.
+    func arrive(workloadAttempt number: Int, _ event: SimulationEvent) throws(Violation) {
+        let node = nodes[workloadAttempts[number].node]
+        guard node.isUp else {
+            queue.add(.workloadResponse(number, .unreachable), at: after(profile.messageTime))
+            return
+        }
+        guard isAwake(node, generation: node.generation, else: event) else { return }
+        updateClock(of: node)
+        let client = workloadClients[workloadAttempts[number].client]
+        guard client.workloadAttempt == number, let request = client.request else { return }
+        workloadAttempts[number].arrival = node.clock(at: now)
+        let ticket = Ticket(WorkloadAttempt.ticketBase + UInt64(number))
+        let deadline = node.clock(at: now) + .milliseconds(node.random.draw(300...3_000))
+        let before = node.process?.replica.raft.log.lastIndex
+        submit(request, of: client, to: node, ticket, deadline)
+        if let last = node.process?.replica.raft.log.last, last.index != before {
+            workloadAttempts[number].proposed = EntryID(term: last.term, index: before?.next ?? last.index)
+        }
+        try endIterationSoon(node)
+    }
+
+    private func submit(
+        _ request: WorkloadRequest, of client: WorkloadClient, to node: SimulatedNode, _ ticket: Ticket,
+        _ deadline: Instant
+    ) {
+        guard let process = node.process else { return }
+        switch request {
+        case .grant(let id, let ttl):
+            process.replica.grant(
+                id, ttlMilliseconds: ttl, idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
+        case .putWithLease:
+            process.replica.put(
+                key: client.key.span, value: client.key.span, contentType: Span(), precondition: .none,
+                lifetime: .lease(client.lease ?? 1), idempotencyKey: client.idempotencyKey, for: ticket,
+                until: deadline
+            )
+        case .revoke:
+            // Every other client uses the command of format 2, with the prefix of all leased keys.
+            process.replica.revoke(
+                client.lease ?? 1, within: client.index % 2 == 1 ? [[UInt8(ascii: "~")]] : nil,
+                idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
+        case .keepAlive, .readAccounts: process.replica.read(for: ticket, until: deadline)
+        case .localRead(_, let revision):
+            process.replica.read(atLeast: revision, for: ticket, until: deadline)
+        case .putWithTTL(let ttl):
+            process.replica.put(
+                key: client.ttlKey.span, value: client.key.span, contentType: Span(), precondition: .none,
+                lifetime: .ttl(milliseconds: ttl), idempotencyKey: client.idempotencyKey, for: ticket,
+                until: deadline)
+        case .page:
+            process.replica.read(
+                for: ticket, until: deadline, onFollower: node.random.happens(500_000))
+        case .putListKey(let number):
+            process.replica.put(
+                key: ListTraversal.key(number).span, value: client.key.span, contentType: Span(),
+                precondition: .none, idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
+        case .deleteListRange(let tens):
+            process.replica.delete(
+                Self.range(ofTens: tens), idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
+        case .openAccounts:
+            let missing = Self.accountKeys.map { Comparison(key: $0, .exists(false)) }
+            let money = Self.accountKeys.map { put($0, Self.moneyAtFirst) }
+            process.replica.transact(
+                Transaction(
+                    comparisons: missing, then: money, otherwise: [.list(prefix: Self.bank, limit: 9)]),
+                idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
+        case .transfer(let from, let to, let money):
+            process.replica.transact(
+                transfer(from, to, money, client), idempotencyKey: client.idempotencyKey, for: ticket,
+                until: deadline)
+        }
+    }
+
+    private static let bank = Array("~bank/".utf8)
+
+    private func put(_ key: [UInt8], _ money: Int) -> Transaction.Step {
+        .put(key: key, value: Array("\(money)".utf8), contentType: [])
+    }
+
+    private func transfer(_ from: Int, _ to: Int, _ money: Int, _ client: WorkloadClient) -> Transaction {
+        let (giver, taker) = (client.accounts[from], client.accounts[to])
+        let asSeen = [(from, giver), (to, taker)].map { index, account in
+            Comparison(
+                key: Self.accountKeys[index],
+                .number(.revision, [.init(.eq, account?.revision.rawValue ?? 0)]))
+        }
+        let list = Transaction.Step.list(prefix: Self.bank, limit: 9)
+        var steps = [put(Self.accountKeys[from], (giver?.money ?? 0) - money)]
+        // Only some replies are large, because the store and its snapshots keep them.
+        if money < 8 { steps.append(list) }
+        steps.append(put(Self.accountKeys[to], (taker?.money ?? 0) + money))
+        steps.append(list)
+        return Transaction(comparisons: asSeen, then: steps, otherwise: [list])
+    }
+
+    /// The replica allows the read of a workload client.
+    func answer(workloadAttempt number: Int, _ node: SimulatedNode, _ ticket: Ticket) {
+        let client = workloadClients[workloadAttempts[number].client]
+        guard client.workloadAttempt == number, let request = client.request, let process = node.process
+        else { return }
+        if case .readAccounts = request {
+            send(.accounts(accounts(process.replica.store), process.replica.store.revision), to: number)
+            return
+        }
+        if case .localRead(let key, _) = request { return send(read(node, Self.keys[key]), to: number) }
+        if case .page = request {
+            send(.page(client.traversal?.answer(from: process.replica.store) ?? []), to: number)
+            return
+        }
+        let (lease, arrival) = (client.lease ?? 1, workloadAttempts[number].arrival)
+        switch process.replica.keepAlive(
+            lease, since: arrival, for: ticket, until: arrival + .milliseconds(3_000))
+        {
+        case .alive:
+            model.leases.note(
+                keepAliveOf: lease, since: arrival, applied: process.replica.applied,
+                in: process.replica.raft.term)
+            send(.keepAlive(true), to: number)
+        case .absent: send(.keepAlive(false), to: number)
+        case .held: return
+        case .failed(let failure): send(.failed(failure), to: number)
+        }
+    }
+
+    func send(_ response: SimulatedResponse, to workloadAttempt: Int) {
+        guard !isClientMessageLost else { return }
+        queue.add(
+            .workloadResponse(workloadAttempt, response), at: after(random.longTailed(profile.messageTime)))
+    }
+
+    private func accounts(_ store: Store) -> [Account?] {
+        Self.accountKeys.map { key in store.record(key.span).map(account) }
+    }
+
+    private func account(_ record: Record) -> Account {
+        let money = Int(String(decoding: record.value, as: UTF8.self))
+        return Account(money: money ?? -1_000_000, revision: record.revision)
+    }
+
+    // Responses --------------------------------------------------------------------------------------------
+
+    func respond(workloadAttempt number: Int, _ response: SimulatedResponse) throws(Violation) {
+        guard !workloadAttempts[number].isDone else { return }
+        workloadAttempts[number].isDone = true
+        let client = workloadClients[workloadAttempts[number].client]
+        guard client.workloadAttempt == number, let request = client.request else { return }
+        client.workloadAttempt = nil
+        switch response {
+        case .lost, .failed(.timedOut(.unknown)):
+            if client.hasIdempotencyKey {
+                retry(client, at: client.random.index(nodes.count))
+            } else {
+                abandon(client)
+            }
+        case .unreachable: retry(client, at: client.random.index(nodes.count))
+        case .failed(.notLeader(let leader)): retry(client, at: Int(leader.rawValue) - 1)
+        case .failed: retry(client, at: client.random.index(nodes.count))
+        case .replied(let reply, let revision): try complete(client, request, reply, revision)
+        case .accounts(let accounts, let revision):
+            try checkOrder(of: revision, seenBy: client, isChange: false)
+            try check(accounts, at: revision)
+            client.accounts = accounts
+            scheduleNextRequest(client)
+        case .page(let bytes):
+            try check(page: bytes, for: client)
+            scheduleNextRequest(client)
+        case .keepAlive(let isAlive):
+            if !isAlive { forgetLease(client) }
+            scheduleNextRequest(client)
+        case .read(let found, let revision):
+            try check(localRead: found, at: revision, request)
+            scheduleNextRequest(client)
+        }
+    }
+
+    /// Repeats the request with the same idempotency key, so it takes effect once.
+    private func retry(_ client: WorkloadClient, at node: Int) {
+        client.node = node
+        if client.tries > 30 {
+            scheduleNextRequest(client)
+        } else {
+            scheduleStep(client, after: client.random.draw(20...400))
+        }
+    }
+
+    /// The request may have taken effect, or may still do so. Forgets everything that it may have changed.
+    private func abandon(_ client: WorkloadClient) {
+        switch client.request {
+        case .revoke: forgetLease(client)
+        case .openAccounts, .transfer: client.accounts = Self.accountKeys.map { _ in nil }
+        default: break
+        }
+        scheduleNextRequest(client)
+    }
+
+    private func scheduleNextRequest(_ client: WorkloadClient) {
+        client.request = nil
+        let isContender = client.workload == .contestedLeases
+        scheduleStep(client, after: isContender ? timeToContest(client) : client.random.draw(100...1_000))
+    }
+
+    private func scheduleStep(_ client: WorkloadClient, after milliseconds: UInt64) {
+        queue.add(.workloadStep(client.index), at: self.after(milliseconds * Self.millisecond))
+    }
+
+    private func forgetLease(_ client: WorkloadClient) {
+        client.lease = nil
+        client.holdsKey = false
+    }
+
+    /// Takes the reply to a write. A replayed reply has the same meaning.
+    private func complete(
+        _ client: WorkloadClient, _ request: WorkloadRequest, _ reply: Reply, _ revision: Revision
+    ) throws(Violation) {
+        switch (request, reply) {
+        case (_, .replayed(let first, let then)):
+            counts.count(.writeReplayed)
+            try complete(client, request, first, then)
+            return
+        case (.grant(let id, let ttl), .granted(let lease, let its)):
+            // An id that the server chooses must be new.
+            guard its == ttl, id.map({ $0 == lease }) ?? !leasesSeen.contains(lease) else {
+                throw Violation("lease: \(lease) is granted twice, or with another TTL")
+            }
+            leasesSeen.append(lease)
+            client.lease = lease
+            client.holdsKey = false
+        case (.putWithLease, .written(_, let own, _, _)):
+            try checkOrder(of: own, seenBy: client, isChange: true)
+            client.holdsKey = true
+        case (.putListKey, .written(_, let own, _, _)), (.putWithTTL, .written(_, let own, _, _)):
+            try checkOrder(of: own, seenBy: client, isChange: true)
+        case (.deleteListRange(let tens), .deleted(let count, let own)):
+            try checkOrder(of: own, seenBy: client, isChange: count > 0)
+            try checkRangeDelete(count, tens: tens, at: own)
+        case (.grant(.some, _), .leaseExists): break
+        case (.putWithLease, .leaseNotFound), (.revoke, .leaseNotFound): forgetLease(client)
+        case (.revoke, .revoked(_, let deleted, let own)):
+            try checkOrder(of: own, seenBy: client, isChange: deleted > 0)
+            forgetLease(client)
+        case (.openAccounts, .transacted(let done)), (.transfer, .transacted(let done)):
+            try checkOrder(of: done.revision, seenBy: client, isChange: done.succeeded)
+            try complete(client, done)
+        default: throw Violation("workload: \(request) is answered with \(reply)")
+        }
+        scheduleNextRequest(client)
+    }
+
+    private func complete(_ client: WorkloadClient, _ done: TransactionReply) throws(Violation) {
+        var lists = 0
+        for result in done.results {
+            guard case .listed(let records, _) = result else { continue }
+            lists += 1
+            // The first list of a transfer runs between its two writes, so the sum is lower.
+            let isHalfway = done.succeeded && lists == 1 && done.results.count > 3
+            var accounts: [Account?] = Array(repeating: nil, count: Self.accountsCount)
+            for record in records {
+                if let index = Self.accountKeys.firstIndex(of: record.key) {
+                    accounts[index] = account(record)
+                }
+            }
+            if !isHalfway { try check(accounts, at: done.revision) }
+            client.accounts = accounts
+        }
+        if lists == 0 { client.accounts = Self.accountKeys.map { _ in nil } }
+        if lists == 0, done.succeeded {
+            client.accounts = Self.accountKeys.map { _ in
+                Account(money: Self.moneyAtFirst, revision: done.revision)
+            }
+        }
+    }
+
+    /// Transfers must not change the sum of all accounts.
+    private func check(_ accounts: [Account?], at revision: Revision) throws(Violation) {
+        let open = accounts.compactMap { $0 }
+        let sum = open.reduce(0) { $0 + $1.money }
+        guard open.isEmpty || open.count == accounts.count && sum == Self.moneyAtFirst * accounts.count else {
+            throw Violation("transaction: at revision \(revision) the accounts are \(accounts)")
+        }
+    }
+
+    /// Real-time order: a reply must not have a lower revision than a client had received when the request
+    /// began.
+    func checkOrder(of revision: Revision, seenBy client: WorkloadClient, isChange: Bool) throws(Violation) {
+        guard revision > client.revisionAtStart || revision == client.revisionAtStart && !isChange else {
+            throw Violation(
+                "linearizability: workload client \(client.index) is answered at revision \(revision), and "
+                    + "began when a client had already received \(client.revisionAtStart)")
+        }
+        trace.begin(now)
+        trace.text("workload client ", UInt64(client.index))
+        trace.text("  receives revision ", revision.rawValue)
+        trace.end()
+        highestReceived = max(highestReceived, revision)
+    }
+}

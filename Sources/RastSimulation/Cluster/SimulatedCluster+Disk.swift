@@ -1,0 +1,183 @@
+// The disk of each node: one operation at a time, each with a duration, and some with a failure.
+internal import RaftCore
+internal import RastJournal
+internal import RastReplica
+internal import RastWire
+
+extension SimulatedCluster {
+    /// Starts the next operation if the disk is idle.
+    func startDisk(_ node: SimulatedNode) {
+        guard !node.isDiskBusy, let operation = node.operations.first, node.isUp else { return }
+        node.isDiskBusy = true
+        var time = node.random.longTailed(profile.diskTime)
+        if case .rename = operation.action { time /= 4 }
+        if hasFaults, node.random.happens(profile.slowSync) {
+            counts.count(.syncSlow)
+            time = node.random.draw(20 * Self.millisecond...1_500 * Self.millisecond)
+        }
+        if node.diskStalledUntil > now { time += node.diskStalledUntil - now }
+        queue.add(.disk(node.index, generation: node.generation), at: after(time))
+        if node.crashesInOperation {
+            node.crashesInOperation = false
+            let isPower = node.random.happens(600_000) && plan.faults.contains(.powerLost)
+            queue.add(
+                .crash(node.index, generation: node.generation, isPower: isPower),
+                at: after(node.random.next(below: time + 1)))
+        }
+    }
+
+    func diskOperationEnded(
+        _ node: SimulatedNode, _ generation: Int, _ event: SimulationEvent
+    ) throws(Violation) {
+        guard isAwake(node, generation: generation, else: event), node.isDiskBusy else { return }
+        node.isDiskBusy = false
+        let operation = node.operations.removeFirst()
+        if !node.hasDiskFailed { try checkMark(before: operation.action, on: node) }
+        let failure = node.hasDiskFailed ? Self.failure(.failed) : drawFailure(node, operation)
+        if let failure {
+            fail(operation, by: failure, node)
+        } else {
+            perform(operation.action, node)
+            try recordDurable(operation.action, node)
+        }
+        trace.begin(now)
+        trace.node(node.index)
+        trace.text(failure == nil ? "did " : "failed to ")
+        trace.operation(operation.action)
+        trace.end()
+        updateClock(of: node)
+        var completions: [JournalCompletion] = []
+        node.process?.journal.completed(
+            operation.id, failure: failure, into: &completions, operations: &node.operations)
+        for completion in completions { try take(completion, node) }
+        startDisk(node)
+        try endIterationSoon(node)
+    }
+
+    private static func failure(_ reason: DiskFailure.Reason) -> DiskFailure {
+        DiskFailure(reason: reason, message: "simulated: \(reason)")
+    }
+
+    private func drawFailure(_ node: SimulatedNode, _ operation: DiskOperation) -> DiskFailure? {
+        guard hasFaults else { return nil }
+        switch operation.action {
+        case .write(.incoming, _, _, _) where node.random.happens(profile.full / 8):
+            counts.count(.diskFull)
+            return Self.failure(.full)
+        case .write:
+            guard node.isStarted, node.random.happens(profile.failSync) else { return nil }
+            counts.count(.syncFailed)
+            return Self.failure(.failed)
+        case .prepare:
+            guard node.random.happens(profile.full) else { return nil }
+            counts.count(.diskFull)
+            return Self.failure(.full)
+        case .rename, .remove, .keep, .syncFolder: return nil
+        }
+    }
+
+    /// The effect of a failed operation: its bytes can be read, but never become durable.
+    private func fail(_ operation: DiskOperation, by failure: DiskFailure, _ node: SimulatedNode) {
+        switch operation.action {
+        case .write(let file, let offset, let slices, _) where operation.action.mayFail(by: failure):
+            // Part of the data was written.
+            let total = slices.reduce(0) { $0 + $1.count }
+            node.disk.write(file, at: Int(offset), slices, limit: node.random.index(total + 1))
+        case .write(let file, let offset, let slices, _):
+            guard !node.hasDiskFailed else { return }
+            node.hasDiskFailed = true
+            node.unconfirmed = node.durable
+            // The state that the next start finds if it reads these bytes.
+            _ = try? node.unconfirmed?.apply(operation.action)
+            if let id = node.unconfirmed?.snapshot { node.unconfirmed?.useSnapshot(id, table) }
+            node.disk.write(file, at: Int(offset), slices)
+            node.disk.failSync(file)
+        case .prepare, .rename, .remove, .keep, .syncFolder: return
+        }
+    }
+
+    /// Applies a complete operation to the disk.
+    func perform(_ action: DiskAction, _ node: SimulatedNode) {
+        switch action {
+        case .write(let file, let offset, let slices, let isSynced):
+            node.disk.write(file, at: Int(offset), slices)
+            if isSynced, bug != .skipSync { node.disk.sync(file) }
+        case .prepare(let file, let offset, let bytes):
+            if offset == 0 { node.disk.truncate(file, to: Int(bytes)) }
+            node.disk.writeZeros(file, at: Int(offset), count: Int(bytes))
+            node.disk.sync(file)
+        case .rename(let file, let other): _ = node.disk.rename(file, to: other)
+        case .remove(let file): node.disk.remove(file)
+        case .keep(let file): node.disk.keep(file)
+        case .syncFolder(let folder):
+            if bug != .skipFolderSync { node.disk.sync(folder) }
+        }
+    }
+
+    /// Derives the durable state from the bytes of the completed operation.
+    func recordDurable(_ action: DiskAction, _ node: SimulatedNode) throws(Violation) {
+        guard node.isStarted else { return }
+        switch action {
+        case .write(let file, _, _, true):
+            guard node.disk.isNameSynced(file) else { return }
+            let first = try node.durable.apply(action)
+            if let id = node.durable.snapshot { node.durable.useSnapshot(id, table) }
+            if node.health == .healthy { try checkStated(node.durable.statedCommit, by: node) }
+            guard let first else { return }
+            for index in first...max(first, node.durable.log.count) where index <= node.durable.log.count {
+                try table.becameDurable(node.durable.log[index - 1], at: index, on: node.index)
+            }
+        case .rename(_, let other): node.noteRenamed(to: other)
+        case .syncFolder(let folder): try recordDurableNames(in: folder, node)
+        case .write, .prepare, .remove, .keep: return
+        }
+    }
+
+    /// File names became durable: that of a snapshot, or of a log segment that begins after one.
+    private func recordDurableNames(in folder: Folder, _ node: SimulatedNode) throws(Violation) {
+        switch folder {
+        case .root: return
+        case .snapshot:
+            let named = node.renamedSnapshots
+            node.renamedSnapshots = []
+            for id in named {
+                node.durable.useSnapshot(id, table)
+                for index in 0..<Int(id.index.rawValue) {
+                    try table.becameDurable(node.durable.log[index], at: index + 1, on: node.index)
+                }
+            }
+        case .log:
+            guard let base = node.newSegmentBase else { return }
+            node.newSegmentBase = nil
+            node.durable.continueLog(after: base)
+        }
+    }
+
+    private func take(_ completion: JournalCompletion, _ node: SimulatedNode) throws(Violation) {
+        switch completion {
+        case .started:
+            try started(node)
+            node.process?.replica.started()
+        case .persisted(let write): node.process?.replica.persisted(write)
+        case .stored(let hardState):
+            if node.isRegainingVote, hardState.count >= node.regainedVoteCount {
+                // The disk now records that the node has its vote back.
+                node.isRegainingVote = false
+                if node.health == .lostData { node.health = .healthy }
+            }
+            node.process?.replica.stored(hardState)
+        case .storedIdentity: node.process?.replica.storedIdentity()
+        case .received(let next): node.process?.replica.received(upTo: next)
+        case .notReceived: node.process?.replica.notReceived()
+        case .compacted(let index): node.process?.replica.compacted(through: index)
+        case .storedCorruption, .notRemoved, .stopped: return
+        case .clearedCorruption:
+            try checkRepaired(node)
+            if node.health == .corrupted { node.health = .healthy }
+            node.process?.replica.clearedCorruption()
+        case .failed:
+            node.hasDiskFailed = true
+            node.process?.replica.diskFailed()
+        }
+    }
+}

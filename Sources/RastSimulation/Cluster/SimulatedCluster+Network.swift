@@ -1,0 +1,238 @@
+// The network between members: carries encoded messages, and loses, delays, duplicates or corrupts them.
+internal import RaftCore
+internal import RastReplica
+internal import RastWire
+
+/// A request that was sent, and the process that waits for its response.
+struct PeerExchange {
+    let from: Int
+    /// The sender's process. A later one must not receive the response.
+    let generation: Int
+    let to: Int
+    let channel: PeerChannel
+    let route: PeerRoute
+    /// The term in the request; zero if it has none.
+    let term: Term
+    let isCorrupted: Bool
+    /// When it arrived, by the receiver's clock.
+    var arrived: Instant?
+    var isAnswered = false
+}
+
+extension SimulatedCluster {
+    func isCut(_ from: Int, _ to: Int) -> Bool { cutLinks[from * nodes.count + to] }
+
+    func send(_ peerRequest: PeerRequest, from node: SimulatedNode) throws(Violation) {
+        var bytes = peerRequest.head
+        for slice in peerRequest.body { bytes += slice.bytes[slice.range] }
+        let to = Int(peerRequest.to.rawValue) - 1
+        trace.begin(now)
+        trace.ends(node.index, "send→", to)
+        var term = Term.zero
+        if !peerRequest.route.hasEnvelope {
+            if let hello = try? Hello(bytes.span) { try check(hello, leaving: node) }
+            trace.text(peerRequest.route.rawValue)
+        } else {
+            do throws(WireError) {
+                let (envelope, _) = try Envelope.request(peerRequest.route, bytes.span)
+                term = envelope.message.term
+                trace.message(envelope.message)
+                try checked(envelope.message, node)
+            } catch {
+                if let violation = pendingViolation { throw violation }
+                throw Violation("wire: node \(node.id) sends a message that cannot be decoded: \(error)")
+            }
+        }
+        if node.pausesInRound, peerRequest.route == .heartbeat {
+            queue.add(.pause(node.index), at: after(random.next(below: profile.messageTime)))
+        }
+        let copies = hasFaults && random.happens(profile.duplicate) ? 2 : 1
+        if copies == 2 { counts.count(.messageDuplicated) }
+        trace.end()
+        for _ in 0..<copies { launch(bytes, peerRequest, in: term, from: node, to: to) }
+    }
+
+    /// The decoder's closure can only throw `WireError`, so a violation is passed in `pendingViolation`.
+    private func checked(
+        _ message: Message, _ node: SimulatedNode, answering row: PeerExchange? = nil
+    ) throws(WireError) {
+        do throws(Violation) {
+            try check(message, leaving: node)
+            if let row { try check(message, of: node, answering: row) }
+        } catch {
+            pendingViolation = error
+            throw WireError(offset: 0, problem: .order)
+        }
+    }
+
+    private func launch(
+        _ bytes: [UInt8], _ peerRequest: PeerRequest, in term: Term, from node: SimulatedNode, to: Int
+    ) {
+        let isMisaddressed = changesMembers && node.process?.peerURL(of: peerRequest.to) != nodes[to].url
+        if isMisaddressed || isLost(node.index, to) {
+            if random.happens(500_000), plan.faults.contains(.laneLost) {
+                counts.count(.laneLost)
+                let time = random.draw(Self.millisecond...600 * Self.millisecond)
+                queue.add(
+                    .lost(from: node.index, generation: node.generation, to: to, peerRequest.channel),
+                    at: after(time)
+                )
+            }
+            return
+        }
+        let flipped = peerRequest.route.hasEnvelope ? corrupted(bytes) : nil
+        exchanges.append(
+            PeerExchange(
+                from: node.index, generation: node.generation, to: to, channel: peerRequest.channel,
+                route: peerRequest.route,
+                term: term, isCorrupted: flipped != nil))
+        let delivery = Delivery(
+            exchange: exchanges.count - 1, route: peerRequest.route, body: flipped ?? bytes,
+            isCorrupted: flipped != nil)
+        queue.add(.request(delivery), at: arrival(node.index, to, peerRequest.channel))
+    }
+
+    private func isLost(_ from: Int, _ to: Int) -> Bool {
+        if isCut(from, to) { return true }
+        guard hasFaults, random.happens(profile.drop) else { return false }
+        counts.count(.messageDropped)
+        return true
+    }
+
+    /// The arrival time of a message. Messages on one channel keep their order, unless a fault delays or
+    /// reorders them.
+    private func arrival(_ from: Int, _ to: Int, _ channel: PeerChannel) -> UInt64 {
+        let way = ((from * nodes.count) + to) * PeerChannel.allCases.count + Int(channel.rawValue)
+        var time = after(random.longTailed(profile.messageTime))
+        if hasFaults, random.happens(profile.delay) {
+            counts.count(.messageDelayed)
+            let longest: UInt64 = random.happens(250_000) ? 3_000 : 400
+            return after(random.draw(5 * Self.millisecond...longest * Self.millisecond))
+        }
+        if time < lastArrival[way] {
+            if hasFaults, random.happens(profile.reorder) {
+                counts.count(.messageReordered)
+                return time
+            }
+            time = lastArrival[way]
+        }
+        lastArrival[way] = time
+        return time
+    }
+
+    /// Flips one bit that the receiver must detect. In entries, any bit. Headers have no checksum and rely on
+    /// that of TCP or TLS, so their digits are not changed.
+    private func corrupted(_ bytes: [UInt8]) -> [UInt8]? {
+        guard hasFaults, random.happens(profile.corrupt) else { return nil }
+        let header = bytes.firstIndex(of: 0x0A) ?? bytes.count
+        let offset = random.index(bytes.count)
+        let bit = UInt8(1) << UInt8(random.index(8))
+        guard offset > header || !(0x30...0x39).contains(bytes[offset]) else { return nil }
+        var flipped = bytes
+        flipped[offset] ^= bit
+        counts.count(.messageCorrupted)
+        return flipped
+    }
+
+    // Deliveries -------------------------------------------------------------------------------------------
+
+    func arrive(_ delivery: Delivery, _ event: SimulationEvent) throws(Violation) {
+        let row = exchanges[delivery.exchange]
+        let node = nodes[row.to]
+        guard node.isUp else {
+            queue.add(
+                .lost(from: row.from, generation: row.generation, to: row.to, row.channel),
+                at: after(random.longTailed(profile.messageTime)))
+            return
+        }
+        guard isAwake(node, generation: node.generation, else: event) else { return }
+        updateClock(of: node)
+        if row.route == .announce, node.installation.format == .first {
+            // An empty body stands for the `404` of the first release.
+            try answer(delivery.exchange, [], from: node)
+            return try endIterationSoon(node)
+        }
+        exchanges[delivery.exchange].arrived = node.process?.replica.raft.now
+        node.process?.replica.receivedRequest(
+            delivery.route, body: delivery.body.span, exchange: Exchange(UInt64(delivery.exchange)))
+        try endIterationSoon(node)
+    }
+
+    func answer(_ exchange: Int, _ body: [UInt8], from node: SimulatedNode) throws(Violation) {
+        let row = exchanges[exchange]
+        guard !row.isAnswered else {
+            throw Violation("wire: node \(node.id) answers \(row.route) \(exchange) twice")
+        }
+        exchanges[exchange].isAnswered = true
+        // A corrupted chunk of a snapshot is accepted: the checksum of the whole file detects it later.
+        guard !row.isCorrupted || row.route == .snapshot else {
+            throw Violation("wire: node \(node.id) accepts a corrupted \(row.route)")
+        }
+        trace.begin(now)
+        trace.ends(node.index, "answer→", row.from)
+        if !row.route.hasEnvelope {
+            if let hello = try? Hello(body.span) { try check(hello, leaving: node) }
+            trace.text(row.route.rawValue)
+        } else {
+            do throws(WireError) {
+                let envelope = try Envelope.answer(row.route, body.span)
+                trace.message(envelope.message)
+                try checked(envelope.message, node, answering: row)
+            } catch {
+                if let violation = pendingViolation { throw violation }
+                throw Violation("wire: node \(node.id) sends a response that cannot be decoded: \(error)")
+            }
+        }
+        trace.end()
+        guard !isLost(node.index, row.from) else { return }
+        let flipped = row.route.hasEnvelope ? corrupted(body) : nil
+        if let flipped, let read = try? Envelope.answer(row.route, flipped.span), read.cluster == clusterID {
+            throw Violation("wire: a corrupted response is accepted: \(read.message)")
+        }
+        queue.add(
+            .answer(exchange: exchange, body: flipped ?? body, generation: row.generation),
+            at: arrival(node.index, row.from, row.channel))
+    }
+
+    func refuse(_ exchange: Int, _ refusal: PeerRefusal, from node: SimulatedNode) {
+        let row = exchanges[exchange]
+        exchanges[exchange].isAnswered = true
+        guard !isLost(node.index, row.from) else { return }
+        queue.add(
+            .lost(from: row.from, generation: row.generation, to: row.to, row.channel),
+            at: after(random.longTailed(profile.messageTime)))
+    }
+
+    func arrive(
+        answerTo exchange: Int, _ body: [UInt8], _ generation: Int, _ event: SimulationEvent
+    ) throws(Violation) {
+        let row = exchanges[exchange]
+        let node = nodes[row.from]
+        guard isAwake(node, generation: generation, else: event) else { return }
+        updateClock(of: node)
+        if body.isEmpty {
+            node.process?.replica.announcementNotUnderstood(by: nodes[row.to].id)
+        } else {
+            node.process?.replica.receivedResponse(from: nodes[row.to].id, route: row.route, body: body.span)
+        }
+        // A changed bit in the cluster's id makes the message one of another cluster.
+        if row.route != .hello, let envelope = try? Envelope.answer(row.route, body.span),
+            envelope.cluster == clusterID,
+            node.process?.replica.raft.membership.roster.supersedes(
+                envelope.message.incarnation, of: envelope.message.from) == false
+        {
+            try checkHeard(envelope.message, by: node)
+            try checkMatch(node, of: nodes[row.to], after: envelope.message)
+        }
+        try endIterationSoon(node)
+    }
+
+    func lost(
+        _ node: SimulatedNode, _ generation: Int, _ to: Int, _ channel: PeerChannel, _ event: SimulationEvent
+    ) throws(Violation) {
+        guard isAwake(node, generation: generation, else: event) else { return }
+        updateClock(of: node)
+        node.process?.replica.connectionLost(nodes[to].id, channel)
+        try endIterationSoon(node)
+    }
+}

@@ -1,0 +1,301 @@
+// Crashes and starts of nodes: the state of the disk afterwards, and checks of each recovery.
+internal import RaftCore
+internal import RastJournal
+internal import RastKeyValue
+internal import RastReplica
+internal import RastSnapshot
+internal import RastWire
+
+extension SimulatedCluster {
+    /// Ends the process at once. A power loss (`isPower`) also affects unsynced data.
+    func crash(_ node: SimulatedNode, isPower: Bool) {
+        guard node.isUp else { return }
+        trace.begin(now)
+        trace.node(node.index)
+        trace.text(isPower ? "loses power" : "is killed")
+        trace.end()
+        counts.count(isPower ? .powerLost : .processKilled)
+        if node.isDiskBusy, let operation = node.operations.first, !node.hasDiskFailed {
+            counts.count(.crashedInOperation)
+            interrupt(operation.action, node, isPower: isPower)
+        }
+        if !node.hasDiskFailed { interruptSnapshot(node, isPower: isPower) }
+        if isPower {
+            let losses: [SimulatedDisk.PowerLoss] = [.bySector, .bySector, .everything, .nothing]
+            var loss = losses[node.random.index(losses.count)]
+            if loss == .bySector, !plan.faults.contains(.sectorTorn) { loss = .everything }
+            if loss == .everything, !plan.faults.contains(.sectorLost) { loss = .nothing }
+            node.disk.losePower(loss, &node.random, &counts)
+        }
+        copyDisk(of: node)
+        node.lastMemberships = node.memberships
+        node.process = nil
+        node.generation += 1
+        node.isPaused = false
+        node.heldEvents = []
+        node.effects = []
+        node.operations = []
+        node.isDiskBusy = false
+        node.isIterationDue = false
+        node.snapshotTask = nil
+        node.nextTick = .max
+        node.hasDiskFailed = false
+        node.crashesInOperation = false
+        node.isStarted = false
+        for attempt in attempts.indices.suffix(64)
+        where attempts[attempt].node == node.index && !attempts[attempt].isDone
+            && node.random.happens(500_000)
+        {
+            queue.add(
+                .clientResponse(attempt: attempt, .lost),
+                at: after(node.random.longTailed(profile.messageTime)))
+        }
+        queue.add(
+            .restart(node.index),
+            at: after(node.random.draw(10 * Self.millisecond...2_000 * Self.millisecond)))
+    }
+
+    /// The crash interrupts the operation: part of it has reached the page cache.
+    func interrupt(_ action: DiskAction, _ node: SimulatedNode, isPower: Bool) {
+        switch action {
+        case .write(let file, let offset, let slices, _):
+            if node.isStarted, file.folder != .snapshot {
+                var unconfirmed = node.durable
+                _ = try? unconfirmed.apply(action)
+                if let id = unconfirmed.snapshot { unconfirmed.useSnapshot(id, table) }
+                node.unconfirmed = unconfirmed
+            }
+            let total = slices.reduce(0) { $0 + $1.count }
+            let limit = node.random.happens(600_000) ? total : node.random.index(total + 1)
+            node.disk.write(file, at: Int(offset), slices, limit: limit)
+        case .prepare(let file, let offset, let bytes):
+            node.disk.writeZeros(file, at: Int(offset), count: node.random.index(Int(bytes) + 1))
+        case .rename(let file, let other):
+            if node.random.happens(500_000) {
+                _ = node.disk.rename(file, to: other)
+                node.noteRenamed(to: other)
+            }
+        case .remove(let file):
+            if node.random.happens(500_000) { node.disk.remove(file) }
+        case .keep(let file):
+            if node.random.happens(500_000) { node.disk.keep(file) }
+        case .syncFolder(let folder):
+            if node.random.happens(500_000) { node.disk.sync(folder) }
+        }
+    }
+
+    /// Runs have few entries, so state hashes are compared more often than in production.
+    private static let checkpointInterval: UInt64 = 16
+
+    func restart(_ node: SimulatedNode) throws(Violation) {
+        guard !node.isUp, node.health != .unusable else { return }
+        try checkMissingFolders(of: node)
+        let read: RecoveryResult
+        let disk = StartingDisk(node.disk, failingAfter: hasFaults ? readFaults.next() : nil, bug)
+        do throws(RecoveryError) {
+            read = try recoverWithNewIncarnation(node, from: disk)
+            node.loadsDifferentState = false
+        } catch {
+            if disk.hasFailed, case .disk = error { return refuseStart(node) }
+            if node.health == .corrupted, error == .missingLog { return replaceDisk(of: node) }
+            guard node.health == .corrupted else {
+                throw Violation("recovery: node \(node.id) does not start: \(error)")
+            }
+            node.health = .unusable
+            trace.begin(now)
+            trace.node(node.index)
+            trace.text("does not start: \(error)")
+            return trace.end()
+        }
+        if read.recovered.cluster == nil, try awaitsJoin(node) { return }
+        try checkRecovered(node, read)
+        // Rule 2: each start has a higher incarnation number than any earlier start that sent a message.
+        guard
+            read.recovered.incarnation > node.lastActiveIncarnation || node.health != .healthy
+                || bug == .keepIncarnation
+        else {
+            throw Violation(
+                "incarnation: node \(node.id) starts again as incarnation \(read.recovered.incarnation)")
+        }
+        node.generation += 1
+        node.knowsCorruption = read.recovered.corruption != nil
+        node.log = read.log
+        node.checkedIndex = 0
+        let replica = Replica(
+            settings: replicaSettings(node), recovered: origin(node, read), seed: node.random.next())
+        node.process = SimulatedNode.MemberProcess(replica, read.journal)
+        trace.begin(now)
+        trace.node(node.index)
+        trace.text("starts, incarnation ", read.recovered.incarnation.rawValue)
+        trace.text(" last ", read.recovered.last)
+        trace.text(" commit ", read.recovered.commit.rawValue)
+        if read.recovered.corruption != nil { trace.text(" with a corrupted log") }
+        if read.recovered.hasLostData { trace.text(" without its data") }
+        trace.end()
+        try checkFormat(of: replica.raft.membership, on: node)
+        node.process?.journal.start(format: replica.logFormat, into: &node.operations)
+        startDisk(node)
+        tickSoon(node, within: 10 * Self.millisecond)
+    }
+
+    private func recoverWithNewIncarnation(
+        _ node: SimulatedNode, from disk: StartingDisk
+    ) throws(RecoveryError) -> RecoveryResult {
+        while true {
+            let incarnationStep = node.random.draw(1...1 << 51)
+            let read = try recover(node, from: disk, incarnationStep: incarnationStep)
+            if read.recovered.incarnation != node.forgottenIncarnation { return read }
+        }
+    }
+
+    private func replicaSettings(_ node: SimulatedNode) -> Replica.Settings {
+        let isJoining = node.installation.isJoining
+        if node.installation.namedURLs.isEmpty || node.health != .healthy {
+            node.installation.namedURLs = nodes.map { ($0.id, $0.url) }
+        }
+        var settings = Replica.Settings(
+            node: node.id, peers: isGrown && !isJoining ? nodes.map(\.id) : [node.id],
+            url: Array(node.url.utf8))
+        settings.namedURLs = isJoining ? [] : node.installation.namedURLs
+        settings.isJoining = isJoining
+        settings.joinedMembers = node.installation.joined.take()
+        settings.newestFormat = startingFormat(of: node)
+        settings.cacheBytesMax = 1 << Int(node.random.draw(10...17))
+        settings.appendBytesMax = 1 << Int(node.random.draw(9...16))
+        settings.appendsInFlightMax = 1 + node.random.index(8)
+        settings.proposalsMax = node.random.happens(100_000) ? 4 : 10_000
+        // Only one start in eight takes frequent snapshots: they make a run slower.
+        let isOften = node.random.happens(125_000)
+        settings.snapshotEntries = isOften ? node.random.draw(8...100) : node.random.draw(200...800)
+        settings.snapshotBytes = 1 << Int(node.random.draw(isOften ? 11...18 : 16...18))
+        // Soon, to get a snapshot whose configuration has only this node.
+        if !isGrown { settings.snapshotEntries = node.random.draw(2...30) }
+        settings.chunkBytes = 1 << Int(node.random.draw(11...15))
+        settings.snapshotBytesPerSecond = 8 << 20
+        settings.checkpointInterval = Self.checkpointInterval
+        settings.store = limits ?? Self.drawLimits(&node.random)
+        return settings
+    }
+
+    private func origin(_ node: SimulatedNode, _ read: RecoveryResult) -> Replica.RecoveredState {
+        let recovered = read.recovered
+        var incarnation = recovered.incarnation
+        if bug == .keepIncarnation {
+            incarnation = node.incarnationStep ?? incarnation
+            node.incarnationStep = incarnation
+        }
+        var origin = Replica.RecoveredState(
+            incarnation: incarnation, cluster: recovered.cluster, hardState: recovered.hardState,
+            snapshot: read.snapshot,
+            base: recovered.base, runs: recovered.runs, commit: recovered.commit, tail: recovered.tail,
+            replay: read.replay, isCorrupted: recovered.corruption != nil, hasLostData: recovered.hasLostData)
+        bug?.spoil(&origin, of: node.health, in: clusterID)
+        return origin
+    }
+
+    /// The result of a recovery.
+    struct RecoveryResult {
+        let journal: Journal
+        let recovered: RecoveryReport
+        let snapshot: StoredSnapshot?
+        let replay: Replay
+        let log: [LogRecord]
+    }
+
+    /// Recovers a node from a disk. With `applies` false, entries are read for comparison only, and not
+    /// applied.
+    func recover(
+        _ node: SimulatedNode, from disk: StartingDisk, incarnationStep: UInt64 = 1, applies: Bool = true
+    ) throws(RecoveryError) -> RecoveryResult {
+        var settings = JournalSettings()
+        settings.segmentBytes = 64 << 10
+        settings.firstSegmentBytes = 16 << 10
+        settings.prepareBytes = 16 << 10
+        settings.batchBytesMax = plan.seed >> 4 & 1 == 0 ? 512 : 32 << 10
+        settings.batchesInFlightMax = plan.seed >> 5 & 3 == 3 ? 3 : 1
+        let newest = try openSnapshot(node, from: disk)
+        let decoded = newest.decoded
+        let snapshot = decoded.map {
+            StoredSnapshot(
+                id: $0.head.last, configuration: $0.head.configuration, sum: $0.sum, bytes: $0.bytes)
+        }
+        let store = decoded?.store ?? Store()
+        var replay = Replay(
+            node.loadsDifferentState ? store.withOtherHash : store, checkpointsEvery: Self.checkpointInterval)
+        // A snapshot covers committed entries only.
+        var log = table.records(upTo: snapshot?.id.index ?? .zero)
+        let skips = bug == .skipEntry
+        let (journal, recovered) = try Journal.recover(
+            node: node.id, settings: settings, snapshot: snapshot?.id,
+            corrupted: newest.corrupted.map(\.id), incarnationStep: Incarnation(incarnationStep), from: disk
+        ) { (bytes: Span<UInt8>, entry: EntryLine) throws(RecoveryError) in
+            log.append(.after(log.last, bytes, entry))
+            guard applies else { return }
+            if skips, entry.id.index.rawValue == 7 {
+                var nothing = EntryBlock(first: entry.id.index)
+                nothing.append(index: entry.id.index, term: entry.id.term, command: Self.nothing.span)
+                guard let line = try? EntryLine.read(nothing.bytes.span, at: 0) else { return }
+                replay.apply(nothing.bytes.span, line)
+            } else {
+                replay.apply(bytes, entry)
+            }
+        }
+        for block in recovered.tail {
+            guard (try? log.appendLines(block.bytes.span, 0..<block.bytes.count)) != nil else {
+                throw .inconsistent(segment: 0, offset: 0)
+            }
+        }
+        return RecoveryResult(
+            journal: journal, recovered: recovered, snapshot: snapshot, replay: replay, log: log)
+    }
+
+    private func openSnapshot(
+        _ node: SimulatedNode, from storage: StartingDisk
+    ) throws(RecoveryError) -> NewestSnapshot {
+        try SnapshotReader.newest(in: storage) { id throws(SnapshotError) in
+            // Decoding is slow, so the result is reused while the bytes are the same.
+            let bytes = storage.disk.bytes(of: .snapshot(id))
+            if let known = node.snapshotRead, known.bytes == bytes,
+                (try? storage.read(.snapshot(id), offset: 0, count: 1))?.isEmpty == false
+            {
+                return known.decoded
+            }
+            let decoded = try SnapshotReader.decode(.snapshot(id), from: storage)
+            node.snapshotRead = (bytes, decoded)
+            return decoded
+        }
+    }
+
+    private static let nothing = Array(#"{"at":0,"none":true}"#.utf8)
+}
+
+extension InjectedBug {
+    func spoil(
+        _ origin: inout Replica.RecoveredState, of health: SimulatedNode.DataHealth, in cluster: ClusterID?
+    ) {
+        switch self {
+        case .forgetVote:
+            // Recovery still knows the terms of the entries.
+            let term = origin.runs.last?.term ?? .zero
+            origin.hardState = HardState(term: term, vote: nil, count: origin.hardState?.count ?? 0)
+        case .forgetTail:
+            guard let run = origin.runs.last, let block = origin.tail.last, block.count > 0 else { return }
+            origin.runs.removeLast()
+            if run.count > 1 { origin.runs.append(Message.Run(term: run.term, count: run.count - 1)) }
+            origin.tail.removeLast()
+            guard block.count > 1 else { return }
+            let end = Int(block.starts[block.count - 1])
+            origin.tail.append(
+                EntryBlock(
+                    first: block.first, bytes: Array(block.bytes[..<end]), starts: block.starts.dropLast()))
+        case .ignoreCorruption: origin.isCorrupted = false
+        case .voteAfterDataLoss:
+            origin.hasLostData = false
+            if health == .lostData { origin.cluster = cluster }
+        case .acknowledgeBeforeSync, .voteBeforeSync, .readWithoutRound, .writeTwice, .claimNotApplied,
+            .claimApplied, .skipSync, .skipFolderSync, .skipEntry, .keepIncarnation, .endListAtError,
+            .loseUnreadableSnapshot:
+            return
+        }
+    }
+}

@@ -1,0 +1,349 @@
+// Random faults of whole nodes: crashes, partitions, pauses, clocks, corruption, leadership transfers.
+internal import RaftCore
+internal import RastJournal
+internal import RastReplica
+internal import RastWire
+
+extension SimulatedCluster {
+    func injectNodeFault() throws(Violation) {
+        guard now < faultsEnd else { return endFaults() }
+        let rest = random.draw(
+            min(50 * Self.millisecond, profile.faultIntervalMax)...profile.faultIntervalMax)
+        queue.add(.nodeFault, at: min(after(rest), max(faultsEnd, now + 1)))
+        // Other faults are rare during a scripted one, because they usually end it early.
+        guard outlivedLeader == nil || random.happens(200_000), let fault = profile.nodeFault(&random) else {
+            return
+        }
+        let node = victim()
+        switch fault {
+        case .processKilled, .powerLost:
+            if random.happens(660_000), plan.faults.contains(.crashedInOperation) {
+                node.crashesInOperation = true
+            } else {
+                crash(node, isPower: fault == .powerLost)
+            }
+        case .allPowerLost:
+            counts.count(.allPowerLost)
+            for node in nodes { crash(node, isPower: true) }
+        case .paused:
+            // Half of the pauses wait for a round of heartbeats. The responses then arrive while the node is
+            // paused, and must not confirm a read that begins after it continues.
+            if random.happens(500_000) { node.pausesInRound = true } else { pause(node) }
+        case .diskStalled: stall(node)
+        case .partitioned: partition()
+        case .partitionedOneWay: partitionOneWay()
+        case .clockChanged:
+            counts.count(.clockChanged)
+            // The clock changes its rate, returns to the normal one, or jumps forward as after a suspended
+            // machine.
+            if random.happens(300_000) {
+                node.advanceClock(by: random.draw(0...10_000 * Self.millisecond))
+            } else {
+                node.setClock(rate: node.clockRate == 1_000 ? random.draw(400...2_500) : 1_000, at: now)
+            }
+        case .bitRotted, .bitRottedWhileRunning: corrupt(node, stops: fault == .bitRotted)
+        case .diskWiped: eraseData(node)
+        case .diskRolledBack: rollBack(node)
+        case .logLost: loseLog(node)
+        case .leaderOutlived: startOutlivedLeader()
+        case .stateChanged: changeState(node)
+        case .leadershipTransferred: transfer()
+        case .messageDropped, .messageDuplicated, .messageDelayed, .messageReordered, .messageCorrupted,
+            .laneLost, .crashedInOperation, .sectorLost, .sectorTorn, .nameLost, .syncFailed, .syncSlow,
+            .readFailed, .diskFull, .clientMessageLost, .snapshotTaken, .writeReplayed, .crashedInSnapshot,
+            .snapshotInstalled, .membersChanged, .memberMoved, .versionChanged:
+            return
+        }
+    }
+
+    /// Chooses a node. The leader is chosen most often.
+    private func victim() -> SimulatedNode {
+        let leader = nodes.first { $0.isWorking && $0.process?.leads == true }
+        if let leader, random.happens(350_000) { return leader }
+        return nodes[random.index(nodes.count)]
+    }
+
+    /// The node's disk stalls.
+    private func stall(_ node: SimulatedNode) {
+        counts.count(.diskStalled)
+        node.diskStalledUntil = after(random.draw(50 * Self.millisecond...3_000 * Self.millisecond))
+        line(node, "has a stalled disk")
+        // In four of ten cases, the node and its leader are also cut off from the others, for less time than
+        // the stall.
+        //
+        // The others elect a new leader. It replaces entries that the stalled disk is still writing.
+        guard plan.faults.contains(.partitioned), random.happens(400_000),
+            let leader = nodes.first(where: { $0.isWorking && $0.process?.leads == true }),
+            nodes.count > (leader === node ? 2 : 3)
+        else { return }
+        counts.count(.partitioned)
+        let stall = random.draw(2_000 * Self.millisecond...5_000 * Self.millisecond)
+        node.diskStalledUntil = after(stall)
+        let pair = [leader.index, node.index]
+        for from in nodes.indices {
+            for to in nodes.indices where pair.contains(from) != pair.contains(to) {
+                cutLinks[from * nodes.count + to] = true
+            }
+        }
+        healLater(after: 800 * Self.millisecond...stall)
+    }
+
+    func line(_ node: SimulatedNode, _ text: String) {
+        trace.begin(now)
+        trace.node(node.index)
+        trace.text(text)
+        trace.end()
+    }
+
+    /// Pauses the process.
+    func pause(_ node: SimulatedNode) {
+        node.pausesInRound = false
+        guard node.isUp, !node.isPaused else { return }
+        counts.count(.paused)
+        node.isPaused = true
+        line(node, "is paused")
+        queue.add(.wake(node.index), at: after(random.draw(20 * Self.millisecond...3_000 * Self.millisecond)))
+    }
+
+    /// The process continues. Its clock has jumped. Messages that arrived meanwhile are delivered at once, or
+    /// lost.
+    func wake(_ node: SimulatedNode) throws(Violation) {
+        guard node.isPaused, node.isUp else { return }
+        node.isPaused = false
+        line(node, "continues")
+        var heldEvents: [SimulationEvent] = []
+        swap(&heldEvents, &node.heldEvents)
+        let keepsMost = node.random.happens(700_000)
+        for event in heldEvents {
+            var isKept = keepsMost || node.random.happens(300_000)
+            // Events of its own disk and timers are never lost.
+            switch event {
+            case .disk, .endIteration, .load, .work, .loadChunk, .open: isKept = true
+            case .tick, .request, .answer, .lost, .crash, .restart, .pause, .wake, .heal, .nodeFault,
+                .stepLastingFault, .startCalls, .repeatCall, .clientRequest, .clientResponse, .clientTimeout,
+                .workloadStep, .workloadRequest, .workloadResponse, .watcherStep, .outlivedLeader, .grow,
+                .operatorStep:
+                break
+            }
+            if isKept { queue.add(event, at: after(node.random.next(below: Self.millisecond))) }
+        }
+        tickSoon(node, within: 2 * Self.millisecond)
+    }
+
+    // Partitions -------------------------------------------------------------------------------------------
+
+    private func partition() {
+        guard nodes.count > 1 else { return }
+        counts.count(.partitioned)
+        var isInside = nodes.map { _ in random.happens(500_000) }
+        if random.happens(400_000) {
+            let alone = random.index(nodes.count)
+            isInside = nodes.map { $0.index == alone }
+        }
+        let isBridge = random.happens(300_000)
+        let bridge = random.index(nodes.count)
+        for from in nodes.indices {
+            for to in nodes.indices where isInside[from] != isInside[to] {
+                if isBridge, from == bridge || to == bridge { continue }
+                cutLinks[from * nodes.count + to] = true
+            }
+        }
+        healLater()
+    }
+
+    private func partitionOneWay() {
+        guard nodes.count > 1 else { return }
+        counts.count(.partitionedOneWay)
+        let node = random.index(nodes.count)
+        let isDeaf = random.happens(500_000)
+        for other in nodes.indices where other != node && random.happens(800_000) {
+            cutLinks[isDeaf ? other * nodes.count + node : node * nodes.count + other] = true
+        }
+        healLater()
+    }
+
+    private func healLater(
+        after time: ClosedRange<UInt64> = 50 * SimulatedCluster.millisecond...4_000
+            * SimulatedCluster.millisecond
+    ) {
+        partitionCount += 1
+        traceCuts()
+        queue.add(.heal(partitionCount), at: after(random.draw(time)))
+    }
+
+    func traceCuts() {
+        trace.begin(now)
+        trace.text("cut:")
+        for from in nodes.indices {
+            for to in nodes.indices where isCut(from, to) {
+                trace.text(" ", UInt64(from) + 1)
+                trace.text("→", UInt64(to) + 1)
+            }
+        }
+        trace.end()
+    }
+
+    func heal(_ number: UInt64) {
+        guard number == partitionCount else { return }
+        trace.begin(now)
+        trace.text("healed")
+        trace.end()
+        for at in cutLinks.indices { cutLinks[at] = false }
+    }
+
+    // Corruption and lost data
+    // ------------------------------------------------------------------------------------
+
+    /// Whether the node's data may be corrupted. The other healthy nodes must still form a majority that has
+    /// all committed entries and a correct state.
+    func mayCorrupt(_ node: SimulatedNode) -> Bool {
+        guard node.isHealthy, !table.committed.isEmpty, !hasMemberRequests else { return false }
+        let ill = nodes.reduce(0) { $0 + ($1.isHealthy ? 0 : 1) }
+        guard ill + 1 <= (nodes.count - 1) / 2 else { return false }
+        // With learners or during a membership change, fewer nodes may form a majority. A node that is a
+        // learner by its own log does not campaign, and its log may be ahead of the voters' logs.
+        func isFine(_ id: NodeID) -> Bool {
+            let other = nodes[Int(id.rawValue) - 1]
+            guard other !== node, other.isHealthy else { return false }
+            return other.memberships.allSatisfy { $0.voters.contains(id) }
+        }
+        return nodes.allSatisfy { other in
+            other.memberships.allSatisfy { membership in
+                // A learner may become a voter before its corruption is found.
+                let risen = membership.learners.filter { !membership.voters.contains($0) && !isFine($0) }
+                // If it replaces a healthy voter, that one leaves in the same change.
+                let replaced = risen.compactMap { membership.roster[$0]?.replaces }.filter(isFine)
+                let staying = membership.voters.filter { !replaced.contains($0) }
+                return membership.isQuorum(where: isFine)
+                    && Membership(voters: staying + risen).isQuorum(where: isFine)
+            }
+        }
+    }
+
+    private func corrupt(_ node: SimulatedNode, stops: Bool) {
+        // Only durable data may be corrupted: nothing shows that unsynced data was ever written.
+        guard mayCorrupt(node), let byte = node.disk.afterWorstLoss.durableByte(&random) else { return }
+        if stops { crash(node, isPower: false) }
+        counts.count(stops ? .bitRotted : .bitRottedWhileRunning)
+        node.health = .corrupted
+        node.disk.flip(byte.file, at: byte.offset, bit: UInt8(random.index(8)))
+        line(node, "has a bit flipped in \(byte.file) at \(byte.offset)")
+    }
+
+    /// Deletes the log. The vote remains, and shows that there was one.
+    private func loseLog(_ node: SimulatedNode) {
+        guard mayCorrupt(node), node.isStarted, node.durable.term > 0 else { return }
+        counts.count(.logLost)
+        crash(node, isPower: true)
+        node.disk.removeAll(in: .log)
+        node.health = .corrupted
+        line(node, "has lost its log")
+    }
+
+    /// Deletes all data of a node. Returns false if too few healthy nodes would remain.
+    @discardableResult
+    func eraseData(_ node: SimulatedNode) -> Bool {
+        guard mayCorrupt(node) else { return false }
+        counts.count(.diskWiped)
+        crash(node, isPower: true)
+        becomeEmpty(node)
+        return true
+    }
+
+    /// The node does not start without its log. So the operator empties its data directory.
+    func replaceDisk(of node: SimulatedNode) {
+        becomeEmpty(node)
+        queue.add(.restart(node.index), at: after(readFaults.pause()))
+    }
+
+    func becomeEmpty(_ node: SimulatedNode) {
+        node.disk.eraseData()
+        // The cluster ignores a copy of the disk that this one replaces (rule 30).
+        node.diskCopy = nil
+        node.health = .lostData
+        node.committedAtLoss = table.committed.count
+        node.wasReadmitted = false
+        node.isRegainingVote = false
+        node.lastMemberships = []
+        node.lostVotes = node.votes
+        node.votes = []
+        node.renamedSnapshots = []
+        node.newSegmentBase = nil
+        node.durable = DurableState()
+        node.unconfirmed = nil
+        line(node, "has lost its disk")
+    }
+
+    /// Restarts the node with a different state hash.
+    ///
+    /// Its keys stay correct: the node may lead until the difference is detected, and its replies are
+    /// checked.
+    private func changeState(_ node: SimulatedNode) {
+        guard nodes.count % 2 == 1, nodes.count > 1, !stateWasChanged, !changesMembers,
+            nodes.allSatisfy({ $0.isUp && $0.health == .healthy })
+        else { return }
+        counts.count(.stateChanged)
+        stateWasChanged = true
+        node.loadsDifferentState = true
+        node.hasDivergedState = true
+        line(node, "will start with a different state hash")
+        crash(node, isPower: false)
+    }
+
+    private func transfer() {
+        for node in nodes where node.isWorking && node.process?.leads == true {
+            counts.count(.leadershipTransferred)
+            line(node, "is asked to transfer leadership")
+            let to = random.happens(500_000) ? nil : nodes[random.index(nodes.count)].id
+            updateClock(of: node)
+            node.process?.replica.transferLeadership(to: to)
+            queue.add(.endIteration(node.index, generation: node.generation), at: after(10_000))
+            node.isIterationDue = true
+        }
+    }
+}
+
+extension SimulatedDisk {
+    /// A random byte in the log or in the newest snapshot.
+    func durableByte(_ random: inout Random) -> (file: File, offset: Int)? {
+        if random.happens(200_000), let id = try? Journal.snapshots(in: self).first {
+            let count = bytes(of: .snapshot(id)).count
+            if count > 0 { return (.snapshot(id), random.index(count)) }
+        }
+        return durableLogByte(&random)
+    }
+
+    /// A random byte that a later batch or segment header states to be durable. A node cannot tell a change
+    /// in the last batches from a torn write.
+    private func durableLogByte(_ random: inout Random) -> (file: File, offset: Int)? {
+        var segments: [(file: File, number: UInt64, bytes: [UInt8], head: SegmentHead?)] = []
+        for (file, size) in (try? logFiles()) ?? [] {
+            guard case .segment(let number) = file,
+                let bytes = try? read(file, offset: 0, count: Int(size))
+            else { continue }
+            segments.append((file, number, bytes, try? SegmentHead(bytes.span, at: 0)))
+        }
+        segments.sort { $0.number < $1.number }
+        var batches: [(file: File, offset: Int, count: Int, sequence: UInt64)] = []
+        var durable: UInt64 = 0
+        for (at, segment) in segments.enumerated() {
+            // A later segment header may discard batches. Their sequence numbers are used again.
+            let limit = segments[(at + 1)...].compactMap(\.head?.after).min() ?? .max
+            if let head = segment.head, head.after <= limit { durable = max(durable, head.after) }
+            var offset = pageBytes
+            while offset < segment.bytes.count {
+                let bytes = segment.bytes.span
+                guard let found = try? BatchHead.read(bytes, at: offset), let total = found.total,
+                    (try? found.verify(bytes)) != nil, found.head.sequence <= limit
+                else { break }
+                durable = max(durable, found.head.durable)
+                batches.append((segment.file, offset, total, found.head.sequence))
+                offset += total
+            }
+        }
+        let stated = batches.filter { $0.sequence <= durable }
+        guard !stated.isEmpty else { return nil }
+        let batch = stated[random.index(stated.count)]
+        return (batch.file, batch.offset + random.index(batch.count))
+    }
+}

@@ -1,0 +1,204 @@
+// An operator who adds, removes, replaces and moves members at random, beside all other faults.
+internal import RaftCore
+internal import RastReplica
+internal import RastWire
+
+/// The operator's requests, and the committed members that they have led to.
+struct SimulatedOperator {
+    struct SentRequest {
+        let request: MemberRequest
+        let node: Int
+        let generation: Int
+        var isAnswered = false
+    }
+
+    var requests: [SentRequest] = []
+    /// The newest configuration that any node has committed.
+    var committed: ClusterConfiguration?
+
+    /// Tickets of the operator begin here, above those of all clients.
+    static let firstTicket: UInt64 = 1 << 60
+}
+
+/// How the operator runs a node.
+struct Installation {
+    /// The number of its moves, which is the port in its URL.
+    var moves = 0
+    /// The URLs in its `--peers`, as they were when it last started without data.
+    var namedURLs: [(id: NodeID, url: String)] = []
+    /// It starts with `--join`, and without `--peers`.
+    var isJoining = false
+    /// The response to its `join`, for the next start.
+    var joined: ReportedMembers?
+    var format = FormatVersion.newest
+    /// The newest format of any version that it ever ran.
+    var highestFormat = FormatVersion.first
+    /// Unused requests that may make it a member again, and a voter again.
+    var invitations = 0
+    var promotions = 0
+}
+
+extension SimulatedNode {
+    var url: String { "http://node-\(id):\(installation.moves)" }
+    var urls: MemberURLs { MemberURLs(client: url, peer: url) }
+}
+
+extension SimulatedCluster {
+    var changesMembers: Bool {
+        plan.faults.contains(.membersChanged) && (plan.changesMembers || plan.seed % 8 == 3)
+    }
+
+    /// Whether a request may still change the members.
+    var hasMemberRequests: Bool {
+        admin.requests.suffix(200).contains { !$0.isAnswered && nodes[$0.node].generation == $0.generation }
+    }
+
+    func operatorStep() throws(Violation) {
+        queue.add(.operatorStep, at: after(random.draw(Self.millisecond...1_200 * Self.millisecond)))
+        if mixesVersions { changeVersion() }
+        guard changesMembers, let members = admin.committed?.membership else { return }
+        guard hasFaults else {
+            // All nodes return, so that the end of the run checks them too.
+            for node in nodes where !members.contains(node.id) {
+                try submit(.add(node.id, node.urls, isVoter: false))
+            }
+            return
+        }
+        // No leader can know of undetected corruption, so a change could make the quorum depend on it.
+        guard nodes.allSatisfy({ $0.isHealthy || $0.health == .lostData || !members.contains($0.id) }) else {
+            return
+        }
+        let node = nodes[random.index(nodes.count)]
+        if random.happens(150_000) { return members.contains(node.id) ? move(node) : reinstall(node) }
+        for _ in 0...random.index(3) { try submit(drawRequest(members)) }
+    }
+
+    private func drawRequest(_ members: Membership) -> MemberRequest {
+        let node = nodes[random.index(nodes.count)]
+        let other = nodes[random.index(nodes.count)]
+        if members.isVoter(node.id) { return random.happens(600_000) ? .remove(node.id) : .demote(node.id) }
+        guard node.health != .corrupted, node.health != .unusable else { return .remove(node.id) }
+        if random.happens(300_000) { return .replace(other.id, by: node.id, node.urls) }
+        if members.contains(node.id) { return random.happens(800_000) ? .promote(node.id) : .remove(node.id) }
+        return .add(node.id, node.urls, isVoter: random.happens(700_000))
+    }
+
+    /// Sends the request to each node that takes itself for the leader.
+    func submit(_ request: MemberRequest) throws(Violation) {
+        for node in nodes where node.isWorking && node.process?.leads == true {
+            switch request {
+            case .add(let id, _, let isVoter): permit(id, joining: true, voting: isVoter)
+            case .replace(_, let id?, _): permit(id, joining: true, voting: true)
+            case .promote(let id): permit(id, joining: false, voting: true)
+            case .replace, .demote, .remove, .join: break
+            }
+            if trace.isEnabled { line(node, "is asked to \(request)") }
+            let ticket = Ticket(SimulatedOperator.firstTicket + UInt64(admin.requests.count))
+            admin.requests.append(.init(request: request, node: node.index, generation: node.generation))
+            updateClock(of: node)
+            node.process?.replica.changeMembers(
+                request, for: ticket, until: node.clock(at: now) + .milliseconds(2_000))
+            try endIterationSoon(node)
+        }
+    }
+
+    private func permit(_ id: NodeID, joining: Bool, voting: Bool) {
+        if joining { nodes[Int(id.rawValue) - 1].installation.invitations += 1 }
+        if voting { nodes[Int(id.rawValue) - 1].installation.promotions += 1 }
+    }
+
+    /// Restarts a member at a new address, and changes no `--peers`. It must find the others, so all logs
+    /// must have their present addresses.
+    private func move(_ node: SimulatedNode) {
+        guard plan.faults.contains(.memberMoved), isSettled, let members = admin.committed?.membership,
+            nodes.allSatisfy({
+                $0.isHealthy && (!members.contains($0.id) || members.roster[$0.id]?.urls == $0.urls)
+            })
+        else { return }
+        counts.count(.memberMoved)
+
+        crash(node, isPower: false)
+        node.installation.moves += 1
+        line(node, "moves to \(node.url)")
+    }
+
+    /// Deletes the data of a removed node. It returns with its old `--peers`, or with `--join`.
+    private func reinstall(_ node: SimulatedNode) {
+        guard isSettled, node.health != .unusable else { return }
+        crash(node, isPower: false)
+        becomeEmpty(node)
+
+        node.installation.isJoining = random.happens(600_000)
+    }
+
+    /// Whether all members durably have the last committed configuration, and no change is under way.
+    private var isSettled: Bool {
+        guard !hasMemberRequests, let last = admin.committed, last.membership.outgoing.isEmpty else {
+            return false
+        }
+        return nodes.filter { last.membership.contains($0.id) }.allSatisfy { node in
+            node.process.map {
+                $0.replica.raft.configuration == last && $0.replica.raft.durable >= last.index
+            } ?? false
+        }
+    }
+
+    /// Whether a node without data must still wait for the response to its `join`.
+    func awaitsJoin(_ node: SimulatedNode) throws(Violation) -> Bool {
+        guard node.installation.isJoining, node.installation.joined == nil else { return false }
+        try submit(.join(JoinRequest(node: node.id, urls: node.urls, isVoter: false)))
+        queue.add(.restart(node.index), at: after(400 * Self.millisecond))
+        return true
+    }
+
+    // Checks ------------------------------------------------------------------------------------------------
+
+    /// A request has ended. Without an outcome, it has failed or was refused.
+    func answered(_ ticket: Ticket, _ outcome: MemberOutcome?) throws(Violation) {
+        let number = Int(ticket.rawValue - SimulatedOperator.firstTicket)
+        let sent = admin.requests[number]
+        guard !sent.isAnswered else { throw Violation("members: \(sent.request) is answered twice") }
+        admin.requests[number].isAnswered = true
+        guard let outcome, let raft = nodes[sent.node].process?.replica.raft else { return }
+        counts.count(.membersChanged)
+        let configuration = raft.configuration(at: raft.commit)
+        let members = configuration.membership
+        let isFulfilled: Bool
+        switch sent.request {
+        case .add(let id, _, _): isFulfilled = members.contains(id)
+        case .promote(let id): isFulfilled = members.voters.contains(id)
+        case .demote(let id): isFulfilled = !members.isVoter(id) && !members.rising.contains(id)
+        case .remove(let id): isFulfilled = !members.contains(id)
+        case .replace(let id, _, _): isFulfilled = members.contains(id) == (outcome == .replacing)
+        case .join(let request):
+            guard let id = request.node, let cluster = clusterID else { return }
+            nodes[Int(id.rawValue) - 1].installation.joined = ReportedMembers(
+                cluster: cluster, configuration: configuration)
+            isFulfilled = members.contains(id)
+        }
+        if !isFulfilled { throw Violation("members: \(sent.request) is acknowledged, but not committed") }
+    }
+
+    /// Rule 30: only a request brings a removed member back, or gives a permanent learner a vote.
+    func checkMembers(committedBy node: SimulatedNode) throws(Violation) {
+        guard let raft = node.process?.replica.raft else { return }
+        let new = raft.configuration(at: raft.commit)
+        guard new.index > admin.committed?.index ?? .zero else { return }
+        defer { admin.committed = new }
+        guard let before = admin.committed?.membership, changesMembers else { return }
+        func votes(_ id: NodeID, _ members: Membership) -> Bool {
+            members.isVoter(id) || members.rising.contains(id)
+        }
+        for other in nodes {
+            if !before.contains(other.id), new.membership.contains(other.id) {
+                other.installation.invitations -= 1
+            }
+            if !votes(other.id, before), votes(other.id, new.membership) {
+                other.installation.promotions -= 1
+            }
+            guard other.installation.invitations >= 0, other.installation.promotions >= 0 else {
+                throw Violation("members: node \(other.id) becomes a member or a voter without a request")
+            }
+        }
+    }
+}

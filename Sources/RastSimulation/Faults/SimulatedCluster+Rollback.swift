@@ -1,0 +1,70 @@
+// Disks that are restored to an earlier state, such as an old copy or a volume snapshot.
+internal import RaftCore
+internal import RastReplica
+
+/// A copy of a node's disk after a crash, and its durable state then.
+struct DiskCopy {
+    let disk: SimulatedDisk
+    let durable: DurableState
+    let unconfirmed: DurableState?
+}
+
+extension SimulatedCluster {
+    /// After a crash, copies the disk. A later fault may restore the copy.
+    ///
+    /// Not before the cluster has grown: if no other node answered later, the node could not know that there
+    /// are others. The same applies to runs that change the members.
+    func copyDisk(of node: SimulatedNode) {
+        guard profile.mayRollBack, !changesMembers, node.health == .healthy, node.isStarted,
+            node.durable.term > 0,
+            node.memberships.allSatisfy({ 2 * $0.voters.count > nodes.count }),
+            node.diskCopy == nil || node.random.happens(250_000)
+        else { return }
+        node.diskCopy = DiskCopy(disk: node.disk, durable: node.durable, unconfirmed: node.unconfirmed)
+    }
+
+    /// Restarts the node with an older disk. It has lost acknowledged entries and votes, and does not know.
+    func rollBack(_ node: SimulatedNode) {
+        guard let copy = node.diskCopy, mayLoseNewestData(node) else { return }
+        counts.count(.diskRolledBack)
+        crash(node, isPower: false)
+        node.disk = copy.disk
+        node.durable = copy.durable
+        node.unconfirmed = copy.unconfirmed
+        node.diskCopy = nil
+        node.committedAtRollback = table.committed.count
+        node.renamedSnapshots = []
+        node.newSegmentBase = nil
+        node.lostVotes = node.votes
+        node.votes = []
+        node.lastLed = (0, .zero)
+        node.forgottenIncarnation = node.lastActiveIncarnation
+        node.lastActiveIncarnation = Incarnation(0)
+        line(node, "gets an older copy of its disk")
+        // It has forgotten votes. A leader of a newer term corrects that, but without one, two nodes could
+        // win the same term.
+        queue.add(.restart(node.index), at: after(Self.millisecond))
+    }
+
+    /// Whether no data depends on this node alone: all others hold its whole log durably, and one of them
+    /// leads the newest term. They also hold that term durably: a node that could campaign for it after a
+    /// crash would get the forgotten vote a second time, and no node could know.
+    private func mayLoseNewestData(_ node: SimulatedNode) -> Bool {
+        guard mayCorrupt(node), node.isStarted, let last = node.durable.log.last else { return false }
+        let rest = nodes.filter { $0 !== node }
+        let term = nodes.map { max($0.durable.term, $0.process?.replica.raft.term.rawValue ?? 0) }.max()
+        let isLed = rest.contains { other in
+            other.isWorking && other.process?.leads == true
+                && other.process?.replica.raft.term.rawValue == term
+        }
+        return isLed
+            && rest.allSatisfy { other in
+                let written = other.durable.written
+                let stands = other.process.map { $0.replica.raft.role != .follower && !$0.leads } ?? false
+                return other.isHealthy && !stands && other.durable.term == term
+                    && written.count >= table.committed.count
+                    && written.count >= node.durable.log.count
+                    && written[node.durable.log.count - 1] == last
+            }
+    }
+}

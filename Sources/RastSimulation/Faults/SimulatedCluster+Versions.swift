@@ -1,0 +1,73 @@
+// Clusters of mixed versions: nodes are upgraded and downgraded, and none may meet a newer format (rule 29).
+internal import RaftCore
+internal import RastJournal
+internal import RastReplica
+internal import RastWire
+
+extension SimulatedCluster {
+    /// Whether all nodes begin with the first release.
+    var mixesVersions: Bool {
+        plan.faults.contains(.versionChanged) && (plan.seed % 8 == 4 || plan.seed % 32 == 3)
+    }
+
+    /// Upgrades or downgrades one node. After the faults, the upgrade is completed.
+    func changeVersion() {
+        let chosen = nodes[random.index(nodes.count)]
+        for node in hasFaults ? [chosen] : nodes {
+            let isOld = node.installation.format == .first
+            // Restarts all the time would leave no time for a leader of mixed versions.
+            if hasFaults, random.happens(600_000) { continue }
+            guard isOld || hasFaults && random.happens(200_000) && node.disk.format == .first else {
+                continue
+            }
+            counts.count(.versionChanged)
+            crash(node, isPower: false)
+            node.installation.format = isOld ? .newest : .first
+            line(node, isOld ? "is upgraded" : "is downgraded")
+        }
+    }
+
+    /// The newest format of the version that starts. An older one would refuse a marked directory.
+    func startingFormat(of node: SimulatedNode) -> FormatVersion {
+        if node.installation.isJoining { node.installation.format = .newest }
+        if mixesVersions { node.installation.format = max(node.installation.format, node.disk.format) }
+        node.installation.highestFormat = max(node.installation.highestFormat, node.installation.format)
+        return node.installation.format
+    }
+
+    /// A log gets a format only if its node reads it, and if each member has run a version that does.
+    func checkFormat(of members: Membership, on node: SimulatedNode) throws(Violation) {
+        let format = members.roster.format
+        guard format <= node.installation.format else {
+            throw Violation("format: node \(node.id) has an entry of format \(format), which it cannot read")
+        }
+        // Dead members can be removed without them, and added ones may be of any version.
+        guard mixesVersions, !changesMembers else { return }
+        for other in nodes where other.installation.highestFormat < format {
+            throw Violation("format: \(format) is written, although node \(other.id) never could read it")
+        }
+    }
+
+    /// The log's files get the bytes of format 2 only when a crash would leave the directory marked.
+    func checkMark(before action: DiskAction, on node: SimulatedNode) throws(Violation) {
+        guard mixesVersions, node.health == .healthy, case .write(.segment, _, let slices, _) = action else {
+            return
+        }
+        let bytes = DurableState.bytes(of: slices)
+        let isNewer = bytes.indices.contains { at in
+            bytes[at] == 0x22 && Self.newerNames.contains { bytes[at...].starts(with: $0) }
+        }
+        guard isNewer, node.disk.afterWorstLoss.format == .first else { return }
+        throw Violation("format: node \(node.id) writes format 2 to a directory that older versions accept")
+    }
+
+    private static let newerNames = ["\"records\":", "\"revokeWithin\":"].map { Array($0.utf8) }
+}
+
+extension SimulatedDisk {
+    /// The format in `rast.json`.
+    var format: FormatVersion {
+        guard let bytes = try? read(.identity, offset: 0, count: pageBytes) else { return .first }
+        return (try? Identity(bytes.span))?.format ?? .first
+    }
+}

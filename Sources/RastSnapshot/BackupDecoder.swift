@@ -1,0 +1,99 @@
+// Decodes and verifies backups: gzip files with a snapshot's lines (Interface §8).
+public import RastWire
+
+/// Builds a store from the bytes of a backup, which may come in chunks of any size.
+///
+/// The decoder never traps, and keeps only a bounded part of the file in memory. Do not use it after it has
+/// thrown.
+public struct BackupDecoder: ~Copyable {
+    private var inflater = Inflater()
+    private var decoder: SnapshotDecoder
+
+    /// - Parameter keepsRecords: whether to build the store. Otherwise the decoder only verifies the backup.
+    public init(keepsRecords: Bool = true) {
+        decoder = SnapshotDecoder(keepsRecords: keepsRecords, hasBlocks: false)
+    }
+
+    /// The header; nil until it is decoded.
+    public var head: SnapshotHead? { decoder.head }
+
+    /// The number of keys decoded so far.
+    public var count: Int { decoder.count }
+
+    /// The number of bytes read from the file so far.
+    public var bytes: UInt64 { inflater.offset }
+
+    /// Decodes the next chunk of the file.
+    public mutating func feed(_ bytes: Span<UInt8>) throws(BackupError) {
+        var offset = 0
+        while true {
+            let count: Int
+            do throws(InflateError) {
+                count = try inflater.next(bytes, from: &offset)
+            } catch {
+                throw self.error(.compression)
+            }
+            guard count > 0 else { return }
+            do throws(SnapshotError) {
+                try feedDecoder(count)
+            } catch {
+                throw self.error(.content(error))
+            }
+        }
+    }
+
+    private func error(_ problem: BackupProblem) -> BackupError {
+        BackupError(offset: inflater.offset, member: inflater.member, line: line, problem: problem)
+    }
+
+    /// The number of the current line.
+    private var line: UInt64 { decoder.head == nil ? 1 : UInt64(decoder.count) + 2 }
+
+    private mutating func feedDecoder(_ count: Int) throws(SnapshotError) {
+        try inflater.withOutput(count) { (bytes) throws(SnapshotError) in try decoder.feed(bytes) }
+    }
+
+    /// Returns the store after the last chunk; throws if the backup is incomplete.
+    public consuming func finish() throws(BackupError) -> SnapshotDecoder.Decoded {
+        let end = error(.end)
+        guard inflater.isBetweenMembers, end.offset > 0 else { throw end }
+        do throws(SnapshotError) {
+            return try decoder.finish()
+        } catch {
+            throw end
+        }
+    }
+}
+
+/// The error for an invalid backup.
+public struct BackupError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The number of bytes of the file that were read.
+    public let offset: UInt64
+    /// The offset of the gzip member that contains the error. All earlier members are valid.
+    public let member: UInt64
+    /// The number of the invalid or missing line in the inflated text. The header is line 1. Leases do not
+    /// count.
+    public let line: UInt64
+    public let problem: BackupProblem
+
+    public var description: String {
+        switch problem {
+        case .compression where offset < 20 && member == 0: "not gzip, from its first bytes on"
+        case .compression: "corrupted between byte \(member) and byte \(offset), at or after line \(line)"
+        case .end: "cut off after byte \(offset), in line \(line)"
+        case .content(let error):
+            "invalid at line \(line) of the inflated text, byte \(error.offset): \(error.problem.message) "
+                + "(in the file, between byte \(member) and byte \(offset))"
+        }
+    }
+}
+
+/// The reason why a backup is invalid.
+public enum BackupProblem: Hashable, Sendable {
+    /// The file is not gzip, or a checksum does not match.
+    case compression
+    /// The file ends too early.
+    case end
+    /// The inflated text is invalid.
+    case content(SnapshotError)
+}

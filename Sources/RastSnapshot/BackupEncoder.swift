@@ -1,0 +1,33 @@
+// Encodes a store as a backup: gzip with a snapshot's lines (Interface §8).
+internal import RaftCore
+public import RastKeyValue
+public import RastWire
+
+/// Writes a copy of a store as compressed lines: header, leases, keys, last line.
+///
+/// A backup contains no events, and no responses for idempotency keys. Each chunk is a separate gzip member,
+/// so a decoder can tell which part of a file is corrupted. The encoder keeps one chunk in memory, and may
+/// run on any thread.
+public struct BackupEncoder: ~Copyable, Sendable {
+    private var encoder: SnapshotEncoder
+    private var deflater = Deflater()
+
+    /// - Parameters:
+    ///   - metadata: cluster, last entry and members.
+    ///   - store: a copy of the store.
+    public init(_ metadata: SnapshotMetadata, of store: Store) {
+        // A restore ignores the members. Without their roster, the first release reads the backup too.
+        var members = metadata.configuration.membership
+        members.roster = Roster()
+        let metadata = SnapshotMetadata(
+            cluster: metadata.cluster, last: metadata.last,
+            configuration: ClusterConfiguration(index: metadata.configuration.index, membership: members))
+        encoder = SnapshotEncoder(metadata, of: store.forNewCluster(), hasBlocks: false)
+    }
+
+    /// The next chunk; nil after the last one.
+    public mutating func next() -> [UInt8]? {
+        guard let chunk = encoder.next() else { return nil }
+        return deflater.member(chunk)
+    }
+}

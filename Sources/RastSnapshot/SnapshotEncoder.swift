@@ -1,0 +1,185 @@
+// Encodes a store as a snapshot, in chunks of about 1 MiB (rule 26).
+public import RastKeyValue
+public import RastWire
+
+/// Writes a copy of a store as lines of JSON: header, blocks of rows, last line.
+///
+/// The encoder has its own copy of the store, so it can run on any thread while the store changes. It keeps
+/// one chunk in memory.
+public struct SnapshotEncoder: Sendable {
+    let head: SnapshotHead
+    private let store: Store
+    private let hasBlocks: Bool
+    private var phase = EncodingPhase.head
+    private var blocks: UInt64 = 0
+    /// The number of bytes returned so far; after the last chunk, the length of the file.
+    public private(set) var bytes: UInt64 = 0
+    /// The checksum of the bytes returned so far.
+    public private(set) var sum: UInt32 = 0
+
+    private enum EncodingPhase: Sendable {
+        case head
+        /// Continue with the leases after this id.
+        case leases(after: UInt64)
+        /// Continue with the keys in this range.
+        case keys(KeyRange)
+        /// Continue with the responses that were kept after this entry.
+        case answers(after: UInt64)
+        /// Continue with the events after this one.
+        case events(after: EventID)
+        case end, complete
+    }
+
+    /// A chunk ends after the block with which it exceeds this size.
+    static let chunkBytes = 1 << 20
+    /// A block ends after the row with which it exceeds this size. Blocks fit into the processor's cache, so
+    /// the checksum of a new block is fast.
+    static let blockBytes = 128 << 10
+
+    /// - Parameters:
+    ///   - metadata: cluster, last entry and members.
+    ///   - store: a copy of the store.
+    public init(_ metadata: SnapshotMetadata, of store: Store) {
+        self.init(metadata, of: store, hasBlocks: true)
+    }
+
+    /// `hasBlocks`: whether to group the rows into blocks. Backups have none.
+    init(_ metadata: SnapshotMetadata, of store: Store, hasBlocks: Bool) {
+        head = SnapshotHead(metadata, of: store)
+        self.store = store
+        self.hasBlocks = hasBlocks
+    }
+
+    /// The next chunk: about 1 MiB, or more for a larger value. Nil after the last one.
+    public mutating func next() -> [UInt8]? {
+        if case .complete = phase { return nil }
+        var chunk = ChunkBuilder(sum: sum, hasBlocks: hasBlocks)
+        if case .head = phase {
+            chunk.append(head)
+            phase = .leases(after: 0)
+        }
+        if case .leases(let id) = phase { appendLeases(after: id, to: &chunk) }
+        if case .keys(let range) = phase { appendKeys(range, to: &chunk) }
+        if case .answers(let index) = phase { appendAnswers(after: index, to: &chunk) }
+        if case .events(let id) = phase { appendEvents(after: id, to: &chunk) }
+        chunk.endBlock()
+        blocks += chunk.blocks
+        if case .end = phase {
+            phase = .complete
+            chunk.appendEnd(bytesBefore: bytes, blocks: blocks, keys: head.keys)
+        }
+        bytes += UInt64(chunk.out.count)
+        sum = chunk.sum
+        return chunk.out
+    }
+
+    // Each of these functions appends rows until the chunk is full. After the last row, the next phase
+    // begins.
+
+    private mutating func appendLeases(after id: UInt64, to chunk: inout ChunkBuilder) {
+        var last: UInt64?
+        store.forEachLease(after: id) { lease in
+            chunk.append { SnapshotRow.append(lease, to: &$0) }
+            if chunk.isFull { last = lease.id }
+            return last == nil
+        }
+        phase = last.map { .leases(after: $0) } ?? .keys(.all)
+    }
+
+    private mutating func appendKeys(_ range: KeyRange, to chunk: inout ChunkBuilder) {
+        var last: Record?
+        store.forEach(in: range) { record in
+            chunk.append { SnapshotRow.append(record, to: &$0) }
+            if chunk.isFull { last = record }
+            return last == nil
+        }
+        phase = last.map { .keys(KeyRange.all.after($0.key)) } ?? .answers(after: 0)
+    }
+
+    private mutating func appendAnswers(after index: UInt64, to chunk: inout ChunkBuilder) {
+        var last: UInt64?
+        store.forEachStoredReply(after: index) { key, answer in
+            chunk.append { SnapshotRow.append(answer, key: key, to: &$0) }
+            if chunk.isFull { last = answer.index }
+            return last == nil
+        }
+        phase = last.map { .answers(after: $0) } ?? .events(after: .end(of: store.history.floor))
+    }
+
+    private mutating func appendEvents(after id: EventID, to chunk: inout ChunkBuilder) {
+        var last: EventID?
+        store.history.forEach(after: id) { event in
+            chunk.append { SnapshotRow.append(event, of: store, to: &$0) }
+            if chunk.isFull { last = event.id }
+            return last == nil
+        }
+        phase = last.map { .events(after: $0) } ?? .end
+    }
+}
+
+extension SnapshotEncoder {
+    /// Builds a chunk: groups rows into blocks, and computes the checksum of the file.
+    private struct ChunkBuilder {
+        private(set) var out: [UInt8] = []
+        private let hasBlocks: Bool
+        private(set) var blocks: UInt64 = 0
+        /// The checksum of the file up to `summed`.
+        private(set) var sum: UInt32
+        /// The number of bytes in `out` that `sum` covers.
+        private var summed = 0
+        /// The offset of the current block.
+        private var block: Int?
+        /// The number of rows in the current block.
+        private var rows: UInt64 = 0
+
+        init(sum: UInt32, hasBlocks: Bool) {
+            self.sum = sum
+            self.hasBlocks = hasBlocks
+            out.reserveCapacity(chunkBytes + 2 * blockBytes)
+        }
+
+        /// Whether the chunk is large enough, and its last block is complete.
+        var isFull: Bool { block == nil && out.count >= chunkBytes }
+
+        mutating func append(_ head: SnapshotHead) {
+            head.encode(into: &out)
+            updateSum()
+        }
+
+        mutating func append(_ row: (inout [UInt8]) -> Void) {
+            if hasBlocks, block == nil {
+                block = out.count
+                SnapshotBlockHead.reserve(in: &out)
+            }
+            row(&out)
+            rows += 1
+            if let block, out.count - block >= blockBytes { endBlock() }
+        }
+
+        /// Writes the header of the current block, if there is one.
+        mutating func endBlock() {
+            guard let start = block else {
+                updateSum()
+                return
+            }
+            sum = SnapshotBlockHead.fill(&out, at: start, rows: rows, after: sum)
+            summed = out.count
+            block = nil
+            rows = 0
+            blocks += 1
+        }
+
+        /// Appends the last line of the file. `bytesBefore` is the total length of all earlier chunks.
+        mutating func appendEnd(bytesBefore: UInt64, blocks: UInt64, keys: UInt64) {
+            let end = SnapshotEnd(
+                bytes: bytesBefore + UInt64(out.count), file: sum, blocks: blocks, keys: keys)
+            end.encode(into: &out)
+            updateSum()
+        }
+
+        private mutating func updateSum() {
+            sum = checksum(out.span, in: summed..<out.count, after: sum)
+            summed = out.count
+        }
+    }
+}

@@ -1,0 +1,38 @@
+// Creates a snapshot's header from a store, and an empty store from a header.
+internal import RaftCore
+public import RastKeyValue
+public import RastWire
+
+extension SnapshotHead {
+    /// Creates the header for a snapshot of a store.
+    ///
+    /// - Parameters:
+    ///   - metadata: cluster, last entry and members.
+    ///   - store: a copy of the store.
+    public init(_ metadata: SnapshotMetadata, of store: Store) {
+        self.init(
+            cluster: metadata.cluster, last: metadata.last, configuration: metadata.configuration,
+            revision: store.revision.rawValue, clusterTime: store.clusterTime.milliseconds, hash: store.hash,
+            keys: UInt64(store.count), bytes: UInt64(store.bytes), leases: UInt64(store.leaseCount),
+            answers: UInt64(store.storedReplyCount),
+            history: HistorySummary(
+                events: UInt64(store.history.count), after: store.history.floor.rawValue,
+                eventsMax: UInt64(store.settings.historyEvents),
+                bytesMax: UInt64(store.settings.historyBytes)))
+    }
+
+    /// The limits of the store's history.
+    var settings: Store.Settings {
+        Store.Settings(historyEvents: Int(history.eventsMax), historyBytes: Int(history.bytesMax))
+    }
+}
+
+extension Restoration {
+    /// Creates a store without keys, in the state that the header describes.
+    init(_ head: SnapshotHead, keepsRecords: Bool) {
+        self.init(
+            revision: Revision(head.revision), clusterTime: ClusterTime(milliseconds: head.clusterTime),
+            appliedIndex: head.last.index.rawValue, hash: head.hash,
+            settings: head.settings, historyAfter: Revision(head.history.after), keepsRecords: keepsRecords)
+    }
+}

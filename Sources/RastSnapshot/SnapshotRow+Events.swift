@@ -1,0 +1,69 @@
+// Encodes and decodes the event rows of a snapshot (rules 24, 26).
+internal import RastJSON
+internal import RastKeyValue
+internal import RastWire
+
+extension SnapshotRow {
+    /// Appends an event and a newline, in one of these exact forms:
+    /// ```
+    /// {"put":"a","revision":7}
+    /// {"put":"a","value":"x","revision":5,"createdRevision":5,"version":1}
+    /// {"delete":"b","revision":6}
+    /// {"expire":"c","revision":8}
+    /// ```
+    /// The first form is for a value that the key still has, so the key's own row contains it. Events of one
+    /// revision are in their original order.
+    static func append(_ event: Event, of store: Store, to out: inout [UInt8]) {
+        switch event.kind {
+        case .put:
+            let current = event.record.withKey { store.record($0)?.revision }
+            if current != event.revision { return append("{\"put\":", event.record, to: &out) }
+            out.append(literal: "{\"put\":")
+        case .delete: out.append(literal: "{\"delete\":")
+        case .expire: out.append(literal: "{\"expire\":")
+        }
+        event.record.withKey { out.append(jsonString: $0) }
+        out.append(literal: ",\"revision\":")
+        out.append(decimal: event.revision.rawValue)
+        out.append(literal: "}\n")
+    }
+}
+
+extension SnapshotRowReader {
+    /// Reads the next row as an event.
+    ///
+    /// - Throws: as ``nextKey(_:into:)``.
+    mutating func nextEvent(
+        _ bytes: Span<UInt8>, into restoration: inout Restoration
+    ) throws(WireError) {
+        let start = offset
+        let kind: Event.Kind
+        if accept("{\"put\":", bytes) {
+            kind = .put
+        } else if accept("{\"expire\":", bytes) {
+            kind = .expire
+        } else {
+            try expect("{\"delete\":", bytes)
+            kind = .delete
+        }
+        let key = try string(bytes)
+        let isAdded: Bool
+        if kind == .put, !accept(",\"revision\":", bytes) {
+            isAdded = try rest(bytes, of: key) { key, value, type, numbers in
+                restoration.addPut(
+                    key: key, value: value, contentType: type, revision: numbers.revision,
+                    createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry)
+            }
+        } else {
+            if kind != .put { try expect(",\"revision\":", bytes) }
+            let revision = Revision(try number(bytes))
+            try expect("}\n", bytes)
+            isAdded = withUnescaped(key, bytes) { key in
+                kind == .put
+                    ? restoration.addPut(key: key, revision: revision)
+                    : restoration.addRemoval(kind, key: key, revision: revision)
+            }
+        }
+        guard isAdded else { throw WireError(offset: start, problem: .order) }
+    }
+}

@@ -1,0 +1,75 @@
+// Encodes the rows of snapshots and backups: leases, keys, and responses for idempotency keys.
+internal import RastJSON
+internal import RastKeyValue
+
+/// A row of a snapshot, which is one line in one of these exact forms:
+/// ```
+/// {"lease":"9","ttl":30000}
+/// {"key":"a","value":"x","type":"text/plain","revision":7,"createdRevision":5,"version":2,"lease":"9"}
+/// {"answer":"K","index":12,"at":1234,"request":"32 hex","revision":9,"reply":{…}}
+/// ```
+/// The rows of leases come first, then keys, then responses, each in order.
+///
+/// A key has `base64` instead of `value` if that is shorter, or if the value is not UTF-8. Without `type`,
+/// the content type is `application/octet-stream`. Instead of `lease`, a key may have `end`: the cluster time
+/// at which it expires.
+enum SnapshotRow {
+    /// Appends a key and a newline.
+    static func append(_ record: Record, to out: inout [UInt8]) {
+        append("{\"key\":", record, to: &out)
+    }
+
+    /// Appends a row for a record. The row begins with `name`, and the key follows.
+    static func append(_ name: StaticString, _ record: Record, to out: inout [UInt8]) {
+        out.append(literal: name)
+        record.withKey { out.append(jsonString: $0) }
+        record.withValue { Command.append(value: $0, to: &out) }
+        if record.contentTypeCount > 0 {
+            record.withContentType { type in
+                out.append(literal: ",\"type\":")
+                out.append(jsonString: type)
+            }
+        }
+        out.append(literal: ",\"revision\":")
+        out.append(decimal: record.revision.rawValue)
+        out.append(literal: ",\"createdRevision\":")
+        out.append(decimal: record.createdRevision.rawValue)
+        out.append(literal: ",\"version\":")
+        out.append(decimal: record.version)
+        if record.lease != 0 {
+            out.append(literal: ",\"lease\":\"")
+            out.append(decimal: record.lease)
+            out.append(UInt8(ascii: "\""))
+        } else if let end = record.expiry.end {
+            out.append(literal: ",\"end\":")
+            out.append(decimal: end.milliseconds)
+        }
+        out.append(literal: "}\n")
+    }
+
+    /// Appends a lease and a newline.
+    static func append(_ lease: Lease, to out: inout [UInt8]) {
+        out.append(literal: "{\"lease\":\"")
+        out.append(decimal: lease.id)
+        out.append(literal: "\",\"ttl\":")
+        out.append(decimal: lease.ttlMilliseconds)
+        out.append(literal: "}\n")
+    }
+
+    /// Appends the response that is kept for an idempotency key, and a newline.
+    static func append(_ answer: StoredReply, key: [UInt8], to out: inout [UInt8]) {
+        out.append(literal: "{\"answer\":")
+        out.append(jsonString: key.span)
+        out.append(literal: ",\"index\":")
+        out.append(decimal: answer.index)
+        out.append(literal: ",\"at\":")
+        out.append(decimal: answer.at.milliseconds)
+        out.append(literal: ",\"request\":\"")
+        answer.request.append(to: &out)
+        out.append(literal: "\",\"revision\":")
+        out.append(decimal: answer.revision.rawValue)
+        out.append(literal: ",\"reply\":")
+        out.append(bytes: answer.reply.span)
+        out.append(literal: "}\n")
+    }
+}

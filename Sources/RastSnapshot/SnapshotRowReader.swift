@@ -1,0 +1,238 @@
+// Decodes the rows of snapshots and backups, and adds them to a store.
+internal import RaftCore
+internal import RastJSON
+internal import RastKeyValue
+internal import RastWire
+
+/// A position in some bytes, from which rows are read one after the other. Never traps.
+struct SnapshotRowReader {
+    private(set) var offset = 0
+    /// The buffer for unescaped and decoded strings.
+    private var unescaped: [UInt8] = []
+
+    /// Continues in other bytes.
+    mutating func start(at offset: Int) { self.offset = offset }
+
+    /// Reads the next row as a key.
+    ///
+    /// - Throws: `.end` if the row is incomplete; `.order` if a store cannot contain it at this position.
+    mutating func nextKey(
+        _ bytes: Span<UInt8>, into restoration: inout Restoration
+    ) throws(WireError) {
+        let start = offset
+        try expect("{\"key\":", bytes)
+        let key = try string(bytes)
+        let isAdded = try rest(bytes, of: key) { key, value, type, numbers in
+            restoration.add(
+                key: key, value: value, contentType: type, revision: numbers.revision,
+                createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry)
+        }
+        guard isAdded else { throw WireError(offset: start, problem: .order) }
+    }
+
+    /// The members of a key's row that are not text.
+    struct RecordNumbers {
+        let revision: Revision
+        let created: Revision
+        let version: UInt64
+        let expiry: KeyExpiry
+    }
+
+    /// Reads the rest of a row after its key, and passes key, value and content type to `add`.
+    mutating func rest(
+        _ bytes: Span<UInt8>, of key: JSONString,
+        _ add: (Span<UInt8>, Span<UInt8>, Span<UInt8>, RecordNumbers) -> Bool
+    ) throws(WireError) -> Bool {
+        let isBase64 = !accept(",\"value\":", bytes)
+        if isBase64 { try expect(",\"base64\":", bytes) }
+        let value = try string(bytes)
+        let type: JSONString? = accept(",\"type\":", bytes) ? try string(bytes) : nil
+        try expect(",\"revision\":", bytes)
+        let revision = Revision(try number(bytes))
+        try expect(",\"createdRevision\":", bytes)
+        let created = Revision(try number(bytes))
+        try expect(",\"version\":", bytes)
+        let version = try number(bytes)
+        let expiry = try expiry(bytes)
+        try expect("}\n", bytes)
+        let numbers = RecordNumbers(revision: revision, created: created, version: version, expiry: expiry)
+        guard isBase64 || key.isEscaped || value.isEscaped || type?.isEscaped ?? false else {
+            return add(
+                bytes.extracting(key.range), bytes.extracting(value.range),
+                bytes.extracting(type?.range ?? 0..<0), numbers)
+        }
+        unescaped.removeAll(keepingCapacity: true)
+        key.append(from: bytes, to: &unescaped)
+        let keyEnd = unescaped.count
+        type?.append(from: bytes, to: &unescaped)
+        let typeEnd = unescaped.count
+        if !isBase64 {
+            value.append(from: bytes, to: &unescaped)
+        } else if !value.appendBase64Decoded(from: bytes, to: &unescaped) {
+            throw WireError(offset: value.range.lowerBound, problem: .syntax)
+        }
+        let texts = unescaped.span
+        return add(
+            texts.extracting(0..<keyEnd), texts.extracting(typeEnd..<texts.count),
+            texts.extracting(keyEnd..<typeEnd), numbers)
+    }
+
+    /// Calls `body` with the unescaped string.
+    mutating func withUnescaped<R>(
+        _ string: JSONString, _ bytes: Span<UInt8>, _ body: (Span<UInt8>) -> R
+    ) -> R {
+        guard string.isEscaped else { return body(bytes.extracting(string.range)) }
+        unescaped.removeAll(keepingCapacity: true)
+        string.append(from: bytes, to: &unescaped)
+        return body(unescaped.span)
+    }
+
+    private mutating func expiry(_ bytes: Span<UInt8>) throws(WireError) -> KeyExpiry {
+        if accept(",\"lease\":\"", bytes) { return KeyExpiry(lease: try lease(bytes)) }
+        if accept(",\"end\":", bytes) { return KeyExpiry(end: ClusterTime(milliseconds: try number(bytes))) }
+        return .none
+    }
+
+    /// Reads the next row as a lease. Throws as ``nextKey(_:into:)``.
+    mutating func nextLease(
+        _ bytes: Span<UInt8>, into restoration: inout Restoration
+    ) throws(WireError) {
+        let start = offset
+        try expect("{\"lease\":\"", bytes)
+        let id = try lease(bytes)
+        try expect(",\"ttl\":", bytes)
+        let ttl = try number(bytes)
+        try expect("}\n", bytes)
+        let isAdded = restoration.add(lease: id, ttlMilliseconds: ttl)
+        guard isAdded else { throw WireError(offset: start, problem: .order) }
+    }
+
+    /// Reads the next row as the response for an idempotency key. Throws as ``nextKey(_:into:)``.
+    mutating func nextAnswer(
+        _ bytes: Span<UInt8>, into restoration: inout Restoration
+    ) throws(WireError) {
+        let start = offset
+        try expect("{\"answer\":", bytes)
+        let text = try string(bytes)
+        try expect(",\"index\":", bytes)
+        let index = try number(bytes)
+        try expect(",\"at\":", bytes)
+        let at = ClusterTime(milliseconds: try number(bytes))
+        try expect(",\"request\":", bytes)
+        let hash = try string(bytes)
+        guard let request = IdempotencyKey.Fingerprint(hexadecimal: bytes.extracting(hash.range)) else {
+            throw WireError(offset: hash.range.lowerBound, problem: .syntax)
+        }
+        try expect(",\"revision\":", bytes)
+        let revision = Revision(try number(bytes))
+        try expect(",\"reply\":", bytes)
+        let reply = try object(bytes)
+        try expect("}\n", bytes)
+        var key: [UInt8] = []
+        text.append(from: bytes, to: &key)
+        var json: [UInt8] = []
+        json.append(bytes: bytes.extracting(reply))
+        let isAdded = restoration.add(
+            StoredReply(index: index, at: at, request: request, revision: revision, reply: json), key: key)
+        guard isAdded else { throw WireError(offset: start, problem: .order) }
+    }
+
+    /// Moves past an object, and returns its range.
+    private mutating func object(_ bytes: Span<UInt8>) throws(WireError) -> Range<Int> {
+        let start = offset
+        guard offset < bytes.count else { throw WireError(offset: bytes.count, problem: .end) }
+        guard bytes[offset] == UInt8(ascii: "{") else { throw WireError(offset: offset, problem: .syntax) }
+        var scanner = JSONScanner(at: offset)
+        do throws(JSONSyntaxError) {
+            try scanner.skipValue(in: bytes)
+        } catch {
+            throw WireError(error)
+        }
+        offset = scanner.position
+        return start..<offset
+    }
+}
+
+extension WireError {
+    fileprivate init(_ error: JSONSyntaxError) {
+        self.init(offset: error.offset, problem: error.problem == .unexpectedEnd ? .end : .syntax)
+    }
+}
+
+extension SnapshotRowReader {
+    /// Moves past a literal; throws at the first byte that differs.
+    @inline(__always)
+    mutating func expect(_ literal: StaticString, _ bytes: Span<UInt8>) throws(WireError) {
+        if !accept(literal, bytes) { throw mismatch(literal, bytes) }
+    }
+
+    private func mismatch(_ literal: StaticString, _ bytes: Span<UInt8>) -> WireError {
+        var end = offset
+        while end - offset < literal.utf8CodeUnitCount, end < bytes.count,
+            unsafe bytes[end] == literal.utf8Start[end - offset]
+        { end += 1 }
+        return WireError(offset: end, problem: end < bytes.count ? .syntax : .end)
+    }
+
+    /// Moves past a literal if it comes next.
+    @inline(__always)
+    mutating func accept(_ literal: StaticString, _ bytes: Span<UInt8>) -> Bool {
+        guard matches(literal, in: bytes, at: offset) else { return false }
+        offset &+= literal.utf8CodeUnitCount
+        return true
+    }
+
+    @inline(__always)
+    mutating func string(_ bytes: Span<UInt8>) throws(WireError) -> JSONString {
+        guard offset < bytes.count else { throw WireError(offset: bytes.count, problem: .end) }
+        // The scanner would skip spaces before the quote.
+        guard bytes[offset] == UInt8(ascii: "\"") else { throw WireError(offset: offset, problem: .syntax) }
+        var scanner = JSONScanner(at: offset)
+        do throws(JSONSyntaxError) {
+            if case .string(let text) = try scanner.next(in: bytes) {
+                offset = scanner.position
+                return text
+            }
+        } catch {
+            throw WireError(error)
+        }
+        throw WireError(offset: offset, problem: .syntax)
+    }
+
+    /// Reads a plain integer from 0 to 2^53−1.
+    @inline(__always)
+    mutating func number(_ bytes: Span<UInt8>) throws(WireError) -> UInt64 {
+        let value = try digits(bytes, max: 16)
+        guard value <= maxSafeInteger else { throw WireError(offset: offset, problem: .number) }
+        return value
+    }
+
+    /// Reads the id of a lease, from 1 to 2^63−1, and its closing quote.
+    private mutating func lease(_ bytes: Span<UInt8>) throws(WireError) -> UInt64 {
+        let start = offset
+        let value = try digits(bytes, max: 19)
+        guard value > 0, value < 1 << 63 else { throw WireError(offset: start, problem: .number) }
+        try expect("\"", bytes)
+        return value
+    }
+
+    /// Reads at most `max` digits. Numbers of up to 19 digits cannot overflow.
+    @inline(__always)
+    private mutating func digits(_ bytes: Span<UInt8>, max: Int) throws(WireError) -> UInt64 {
+        var value: UInt64 = 0
+        let start = offset
+        var end = offset
+        while end < bytes.count {
+            let digit = bytes[end] &- 0x30
+            guard digit < 10 else { break }
+            guard end &- start < max, value > 0 || end == start else {
+                throw WireError(offset: start, problem: .number)
+            }
+            value = value &* 10 &+ UInt64(digit)
+            end &+= 1
+        }
+        guard end > start else { throw WireError(offset: end, problem: end < bytes.count ? .number : .end) }
+        offset = end
+        return value
+    }
+}

@@ -1,0 +1,115 @@
+// Reads JSON that has one exact form: fixed names in a fixed order, without spaces. Never traps.
+internal import RaftCore
+internal import RastJSON
+
+/// A position in some bytes, from which fixed text and numbers are read one after the other.
+///
+/// Everything stored or sent has one canonical form. So comparing bytes is enough to refuse unknown, missing
+/// and repeated names, and the reader needs no general JSON parser.
+struct CanonicalReader {
+    private(set) var position: Int
+    let end: Int
+
+    /// - Precondition: `range` lies in the bytes that are passed to the other functions.
+    init(_ range: Range<Int>) {
+        position = range.lowerBound
+        end = range.upperBound
+    }
+
+    var isAtEnd: Bool { position == end }
+
+    func error(_ problem: WireProblem) -> WireError { WireError(offset: position, problem: problem) }
+
+    mutating func skipByte() { position += 1 }
+
+    /// Moves past `text`, or throws at the first byte that differs.
+    mutating func expect(_ text: StaticString, in bytes: Span<UInt8>) throws(WireError) {
+        let count = text.utf8CodeUnitCount
+        let common = min(count, end - position)
+        if common == count, matches(text, in: bytes, at: position) {
+            position += count
+            return
+        }
+        for offset in 0..<common {
+            guard unsafe bytes[position + offset] == text.utf8Start[offset] else {
+                throw WireError(offset: position + offset, problem: .syntax)
+            }
+        }
+        throw WireError(offset: end, problem: .end)
+    }
+
+    /// Moves past `text` if it comes next.
+    mutating func accept(_ text: StaticString, in bytes: Span<UInt8>) -> Bool {
+        let count = text.utf8CodeUnitCount
+        guard count <= end - position, matches(text, in: bytes, at: position) else { return false }
+        position += count
+        return true
+    }
+
+    /// Reads a plain integer from `least` to 2^53−1.
+    mutating func number(from least: UInt64 = 0, in bytes: Span<UInt8>) throws(WireError) -> UInt64 {
+        var value: UInt64 = 0
+        var digits = 0
+        while position + digits < end {
+            let digit = bytes[position + digits] &- 0x30
+            guard digit < 10 else { break }
+            // At most 16 digits, so this cannot overflow.
+            guard digits < 16, !(digits == 1 && value == 0) else { throw error(.number) }
+            value = value * 10 + UInt64(digit)
+            digits += 1
+        }
+        guard digits > 0 else { throw error(position < end ? .number : .end) }
+        guard value >= least, value <= maxSafeInteger else { throw error(.number) }
+        position += digits
+        return value
+    }
+
+    /// Reads a plain integer from `least` to 2^53−1, or `null`.
+    mutating func numberOrNull(from least: UInt64, in bytes: Span<UInt8>) throws(WireError) -> UInt64? {
+        accept("null", in: bytes) ? nil : try number(from: least, in: bytes)
+    }
+
+    mutating func boolean(in bytes: Span<UInt8>) throws(WireError) -> Bool {
+        if accept("true", in: bytes) { return true }
+        try expect("false", in: bytes)
+        return false
+    }
+
+    /// Reads exactly `digits` lower-case hexadecimal digits, at most 16.
+    mutating func hexadecimal(digits: Int, in bytes: Span<UInt8>) throws(WireError) -> UInt64 {
+        guard digits <= end - position else { throw WireError(offset: end, problem: .end) }
+        var value: UInt64 = 0
+        for offset in 0..<digits {
+            let byte = bytes[position + offset]
+            let digit: UInt8
+            switch byte {
+            case 0x30...0x39: digit = byte - 0x30
+            case 0x61...0x66: digit = byte - 0x61 + 10
+            default: throw WireError(offset: position + offset, problem: .syntax)
+            }
+            value = value << 4 | UInt64(digit)
+        }
+        position += digits
+        return value
+    }
+
+    /// Reads a checksum of eight digits.
+    mutating func checksumDigits(in bytes: Span<UInt8>) throws(WireError) -> UInt32 {
+        UInt32(truncatingIfNeeded: try hexadecimal(digits: 8, in: bytes))
+    }
+
+    mutating func clusterID(in bytes: Span<UInt8>) throws(WireError) -> ClusterID {
+        ClusterID(
+            high: try hexadecimal(digits: 16, in: bytes), low: try hexadecimal(digits: 16, in: bytes))
+    }
+
+    /// Reads `[term,index]`.
+    mutating func entryID(in bytes: Span<UInt8>) throws(WireError) -> EntryID {
+        try expect("[", in: bytes)
+        let term = try number(in: bytes)
+        try expect(",", in: bytes)
+        let index = try number(in: bytes)
+        try expect("]", in: bytes)
+        return EntryID(term: Term(term), index: LogIndex(index))
+    }
+}

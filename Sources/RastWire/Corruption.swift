@@ -1,0 +1,95 @@
+// The record of a corrupted log: the file `damaged` (rule 12).
+public import RaftCore
+internal import RastJSON
+
+/// Durable data that is corrupted or missing.
+///
+/// The file holds `{"sum":"8 hex","reason":"batch","segment":3,"offset":8192,"index":17}` and a newline,
+/// padded to 4 KiB.
+public struct Corruption: Hashable, Sendable, CustomStringConvertible {
+    /// The part of the data directory that is corrupted or missing.
+    public enum CorruptedPart: String, CaseIterable, Hashable, Sendable {
+        /// A durable batch is corrupted.
+        case batch
+        /// The header of a segment is corrupted.
+        case header
+        /// A segment is missing.
+        case segment
+        /// The snapshot before the log is missing or corrupted.
+        case snapshot
+        /// An entry that was read back from the disk is corrupted.
+        case entry
+        /// The file `damaged` is itself corrupted.
+        case record
+    }
+    public let reason: CorruptedPart
+    /// The number of the log file, and the offset in it; 0 if unknown.
+    public let segment: UInt64
+    public let offset: UInt64
+    /// The first index that may be lost.
+    public let index: LogIndex
+
+    public init(reason: CorruptedPart, segment: UInt64, offset: UInt64, index: LogIndex) {
+        self.reason = reason
+        self.segment = segment
+        self.offset = offset
+        self.index = index
+    }
+
+    /// A sentence for the operator: the corrupted part, its location, and how the node recovers.
+    public var description: String {
+        let finding =
+            switch reason {
+            case .batch: "a durable batch is corrupted"
+            case .header: "the header of a log file is corrupted"
+            case .segment: "a log file is missing"
+            case .snapshot: "the snapshot before the log is missing or corrupted"
+            case .entry: "a durable entry is corrupted"
+            case .record: "the record of earlier corruption is itself corrupted"
+            }
+        return
+            "\(finding): log/\(segment).ndjson, byte \(offset); this node fetches the entries from \(index) "
+            + "on from the other members, and does not vote or campaign until it has them"
+    }
+
+    public func encode(into out: inout [UInt8]) {
+        let start = out.count
+        let digits = out.beginSealed()
+        out.append(literal: ",\"reason\":\"")
+        out.append(contentsOf: reason.rawValue.utf8)
+        out.append(literal: "\",\"segment\":")
+        out.append(decimal: segment)
+        out.append(literal: ",\"offset\":")
+        out.append(decimal: offset)
+        out.append(literal: ",\"index\":")
+        out.append(decimal: index.rawValue)
+        out.append(0x7D)
+        out.seal(digits: digits)
+        out.append(0x0A)
+        out.pad(from: start)
+    }
+
+    /// Reads and verifies a complete file.
+    public init(_ bytes: Span<UInt8>) throws(WireError) {
+        var page = try SealedPage("{\"sum\":\"", bytes, at: 0)
+        guard bytes.count == pageBytes else { throw WireError(offset: pageBytes, problem: .syntax) }
+        try page.expect(",\"reason\":\"", in: bytes)
+        reason = try Self.reason(&page, in: bytes)
+        segment = try page.number("\",\"segment\":", in: bytes)
+        offset = try page.number(",\"offset\":", in: bytes)
+        index = LogIndex(try page.number(",\"index\":", in: bytes))
+        try page.end("}", in: bytes)
+    }
+
+    private static func reason(
+        _ page: inout SealedPage, in bytes: Span<UInt8>
+    ) throws(WireError) -> CorruptedPart {
+        if page.reader.accept("batch", in: bytes) { return .batch }
+        if page.reader.accept("header", in: bytes) { return .header }
+        if page.reader.accept("segment", in: bytes) { return .segment }
+        if page.reader.accept("snapshot", in: bytes) { return .snapshot }
+        if page.reader.accept("entry", in: bytes) { return .entry }
+        try page.expect("record", in: bytes)
+        return .record
+    }
+}

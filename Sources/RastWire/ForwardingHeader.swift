@@ -1,0 +1,60 @@
+// The header of a client request that a member forwards to the leader (Interface §5, §9).
+public import RaftCore
+internal import RastJSON
+
+/// The first line of a `/raft/propose` body:
+/// ```
+/// {"cluster":"32 hex","from":2,"boot":5,"to":1,"term":7}
+/// ```
+/// The client's HTTP request follows it.
+public struct ForwardingHeader: Hashable, Sendable {
+    public let cluster: ClusterID
+    public let from: NodeID
+    public let incarnation: Incarnation
+    public let to: NodeID
+    public let term: Term
+
+    public init(cluster: ClusterID, from: NodeID, incarnation: Incarnation, to: NodeID, term: Term) {
+        self.cluster = cluster
+        self.from = from
+        self.incarnation = incarnation
+        self.to = to
+        self.term = term
+    }
+
+    /// Reads the line, and returns it with the offset at which the request begins.
+    public static func read(
+        _ bytes: Span<UInt8>
+    ) throws(WireError) -> (forwarding: ForwardingHeader, request: Int) {
+        var reader = CanonicalReader(0..<bytes.count)
+        try reader.expect("{\"cluster\":\"", in: bytes)
+        let cluster = try reader.clusterID(in: bytes)
+        try reader.expect("\",\"from\":", in: bytes)
+        let from = NodeID(try reader.number(from: 1, in: bytes))
+        try reader.expect(",\"boot\":", in: bytes)
+        let incarnation = Incarnation(try reader.number(in: bytes))
+        try reader.expect(",\"to\":", in: bytes)
+        let to = NodeID(try reader.number(from: 1, in: bytes))
+        try reader.expect(",\"term\":", in: bytes)
+        let term = Term(try reader.number(in: bytes))
+        try reader.expect("}\n", in: bytes)
+        let forwarding = ForwardingHeader(
+            cluster: cluster, from: from, incarnation: incarnation, to: to, term: term)
+        return (forwarding, reader.position)
+    }
+
+    /// Appends the line.
+    public func encode(into out: inout [UInt8]) {
+        out.append(literal: "{\"cluster\":\"")
+        out.append(cluster: cluster)
+        out.append(literal: "\",\"from\":")
+        out.append(decimal: from.rawValue)
+        out.append(literal: ",\"boot\":")
+        out.append(decimal: incarnation.rawValue)
+        out.append(literal: ",\"to\":")
+        out.append(decimal: to.rawValue)
+        out.append(literal: ",\"term\":")
+        out.append(decimal: term.rawValue)
+        out.append(literal: "}\n")
+    }
+}

@@ -1,0 +1,48 @@
+// The cluster and node to which a data directory belongs: the file `rast.json`.
+public import RaftCore
+internal import RastJSON
+
+/// The owner of a data directory: `{"sum":"8 hex","format":1,"cluster":"32 hex","node":1}` and a newline,
+/// padded to 4 KiB.
+///
+/// The checksum covers every byte from its closing quote to the newline.
+public struct Identity: Hashable, Sendable {
+    public let cluster: ClusterID
+    public let node: NodeID
+    /// The newest format that the directory may contain.
+    public let format: FormatVersion
+
+    public init(cluster: ClusterID, node: NodeID, format: FormatVersion = .first) {
+        self.format = format
+        self.cluster = cluster
+        self.node = node
+    }
+
+    public func encode(into out: inout [UInt8]) {
+        let start = out.count
+        let digits = out.beginSealed()
+        out.append(literal: ",\"format\":")
+        out.append(decimal: format.rawValue)
+        out.append(literal: ",\"cluster\":\"")
+        out.append(cluster: cluster)
+        out.append(literal: "\",\"node\":")
+        out.append(decimal: node.rawValue)
+        out.append(0x7D)
+        out.seal(digits: digits)
+        out.append(0x0A)
+        out.pad(from: start)
+    }
+
+    /// Reads and verifies a complete file.
+    ///
+    /// - Throws: `WireError`; `.format` only if a newer version wrote the file.
+    public init(_ bytes: Span<UInt8>) throws(WireError) {
+        var page = try SealedPage("{\"sum\":\"", bytes, at: 0)
+        guard bytes.count == pageBytes else { throw WireError(offset: pageBytes, problem: .syntax) }
+        try page.expect(",\"format\":", in: bytes)
+        format = FormatVersion(try page.reader.checkFormat(FormatVersion.newest.rawValue, in: bytes))
+        cluster = try page.clusterID(",\"cluster\":\"", in: bytes)
+        node = NodeID(try page.number("\",\"node\":", from: 1, in: bytes))
+        try page.end("}", in: bytes)
+    }
+}

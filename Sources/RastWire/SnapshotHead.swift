@@ -1,0 +1,173 @@
+// The header of a snapshot: cluster, last entry, members, and the number of rows of each kind.
+public import RaftCore
+internal import RastJSON
+
+/// The first line of a snapshot (rule 26):
+/// ```
+/// {"snapshot":{"sum":"8 hex","format":1,"cluster":"32 hex","last":[term,index],
+/// "configuration":{"index":0,"members":{"voters":[1,2,3],"outgoing":[],"learners":[],"rising":[]}},
+/// "revision":9,"clusterTime":1234,"hash":"16 hex","keys":7,"bytes":1024,"leases":1,"answers":2,
+/// "history":{"events":2,"after":7,"eventsMax":100000,"bytesMax":67108864}}}
+/// ```
+/// The checksum covers every byte from its closing quote to the newline.
+public struct SnapshotHead: Hashable, Sendable {
+    public let cluster: ClusterID
+    /// The last entry that was applied to the state.
+    public let last: EntryID
+    /// The membership in force at `last`, possibly a joint one. Its index is at most `last.index`.
+    public let configuration: ClusterConfiguration
+    /// The revision of the store, at least 1.
+    public let revision: UInt64
+    /// Cluster time in milliseconds.
+    public let clusterTime: UInt64
+    /// The hash of all applied effects (rule 25).
+    public let hash: UInt64
+    /// The number of keys.
+    public let keys: UInt64
+    /// The total length of all keys and values.
+    public let bytes: UInt64
+    /// The number of leases.
+    public let leases: UInt64
+    /// The number of responses kept for idempotency keys; zero in a backup.
+    public let answers: UInt64
+    /// The events in the snapshot.
+    public let history: HistorySummary
+
+    /// The number of events in a snapshot, the revision before them, and the limits of the history.
+    public struct HistorySummary: Hashable, Sendable {
+        /// The number of events.
+        public let events: UInt64
+        /// The snapshot has every event after this revision, which is at most the store's.
+        public let after: UInt64
+        /// The maximum number of events in the history.
+        public let eventsMax: UInt64
+        /// The maximum total size of the events.
+        public let bytesMax: UInt64
+
+        public init(events: UInt64, after: UInt64, eventsMax: UInt64, bytesMax: UInt64) {
+            self.events = events
+            self.after = after
+            self.eventsMax = eventsMax
+            self.bytesMax = bytesMax
+        }
+    }
+
+    /// The maximum length of the line. The largest membership fits.
+    public static let lineBytesMax = 1 << 20
+
+    public init(
+        cluster: ClusterID, last: EntryID, configuration: ClusterConfiguration, revision: UInt64,
+        clusterTime: UInt64, hash: UInt64, keys: UInt64, bytes: UInt64, leases: UInt64, answers: UInt64,
+        history: HistorySummary
+    ) {
+        self.cluster = cluster
+        self.last = last
+        self.configuration = configuration
+        self.revision = revision
+        self.clusterTime = clusterTime
+        self.hash = hash
+        self.keys = keys
+        self.bytes = bytes
+        self.leases = leases
+        self.answers = answers
+        self.history = history
+    }
+
+    /// Appends the line with its newline.
+    public func encode(into out: inout [UInt8]) {
+        out.append(literal: "{\"snapshot\":")
+        let digits = out.beginSealed()
+        out.append(literal: ",\"format\":")
+        out.append(decimal: configuration.membership.roster.format.rawValue)
+        out.append(literal: ",\"cluster\":\"")
+        out.append(cluster: cluster)
+        out.append(literal: "\",\"last\":")
+        out.append(entryID: last)
+        out.append(literal: ",\"configuration\":{\"index\":")
+        out.append(decimal: configuration.index.rawValue)
+        out.append(literal: ",\"members\":")
+        MembershipCommand.append(configuration.membership, to: &out)
+        out.append(literal: "},\"revision\":")
+        out.append(decimal: revision)
+        out.append(literal: ",\"clusterTime\":")
+        out.append(decimal: clusterTime)
+        out.append(literal: ",\"hash\":\"")
+        out.append(hexadecimal8: UInt32(truncatingIfNeeded: hash >> 32))
+        out.append(hexadecimal8: UInt32(truncatingIfNeeded: hash))
+        out.append(literal: "\",\"keys\":")
+        out.append(decimal: keys)
+        out.append(literal: ",\"bytes\":")
+        out.append(decimal: bytes)
+        out.append(literal: ",\"leases\":")
+        out.append(decimal: leases)
+        out.append(literal: ",\"answers\":")
+        out.append(decimal: answers)
+        out.append(literal: ",\"history\":{\"events\":")
+        out.append(decimal: history.events)
+        out.append(literal: ",\"after\":")
+        out.append(decimal: history.after)
+        out.append(literal: ",\"eventsMax\":")
+        out.append(decimal: history.eventsMax)
+        out.append(literal: ",\"bytesMax\":")
+        out.append(decimal: history.bytesMax)
+        out.append(literal: "}}}")
+        out.seal(digits: digits)
+        out.append(0x0A)
+    }
+
+    /// Reads and verifies a line without its newline.
+    ///
+    /// - Throws: `WireError`; `.format` only if a newer version wrote the snapshot.
+    public init(_ line: Span<UInt8>) throws(WireError) {
+        var reader = CanonicalReader(0..<line.count)
+        try reader.expectSealed("{\"snapshot\":{\"sum\":\"", in: line)
+        try reader.expect(",\"format\":", in: line)
+        let format = try reader.checkFormat(FormatVersion.newest.rawValue, in: line)
+        try reader.expect(",\"cluster\":\"", in: line)
+        cluster = try reader.clusterID(in: line)
+        try reader.expect("\",\"last\":", in: line)
+        last = try reader.entryID(in: line)
+        try reader.expect(",\"configuration\":{\"index\":", in: line)
+        let index = LogIndex(try reader.number(in: line))
+        guard last.term > .zero, last.index > .zero, index <= last.index else { throw reader.error(.order) }
+        try reader.expect(",\"members\":", in: line)
+        configuration = ClusterConfiguration(index: index, membership: try reader.membership(in: line))
+        guard configuration.membership.roster.format.rawValue == format else { throw reader.error(.order) }
+        try reader.expect("},\"revision\":", in: line)
+        revision = try reader.number(from: 1, in: line)
+        try reader.expect(",\"clusterTime\":", in: line)
+        clusterTime = try reader.number(in: line)
+        try reader.expect(",\"hash\":\"", in: line)
+        hash = try reader.hexadecimal(digits: 16, in: line)
+        try reader.expect("\",\"keys\":", in: line)
+        keys = try reader.number(in: line)
+        try reader.expect(",\"bytes\":", in: line)
+        bytes = try reader.number(in: line)
+        try reader.expect(",\"leases\":", in: line)
+        leases = try reader.number(in: line)
+        try reader.expect(",\"answers\":", in: line)
+        answers = try reader.number(in: line)
+        try reader.expect(",\"history\":{\"events\":", in: line)
+        let events = try reader.number(in: line)
+        try reader.expect(",\"after\":", in: line)
+        let after = try reader.number(from: 1, in: line)
+        guard after <= revision else { throw reader.error(.order) }
+        try reader.expect(",\"eventsMax\":", in: line)
+        let eventsMax = try reader.number(from: 1, in: line)
+        try reader.expect(",\"bytesMax\":", in: line)
+        let bytesMax = try reader.number(from: 1, in: line)
+        history = HistorySummary(events: events, after: after, eventsMax: eventsMax, bytesMax: bytesMax)
+        try reader.expect("}}}", in: line)
+        guard reader.isAtEnd else { throw reader.error(.syntax) }
+    }
+}
+
+extension [UInt8] {
+    fileprivate mutating func append(entryID id: EntryID) {
+        append(0x5B)
+        append(decimal: id.term.rawValue)
+        append(0x2C)
+        append(decimal: id.index.rawValue)
+        append(0x5D)
+    }
+}

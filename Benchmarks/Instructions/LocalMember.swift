@@ -1,5 +1,5 @@
-import RaftCore
 // A member driven as by the server, but without sockets and threads, and with a disk that completes at once.
+import RaftCore
 import RastAPI
 import RastHTTP
 import RastJournal

@@ -1,6 +1,6 @@
+// Runs the steps of a PUT on the leader separately, to count the instructions of each.
 import CCallgrind
 import RaftCore
-// Runs the steps of a PUT on the leader separately, to count the instructions of each.
 import RastAPI
 import RastHTTP
 import RastKeyValue

@@ -1,5 +1,5 @@
-import RaftCore
 // Fuzzing peer messages: requests, responses, hellos, entries and forwarded requests.
+import RaftCore
 import RastAPI
 import RastHTTP
 import RastWire

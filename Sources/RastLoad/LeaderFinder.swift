@@ -1,5 +1,5 @@
-internal import Glibc
 // Finds the leader on a separate thread, so that the load continues meanwhile.
+internal import Glibc
 internal import RastBlockingClient
 internal import RastNetwork
 internal import Synchronization

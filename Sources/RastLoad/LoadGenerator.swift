@@ -1,5 +1,5 @@
-internal import Glibc
 // The load of one thread: its clients, their connections, and the event loop.
+internal import Glibc
 internal import RastBlockingClient
 internal import RastNetwork
 internal import Synchronization

@@ -1,5 +1,5 @@
-internal import Glibc
 // Preformatted requests, in which only the key's digits and the value change.
+internal import Glibc
 internal import RastBlockingClient
 internal import RastHTTP
 

@@ -1,5 +1,5 @@
-internal import HeapModule
 // Deadlines of leases by the leader's own clock (rules 21 and 22).
+internal import HeapModule
 internal import RaftCore
 
 /// The deadlines of all leases. Only the leader has them, and each new leader starts them anew.

@@ -1,5 +1,5 @@
-internal import DequeModule
 // The encoded entries at the end of the log, shared with the journal and the connections to peers.
+internal import DequeModule
 internal import RaftCore
 internal import RastWire
 

@@ -1,5 +1,5 @@
-internal import DequeModule
 // Log entries that end leases, from their proposal until they are applied (rule 22).
+internal import DequeModule
 internal import RaftCore
 
 /// The proposed entries that end leases, and are not applied yet.

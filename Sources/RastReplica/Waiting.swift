@@ -1,5 +1,5 @@
-internal import DequeModule
 // The table of waiting clients, with the condition and the deadline of each.
+internal import DequeModule
 internal import RaftCore
 internal import RastKeyValue
 

@@ -1,6 +1,6 @@
+// `rast cert list`: shows the certificates in a folder, with their expiry dates.
 internal import ArgumentParser
 internal import Glibc
-// `rast cert list`: shows the certificates in a folder, with their expiry dates.
 internal import RastAccess
 internal import RastBlockingClient
 internal import RastTLS

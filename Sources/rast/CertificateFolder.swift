@@ -1,5 +1,5 @@
-internal import Glibc
 // A folder with a CA and the certificates that it issued: NAME.pem and NAME-key.pem.
+internal import Glibc
 internal import RastAccess
 internal import RastNetwork
 internal import RastServer

@@ -1,5 +1,5 @@
-internal import Glibc
 // The certificates and the token of `rast dev --secure`.
+internal import Glibc
 internal import RastAccess
 internal import RastBlockingClient
 internal import RastTLS

@@ -1,6 +1,6 @@
+// Starts, supervises and stops the node processes of `rast dev`.
 internal import Glibc
 internal import RaftCore
-// Starts, supervises and stops the node processes of `rast dev`.
 internal import RastBlockingClient
 internal import RastNetwork
 internal import RastServer

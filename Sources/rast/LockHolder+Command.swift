@@ -1,5 +1,5 @@
-internal import Glibc
 // Runs the command of `rast lock`, and ends it if the lock is lost.
+internal import Glibc
 internal import RastBlockingClient
 internal import RastNetwork
 

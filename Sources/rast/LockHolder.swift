@@ -1,5 +1,5 @@
-internal import Glibc
 // Acquires and keeps a lock with a lease and a queue (Interface §4).
+internal import Glibc
 internal import RastBlockingClient
 internal import RastNetwork
 internal import RastServer

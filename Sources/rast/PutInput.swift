@@ -1,5 +1,5 @@
-internal import Glibc
 // The value of `rast put`: from the command line, a file, or standard input.
+internal import Glibc
 internal import RastBlockingClient
 internal import RastServer
 

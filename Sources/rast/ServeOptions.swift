@@ -1,5 +1,5 @@
-internal import Glibc
 // Adds options of `rast serve` from the environment and from a file to the command line.
+internal import Glibc
 internal import RastBlockingClient
 internal import RastNetwork
 internal import RastServer

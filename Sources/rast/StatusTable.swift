@@ -1,5 +1,5 @@
-internal import Glibc
 // The text of `rast status`: a summary with the health first, a row for each member, and notes.
+internal import Glibc
 internal import RastBlockingClient
 
 /// The status of a cluster as lines of text.

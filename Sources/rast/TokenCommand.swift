@@ -1,7 +1,7 @@
+// `rast token`: creates, lists and removes the tokens in the file of `--tokens`.
 internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
-// `rast token`: creates, lists and removes the tokens in the file of `--tokens`.
 internal import RastAccess
 internal import RastNetwork
 internal import RastServer

@@ -1,5 +1,5 @@
-internal import Glibc
 // Changes a tokens file atomically, so that a running node never reads half of it.
+internal import Glibc
 internal import RastAccess
 internal import RastNetwork
 internal import RastServer

@@ -1,5 +1,5 @@
-import Foundation
 // The routes of the cluster, and the node's members, metrics and documents.
+import Foundation
 import RastAPI
 import RastHTTP
 import RastJSON

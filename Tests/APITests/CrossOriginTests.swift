@@ -1,6 +1,6 @@
-import Foundation
 // Web pages of other origins: which ones are accepted, and the fields that let them read responses
 // (Interface §11, Fetch standard).
+import Foundation
 import RastAPI
 import RastHTTP
 import Testing

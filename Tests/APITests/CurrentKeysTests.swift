@@ -1,5 +1,5 @@
-import Foundation
 // Watches that begin with the current keys: the request, the events, and where they are interrupted.
+import Foundation
 import RastAPI
 import RastKeyValue
 import Testing

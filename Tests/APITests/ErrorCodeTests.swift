@@ -1,5 +1,5 @@
-import Foundation
 // The tables of errors in the documentation have every code, and no others.
+import Foundation
 import RastAPI
 import Testing
 

@@ -1,5 +1,5 @@
-import Foundation
 // Leases, TTLs and idempotency keys over HTTP (Interface §2, §4, §6).
+import Foundation
 import RastAPI
 import RastHTTP
 import RastKeyValue

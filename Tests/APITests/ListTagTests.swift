@@ -1,5 +1,5 @@
-import Foundation
 // Entity tags of lists: a copy that the client has is sent again only if its bytes have changed.
+import Foundation
 import RastAPI
 import RastHTTP
 import RastKeyValue

@@ -1,5 +1,5 @@
-import Foundation
 // Lists: ranges, order, limits, delimiters, cursors, pages and streams.
+import Foundation
 import RastAPI
 import RastHTTP
 import RastJSON

@@ -1,6 +1,6 @@
-import Foundation
 // Requests that must not be redirected, EventSources that must try again, and streams without chunks
 // (Interface §3, §5).
+import Foundation
 import RastAPI
 import RastHTTP
 import RastKeyValue

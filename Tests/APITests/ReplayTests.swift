@@ -1,5 +1,5 @@
-import Foundation
 // Repeated writes get the same response, byte for byte (Interface §6).
+import Foundation
 import RastAPI
 import RastKeyValue
 import Testing

@@ -1,5 +1,5 @@
-import Foundation
 // The size limits of a transaction's response apply to its actual JSON (Interface §2, §6).
+import Foundation
 import RastAPI
 import RastJSON
 import RastKeyValue

@@ -1,5 +1,5 @@
-import Foundation
 // Responses, parsed again: the fields that all have, and those of each kind (Interface §2, §5, §7).
+import Foundation
 import RastAPI
 import RastHTTP
 import RastKeyValue

@@ -1,5 +1,5 @@
-import Foundation
 // Shared helpers: requests from text, and responses that are parsed without API's code.
+import Foundation
 import RastAPI
 import RastHTTP
 import RastJSON

@@ -1,5 +1,5 @@
-import Foundation
 // POST /txn and DELETE /kv: parsing, errors with their positions, and responses (Interface §1, §2).
+import Foundation
 import RastAPI
 import RastHTTP
 import RastJSON

@@ -1,5 +1,5 @@
-import Foundation
 // Watches and waiting reads: requests, and the bytes of both formats (Interface §2, §3).
+import Foundation
 import RastAPI
 import RastHTTP
 import RastKeyValue

@@ -1,5 +1,5 @@
-import Glibc
 // Redirects, retries and deadlines of requests to a cluster (Interface §5).
+import Glibc
 import RastBlockingClient
 import Testing
 

@@ -1,5 +1,5 @@
-import Foundation
 // Tokens and https in requests: files, redirects, and failures that are not retried.
+import Foundation
 import RastBlockingClient
 import RastTLS
 import Testing

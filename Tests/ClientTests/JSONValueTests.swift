@@ -1,5 +1,5 @@
-import Glibc
 // JSON trees, and the cluster status that is built from them.
+import Glibc
 import RastBlockingClient
 import Testing
 

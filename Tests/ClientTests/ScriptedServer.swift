@@ -1,5 +1,5 @@
-import Glibc
 // A test server with scripted responses: one thread, on a free loopback port.
+import Glibc
 import RastBlockingClient
 import RastTLS
 import Synchronization

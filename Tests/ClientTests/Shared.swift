@@ -1,5 +1,5 @@
-import Glibc
 // Fixtures of several suites: scripted servers, requests and clients.
+import Glibc
 import RastBlockingClient
 
 /// Runs `body` with a server that follows a script.

@@ -1,5 +1,5 @@
-import Glibc
 // A client that reaches only one node: the others' names or addresses belong to another network.
+import Glibc
 import RastBlockingClient
 import Testing
 

@@ -1,5 +1,5 @@
-import Foundation
 // Runs the files in `Scenarios`, and compares the outputs.
+import Foundation
 import RaftCore
 import Testing
 

@@ -1,5 +1,5 @@
-import Foundation
 // Randomised tests of the protocol: many seeds and faults, with Figure 3 checked after each step.
+import Foundation
 import RaftCore
 import Testing
 

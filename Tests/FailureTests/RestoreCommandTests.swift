@@ -1,5 +1,5 @@
-import Foundation
 // Restored leases, output and errors of `rast restore`, and interrupted backups.
+import Foundation
 import RaftCore
 import RastKeyValue
 import RastSnapshot

@@ -1,5 +1,5 @@
-import Glibc
 // Enumerates the disks that a crash may leave, at every operation of a run.
+import Glibc
 import RaftCore
 import RastJournal
 import RastWire

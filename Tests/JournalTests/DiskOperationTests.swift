@@ -1,5 +1,5 @@
-import Glibc
 // The disk operations of the journal, their order, and the reports after them (rules 5, 6, 10).
+import Glibc
 import RaftCore
 import RastJournal
 import RastWire

@@ -1,5 +1,5 @@
-import Foundation
 // Every way to copy a store is complete: random stores look the same to clients before and after.
+import Foundation
 import RaftCore
 import RastJournal
 import RastKeyValue

@@ -1,5 +1,5 @@
-import Glibc
 // Writes a real data directory as a node does, without the node: for tests of a start.
+import Glibc
 import RaftCore
 import RastJournal
 import RastKeyValue

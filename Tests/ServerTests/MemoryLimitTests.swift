@@ -1,5 +1,5 @@
-import Foundation
 // The memory that a node may take, from kernel files as containers and services see them.
+import Foundation
 import RaftCore
 import RastNetwork
 import RastServer

@@ -1,5 +1,5 @@
-import Glibc
 // The shared secret: a node takes a message once, on its own connection, and unchanged.
+import Glibc
 import RastAccess
 import RastServer
 import Testing

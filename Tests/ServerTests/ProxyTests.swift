@@ -1,5 +1,5 @@
-import Glibc
 // Requests as proxies send them: HTTP/1.0, and connections that are kept idle (Interface §3, §8, §10).
+import Glibc
 import RaftCore
 import RastServer
 import Testing

@@ -1,5 +1,5 @@
-import Glibc
 // Every system call that reads the directory at a start fails once, with each errno of its manual page.
+import Glibc
 import RaftCore
 import RastJournal
 import RastKeyValue

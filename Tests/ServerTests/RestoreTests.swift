@@ -1,5 +1,5 @@
-import Glibc
 // The data directory after a restore, and after a restore that was interrupted.
+import Glibc
 import RaftCore
 import RastJournal
 import RastKeyValue

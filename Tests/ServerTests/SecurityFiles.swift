@@ -1,5 +1,5 @@
-import Foundation
 // Tokens and other files of a secured node in a test. The secret of a token is its name and "-secret".
+import Foundation
 import RastAccess
 import RastTLS
 

@@ -1,5 +1,5 @@
-import Glibc
 // Checks before a node runs: its directory, its flags, and the error messages.
+import Glibc
 import RaftCore
 import RastNetwork
 import RastServer

@@ -1,5 +1,5 @@
-import Foundation
 // Tokens on real nodes: who may send which request, and for how long.
+import Foundation
 import RastAccess
 import RastNetwork
 import Testing

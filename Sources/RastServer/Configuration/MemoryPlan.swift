@@ -1,6 +1,6 @@
+// How a node divides its memory between store, connections, log cache and history.
 internal import Glibc
 internal import Logging
-// How a node divides its memory between store, connections, log cache and history.
 internal import RastAPI
 internal import RastKeyValue
 

@@ -1,5 +1,5 @@
-public import RaftCore
 // A node's settings and their checks: `rast serve` sets them from its flags (Interface §12).
+public import RaftCore
 internal import RastAPI
 public import RastKeyValue
 public import RastNetwork

@@ -1,5 +1,5 @@
-public import Logging
 // Settings of the process, and the flags that a running node takes over from a changed configuration.
+public import Logging
 public import RaftCore
 internal import RastKeyValue
 

@@ -1,6 +1,6 @@
+// The disk: its results go to the journal and the replica, and a lack of space is reported (rule 13).
 internal import Logging
 internal import RaftCore
-// The disk: its results go to the journal and the replica, and a lack of space is reported (rule 13).
 internal import RastAPI
 internal import RastJournal
 internal import RastKeyValue

@@ -1,6 +1,6 @@
+// One iteration of the core: time passes, and what the replica decides is carried out.
 internal import Logging
 internal import RaftCore
-// One iteration of the core: time passes, and what the replica decides is carried out.
 internal import RastAPI
 internal import RastJournal
 internal import RastKeyValue

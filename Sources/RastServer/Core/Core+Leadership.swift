@@ -1,5 +1,5 @@
-internal import RaftCore
 // Transfers of leadership: at a client's request (Interface §8), and before a shutdown (Interface §12).
+internal import RaftCore
 internal import RastAPI
 internal import RastJournal
 internal import RastKeyValue

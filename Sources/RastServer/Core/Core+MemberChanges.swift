@@ -1,5 +1,5 @@
-internal import RaftCore
 // Changes of the members: between requests of clients and the replica (Interface §8).
+internal import RaftCore
 internal import RastAPI
 internal import RastNetwork
 internal import RastReplica

@@ -1,5 +1,5 @@
-internal import Logging
 // Logs which members answer, and whether there is a quorum, as far as this node can know it.
+internal import Logging
 internal import RaftCore
 internal import RastNetwork
 internal import RastReplica

@@ -1,6 +1,6 @@
+// Checks that the sender of a peer's message may speak for the member that the message names (Interface §9).
 internal import Logging
 internal import RaftCore
-// Checks that the sender of a peer's message may speak for the member that the message names (Interface §9).
 internal import RastAPI
 internal import RastJSON
 internal import RastNetwork

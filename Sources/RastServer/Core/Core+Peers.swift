@@ -1,6 +1,6 @@
+// Peers: their responses and requests go to the replica, and clients' requests to the leader.
 internal import Logging
 internal import RaftCore
-// Peers: their responses and requests go to the replica, and clients' requests to the leader.
 internal import RastAPI
 internal import RastHTTP
 internal import RastKeyValue

@@ -1,5 +1,5 @@
-internal import RaftCore
 // Reads of frontends: each waits until the state has its guarantee, and is answered from the store then.
+internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork

@@ -1,5 +1,5 @@
-internal import RaftCore
 // Requests of frontends: writes are proposed, and each failure is explained.
+internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork

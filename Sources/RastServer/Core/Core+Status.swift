@@ -1,5 +1,5 @@
-internal import RaftCore
 // The core's part of /status, /cluster/members, /readyz and /metrics (Interface §7).
+internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork

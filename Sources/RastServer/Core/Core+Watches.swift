@@ -1,5 +1,5 @@
-internal import RaftCore
 // Events for watchers, from the store's history.
+internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork

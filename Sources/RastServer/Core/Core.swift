@@ -1,5 +1,5 @@
-internal import Logging
 // The core of a node: its replica with journal, peers and leases.
+internal import Logging
 internal import RaftCore
 internal import RastJournal
 internal import RastKeyValue

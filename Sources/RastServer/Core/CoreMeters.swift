@@ -1,6 +1,6 @@
+// The core's counters and measurements for /metrics (Interface §7).
 internal import DequeModule
 internal import RaftCore
-// The core's counters and measurements for /metrics (Interface §7).
 internal import RastAPI
 internal import RastNetwork
 

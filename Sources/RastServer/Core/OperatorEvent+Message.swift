@@ -1,5 +1,5 @@
-internal import Logging
 // The replica's events as log messages for the operator: what has happened, and what to do.
+internal import Logging
 internal import RaftCore
 internal import RastReplica
 internal import RastWire

@@ -1,6 +1,6 @@
+// One connection to one peer (rule 16): requests are pipelined, and answered in order.
 internal import DequeModule
 internal import RaftCore
-// One connection to one peer (rule 16): requests are pipelined, and answered in order.
 internal import RastAPI
 internal import RastHTTP
 internal import RastJSON

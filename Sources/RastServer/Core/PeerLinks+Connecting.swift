@@ -1,5 +1,5 @@
-internal import Logging
 // Makes the connections to peers: looks up names, and tries each address.
+internal import Logging
 internal import RaftCore
 internal import RastNetwork
 internal import RastReplica

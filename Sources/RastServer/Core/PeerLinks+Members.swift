@@ -1,6 +1,6 @@
+// Keeps the connections in line with the replica's contacts: peers come, move and go while the node runs.
 internal import Logging
 internal import RaftCore
-// Keeps the connections in line with the replica's contacts: peers come, move and go while the node runs.
 internal import RastAPI
 internal import RastNetwork
 internal import RastReplica

@@ -1,6 +1,6 @@
+// Runs the handshakes of new connections to peers on other threads, and takes their results.
 internal import Logging
 internal import RaftCore
-// Runs the handshakes of new connections to peers on other threads, and takes their results.
 internal import RastAccess
 internal import RastNetwork
 internal import RastTLS

@@ -1,6 +1,6 @@
+// The connections to all peers: sending, timeouts, and giving up on silent ones.
 internal import Logging
 internal import RaftCore
-// The connections to all peers: sending, timeouts, and giving up on silent ones.
 internal import RastAPI
 internal import RastHTTP
 internal import RastNetwork

@@ -1,5 +1,5 @@
-internal import Glibc
 // The operating system's counters of this process, for /metrics (Interface §7).
+internal import Glibc
 internal import RastAPI
 internal import RastNetwork
 

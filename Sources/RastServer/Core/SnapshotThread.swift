@@ -1,5 +1,5 @@
-internal import Glibc
 // The snapshot thread: writes, reads back and verifies snapshots, and frees large stores.
+internal import Glibc
 internal import RaftCore
 internal import RastJournal
 internal import RastKeyValue

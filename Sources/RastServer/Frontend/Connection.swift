@@ -1,5 +1,5 @@
-internal import RaftCore
 // One accepted connection: its buffers, the request under way, and the state of its response.
+internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
 internal import RastNetwork

@@ -1,5 +1,5 @@
-internal import Logging
 // Applies access control to connections: before a body is read, and while a stream lasts (Interface §11).
+internal import Logging
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP

@@ -1,7 +1,7 @@
+// Accepted connections: accepting, flushing, closing, and timeouts (Interface §10).
 internal import DequeModule
 internal import Logging
 internal import RaftCore
-// Accepted connections: accepting, flushing, closing, and timeouts (Interface §10).
 internal import RastAPI
 internal import RastHTTP
 internal import RastNetwork

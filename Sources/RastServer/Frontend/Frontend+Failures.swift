@@ -1,6 +1,6 @@
+// Refusals and failures as responses, and the count of all responses.
 internal import Logging
 internal import RaftCore
-// Refusals and failures as responses, and the count of all responses.
 internal import RastAPI
 internal import RastHTTP
 internal import RastNetwork

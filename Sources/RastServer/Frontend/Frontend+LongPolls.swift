@@ -1,5 +1,5 @@
-internal import RaftCore
 // Long polls: reads that wait until their key, or a key of their list, has changed (Interface §2).
+internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
 internal import RastKeyValue

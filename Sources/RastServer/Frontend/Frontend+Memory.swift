@@ -1,5 +1,5 @@
-internal import Logging
 // The memory that all connections hold together, and which ones are closed when it is short (Interface §10).
+internal import Logging
 internal import RastAPI
 internal import RastHTTP
 internal import RastKeyValue

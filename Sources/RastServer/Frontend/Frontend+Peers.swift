@@ -1,6 +1,6 @@
-internal import RaftCore
 // Peers' requests on this node's listener, and clients' requests that members forward to the leader
 // (Interface §9).
+internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
 internal import RastNetwork

@@ -1,5 +1,5 @@
-internal import RaftCore
 // From a connection's bytes to complete requests: heads, bodies, and limits (RFC 9112, Interface §10).
+internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
 internal import RastNetwork

@@ -1,5 +1,5 @@
-internal import RaftCore
 // Replies of the core become responses on the connections that wait for them (Interface §2, §5).
+internal import RaftCore
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP

@@ -1,6 +1,6 @@
+// Complete requests are answered at once, or handed to the core (Interface §2, §5, §7).
 internal import DequeModule
 internal import RaftCore
-// Complete requests are answered at once, or handed to the core (Interface §2, §5, §7).
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP

@@ -1,6 +1,6 @@
-internal import DequeModule
 // Large responses: pages at once, lists and backups in chunks, compressed ones from another thread
 // (Interface §2, §5, §7, §8).
+internal import DequeModule
 internal import RastAPI
 internal import RastHTTP
 internal import RastKeyValue

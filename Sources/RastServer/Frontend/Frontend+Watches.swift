@@ -1,5 +1,5 @@
-internal import RaftCore
 // Watches and long polls: how they catch up, get events, and end (Interface §3, rule 24).
+internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
 internal import RastKeyValue

@@ -1,6 +1,6 @@
+// Client connections: everything between their sockets and the core.
 internal import Logging
 internal import RaftCore
-// Client connections: everything between their sockets and the core.
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP

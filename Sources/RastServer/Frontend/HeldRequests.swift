@@ -1,5 +1,5 @@
-internal import RaftCore
 // Requests that come while leadership changes: they wait for the next leader for a moment instead of failing.
+internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
 internal import RastNetwork

@@ -1,5 +1,5 @@
-internal import DequeModule
 // A list that is sent in chunks from a frozen store, and its throttle (Interface §2, GET /kv).
+internal import DequeModule
 internal import RastAPI
 internal import RastHTTP
 internal import RastKeyValue

@@ -1,5 +1,5 @@
-internal import RaftCore
 // Long responses that another thread writes: two at once, so that no short one waits for many of them.
+internal import RaftCore
 internal import RastAPI
 internal import RastNetwork
 

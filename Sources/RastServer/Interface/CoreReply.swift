@@ -1,5 +1,5 @@
-internal import RaftCore
 // Replies of the core to a frontend's requests.
+internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork

@@ -1,5 +1,5 @@
-internal import RaftCore
 // Requests of a frontend to the core, one for each request of a client or a peer.
+internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork

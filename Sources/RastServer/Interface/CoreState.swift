@@ -1,5 +1,5 @@
-internal import RaftCore
 // The state that the core publishes to frontends in each iteration.
+internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
 internal import RastWire

@@ -1,5 +1,5 @@
-package import Logging
 // One log message with its time and metadata, and its text forms.
+package import Logging
 internal import RastAccess
 internal import RastJSON
 internal import RastNetwork

@@ -1,7 +1,7 @@
-internal import Glibc
-internal import Logging
 // A node's end: it announces it, transfers leadership, finishes requests in flight, and closes the journal
 // (Interface §12).
+internal import Glibc
+internal import Logging
 internal import RaftCore
 internal import RastNetwork
 

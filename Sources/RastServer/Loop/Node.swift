@@ -1,5 +1,5 @@
-internal import Logging
 // One node: the event loop with its frontend and its core.
+internal import Logging
 internal import RaftCore
 internal import RastKeyValue
 internal import RastNetwork

@@ -1,6 +1,6 @@
+// The file of `--audit-log`, written by a thread of its own.
 internal import Glibc
 internal import Logging
-// The file of `--audit-log`, written by a thread of its own.
 internal import RastAccess
 internal import RastNetwork
 internal import Synchronization

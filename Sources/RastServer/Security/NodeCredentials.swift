@@ -1,5 +1,5 @@
-internal import RaftCore
 // The certificates, secrets and tokens of a node, read from their files and checked.
+internal import RaftCore
 internal import RastAccess
 internal import RastNetwork
 internal import RastTLS

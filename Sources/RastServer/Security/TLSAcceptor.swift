@@ -1,5 +1,5 @@
-internal import Logging
 // Accepts connections and completes their TLS handshakes on a thread of its own.
+internal import Logging
 internal import RaftCore
 internal import RastNetwork
 internal import RastTLS

@@ -1,6 +1,6 @@
+// `--join`: a node without data asks a cluster for its id and the members, before it starts (rule 30).
 internal import Glibc
 internal import Logging
-// `--join`: a node without data asks a cluster for its id and the members, before it starts (rule 30).
 internal import RaftCore
 internal import RastHTTP
 internal import RastNetwork

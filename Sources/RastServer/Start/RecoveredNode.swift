@@ -1,5 +1,5 @@
-package import Logging
 // The data that a start reads back: the newest valid snapshot, and the log after it (rules 6 to 12, 26).
+package import Logging
 package import RaftCore
 package import RastJournal
 internal import RastKeyValue

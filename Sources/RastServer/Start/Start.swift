@@ -1,6 +1,6 @@
+// From a configuration to a running node: directory, recovery, threads, listener, event loop.
 internal import Logging
 internal import RaftCore
-// From a configuration to a running node: directory, recovery, threads, listener, event loop.
 internal import RastAPI
 internal import RastHTTP
 internal import RastJournal

@@ -1,6 +1,6 @@
-internal import Glibc
 // Creates a data directory from a backup, for the first node of a new cluster
 // (docs/internals/storage-format.md).
+internal import Glibc
 public import RaftCore
 internal import RastJournal
 public import RastKeyValue

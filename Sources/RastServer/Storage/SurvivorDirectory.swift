@@ -1,5 +1,5 @@
-internal import Glibc
 // Turns the data directory of a surviving member into that of a new cluster (docs/operations/recovery.md).
+internal import Glibc
 public import RaftCore
 internal import RastJournal
 public import RastKeyValue

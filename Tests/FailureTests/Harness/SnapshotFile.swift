@@ -1,5 +1,5 @@
-import Foundation
 // Snapshots of stopped nodes: reads them, flips their bits, and changes their state.
+import Foundation
 import RaftCore
 import RastKeyValue
 import RastSnapshot

@@ -1,5 +1,5 @@
-internal import DequeModule
 // The wrong behaviour of mutants that propose, apply and answer.
+internal import DequeModule
 internal import RaftCore
 internal import RastKeyValue
 

@@ -16,6 +16,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     @inlinable public static var memberRecords: Self { Self(2) }
     /// The command that revokes a lease only if its keys have certain prefixes.
     @inlinable public static var restrictedRevoke: Self { Self(2) }
+    /// Past revisions, previous values, counters, and the commands of etcd's API.
+    @inlinable public static var pastRevisions: Self { Self(3) }
     /// The newest format that this program reads and writes.
-    @inlinable public static var newest: Self { Self(2) }
+    @inlinable public static var newest: Self { Self(3) }
 }

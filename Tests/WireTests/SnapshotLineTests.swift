@@ -72,7 +72,7 @@ struct SnapshotLineTests {
 
     @Test("a header in a newer format is distinguished from a corrupted one")
     func newerFormat() {
-        #expect(refusal(sealed("snapshot", ",\"format\":3,\"new\":[]}}"))?.problem == .format)
+        #expect(refusal(sealed("snapshot", ",\"format\":99,\"new\":[]}}"))?.problem == .format)
     }
 
     @Test("a header with impossible values is refused, even with a valid checksum")

@@ -1,6 +1,6 @@
 // Inputs and outputs of consensus: events that happen to a member, and its requests to the replica.
 
-/// Identifies a peer's request that the shell keeps open until it is answered. Consensus only passes it on.
+/// Identifies a peer's request that the shell keeps open until it is answered. RaftCore only passes it on.
 public struct Exchange: Hashable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
     @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
@@ -55,7 +55,7 @@ public enum RaftInput: Sendable {
     /// Starts a read on a follower, which requests a read index from its leader (thesis §6.4). Without a
     /// response within an election timeout, the read is `.unreadable`.
     case requestReadIndex(ReadID)
-    /// All events of this loop iteration are processed. Consensus now issues one disk write, and one append
+    /// All events of this loop iteration are processed. RaftCore now issues one disk write, and one append
     /// to each peer.
     case iterationEnded
     /// Answers `.replicate` in the same iteration: the replica sends the entries after the offered position

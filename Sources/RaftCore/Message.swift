@@ -100,7 +100,7 @@ public struct Message: Hashable, Sendable {
         public var count: UInt64 { runs.reduce(0) { $0 &+ $1.count } }
     }
 
-    /// Consecutive bytes of a snapshot's file. Consensus uses only the snapshot's last entry.
+    /// Consecutive bytes of a snapshot's file. RaftCore uses only the snapshot's last entry.
     public struct Chunk: Hashable, Sendable {
         /// The last entry that the snapshot covers.
         public let snapshot: EntryID

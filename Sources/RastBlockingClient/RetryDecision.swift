@@ -1,6 +1,6 @@
 // Decides whether a response is final, a redirect, or safe to retry (RFC 9110 §9.2.2, Interface §5).
 
-/// What the client does after a response.
+/// The next step of the client after a response.
 enum RetryDecision {
     /// Return the response to the caller.
     case final

@@ -44,7 +44,7 @@ extension Replica {
             effects.append(.report(.admits(node, isMember: isMember)))
         }
         if admissions.contains(where: { $0.node == node && $0.entry == nil }) {
-            // Consensus refuses this while another change is in progress. The node asks again.
+            // RaftCore refuses this while another change is in progress. The node asks again.
             let change =
                 isMember
                 ? MembershipChange.readmit(node, incarnation: incarnation)

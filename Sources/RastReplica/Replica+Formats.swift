@@ -129,7 +129,7 @@ extension Replica {
         guard raft.leadership != nil, mayChangeMembers else { return }
         var next = raft.membership
         next.roster = reportedRoster()
-        // Consensus refuses this while another change is in progress. The next round repeats it.
+        // RaftCore refuses this while another change is in progress. The next round repeats it.
         if next != raft.membership { step(.changeMembership(.become(next, isForced: false))) }
     }
 

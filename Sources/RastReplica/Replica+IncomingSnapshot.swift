@@ -145,7 +145,7 @@ extension Replica {
         incomingSnapshot = nil
     }
 
-    /// Consensus has installed the snapshot. Store, log cache and waiting clients follow.
+    /// RaftCore has installed the snapshot. Store, log cache and waiting clients follow.
     mutating func install(_ write: WriteID, _ id: EntryID, discardsLog: Bool) {
         guard let opened else { preconditionFailure("an installed snapshot was opened before") }
         let stored = StoredSnapshot(

@@ -27,8 +27,8 @@ struct StoreWarnings: Sendable {
         return next > before
     }
 
-    /// Records a refused write that would have added `added` bytes to `taken`. Returns whether the operator
-    /// must be told: only for the first one, and not for a write that is too large for an almost empty store.
+    /// Records a refused write that would have added `added` bytes to `taken`. Returns whether to log
+    /// it: only the first one, and not a write that is too large for an almost empty store.
     mutating func refuse(_ added: Int, beside taken: Int, of bytesMax: Int) -> Bool {
         let wanted = min(added, bytesMax / 4)
         guard taken + wanted > bytesMax - bytesMax / 16 else { return false }

@@ -11,7 +11,7 @@ struct RolledBackPeer: Sendable {
 }
 
 extension Replica {
-    /// Consensus has found that a peer started from an older state of its disk.
+    /// RaftCore has found that a peer started from an older state of its disk.
     mutating func noteRollback(by peer: NodeID, incarnation: Incarnation) {
         rolledBackPeers.removeAll { $0.node == peer }
         rolledBackPeers.append(RolledBackPeer(node: peer, incarnation: incarnation, goal: raft.log.lastIndex))

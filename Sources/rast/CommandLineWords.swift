@@ -96,7 +96,7 @@ enum CommandLineWords {
         return word.hasPrefix("-") && word.utf8.count > 1 && rest.first.map { "0"..."9" ~= $0 } == true
     }
 
-    /// `--prefix` of `rast delete` is a flag, so that it may stand before or after the prefix.
+    /// `--prefix` of `rast delete` is a flag, so that it may come before or after the prefix.
     private static func splitPrefix(_ word: String) -> [String] {
         let option = "--prefix="
         return word.hasPrefix(option) ? ["--prefix", String(word.dropFirst(option.count))] : [word]

@@ -115,7 +115,7 @@ extension Member {
     private mutating func install(_ id: EntryID) {
         receiving = nil
         #expect(disk.bytes(of: .incoming) == snapshotBytes(id))
-        // Consensus installs only snapshots that are newer than the commit index.
+        // RaftCore installs only snapshots that are newer than the commit index.
         guard id.index.rawValue > commit else { return }
         snapshots.append(id)
         let discards = !contains(log, id)

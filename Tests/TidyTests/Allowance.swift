@@ -7,8 +7,8 @@ struct Allowance {
     let count: Int
 
     static let duplicateTypeNames = Allowance(name: "duplicateTypeNames", count: 1)
-    static let unclearSubjects = Allowance(name: "unclearSubjects", count: 6)
-    static let uncommonTerms = Allowance(name: "uncommonTerms", count: 12)
+    static let unclearSubjects = Allowance(name: "unclearSubjects", count: 0)
+    static let uncommonTerms = Allowance(name: "uncommonTerms", count: 0)
 
     /// Fails if there are more findings than permitted, and also if there are fewer, until the number is
     /// lowered.

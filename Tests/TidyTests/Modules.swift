@@ -24,7 +24,10 @@ struct Module: Equatable {
     }
 
     private static let shellModules: Set = ["Glibc", "Musl", "Synchronization"]
-    private static let moreModules: [String: Set<String>] = ["rast": ["FoundationEssentials"]]
+    private static let moreModules: [String: Set<String>] = [
+        "rast": ["FoundationEssentials"], "RastClient": ["FoundationEssentials"],
+        "RastNode": ["FoundationEssentials"],
+    ]
 }
 
 /// The dependencies of each target in a manifest, by name.

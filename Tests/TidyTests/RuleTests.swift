@@ -296,6 +296,8 @@ struct RuleTests {
         let found = Sentence.all(in: file.comments)
         #expect(found.map(\.text) == ["One.", "Two goes on.", "Three", "Four", "Five"])
         #expect(found.map(\.line) == [1, 1, 4, 6, 7])
+        let fenced = source("/// One:\n/// ```\n/// code\n/// ```\n/// Two")
+        #expect(Sentence.all(in: fenced.comments).map(\.text) == ["One:", "Two"])
         let table = page("| a | What counts. |\n| --- | --- |\n```\n# c\n```\n# Title\nText")
         #expect(Sentence.all(in: table.textLines).map(\.text) == ["a", "What counts.", "Title", "Text"])
     }

@@ -20,12 +20,16 @@ struct Sentence: Equatable {
         var words: [Substring] = []
         var start = 0
         var last = 0
+        var isInCodeBlock = false
         func end() {
             if !words.isEmpty { found.append(Sentence(line: start, text: words.joined(separator: " "))) }
             words = []
         }
         for line in lines {
             let text = line.text.drop { $0 == " " }
+            let isFence = text.hasPrefix("```")
+            if isFence { isInCodeBlock.toggle() }
+            if isFence || isInCodeBlock { continue }
             let isItem = text.first.map { "-*#>|".contains($0) } ?? true
             if isItem || line.number != last + 1 { end() }
             last = line.number

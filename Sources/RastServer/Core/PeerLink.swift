@@ -45,7 +45,7 @@ struct PeerLink: ~Copyable {
             case replica(PeerRoute)
             /// The frontend's ticket of a forwarded request.
             case client(RastNetwork.SlotToken)
-            /// A client that waits no more. The response still comes in its turn, and is discarded.
+            /// A client that no longer waits. The response still arrives in order, and is discarded.
             case none
         }
         var owner: FlightOwner
@@ -88,7 +88,7 @@ struct PeerLink: ~Copyable {
     var isEnding = false
     /// Whether there may be something to send at the end of the iteration.
     var isTouched = false
-    /// When the replica is told that requests were lost. Without this pause, a peer that refuses everything
+    /// When the replica learns that requests were lost. Without this pause, a peer that refuses everything
     /// would be asked as fast as the machine can.
     var lossDueAt: UInt64?
     /// When a timer checks whether the peer is silent.

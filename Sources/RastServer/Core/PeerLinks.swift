@@ -102,7 +102,7 @@ struct PeerLinks: ~Copyable {
     // Sending ---------------------------------------------------------------------------------------------
 
     /// Sends a request of the replica, and connects first if need be. A request without capacity is lost, and
-    /// the replica is told later.
+    /// the replica learns that later.
     mutating func send(_ request: PeerRequest) {
         guard let link = link(to: request.to, .replica(request.channel)) else { return }
         connectIfDue(link)
@@ -122,7 +122,7 @@ struct PeerLinks: ~Copyable {
         return now + 100_000_000
     }
 
-    /// Has the replica told at `moment` that requests on this link were lost.
+    /// Reports to the replica at `moment` that requests on this link were lost.
     mutating func reportLoss(_ link: Int, at moment: UInt64) {
         if links[link].lossDueAt != nil { return }
         links[link].lossDueAt = moment
@@ -212,7 +212,7 @@ struct PeerLinks: ~Copyable {
 
 /// Why a link is to be woken. The name in the timers has the link's number in it.
 enum LinkTimer: UInt32 {
-    /// The replica is told that requests were lost.
+    /// The replica learns that requests were lost.
     case loss
     /// The peer may have been silent for too long.
     case silence

@@ -159,7 +159,7 @@ struct ConnectionLoad {
 /// The request that a connection receives, or waits for.
 struct CurrentRequest {
     var parser = RequestParser()
-    /// The head is complete and stands in `parser`. Its ranges count from the first unread byte.
+    /// The head is complete and is in `parser`. Its ranges count from the first unread byte.
     var hasHead = false
     var request = Request.nothing
     var hasRequest = false

@@ -256,7 +256,7 @@ extension Frontend {
     }
 
     /// The store's state was replaced by a newer one without all events in between. Live watchers lack some,
-    /// and are told so when they catch up.
+    /// and learn that when they catch up.
     private mutating func endLiveWatchers() {
         var watchers: [SlotToken] = []
         var topics: [WatchTopic] = []

@@ -155,8 +155,8 @@ final class WatchFeed {
 
     /// Appends the chunks of a range, which have `count` bytes and no large event.
     ///
-    /// Members that had their turns together mostly have them together again, and need the same bytes. So
-    /// many small chunks are joined for the first of them.
+    /// Members that had their turns together mostly have them together again, and need the same bytes.
+    /// Therefore small chunks are joined for the first of them.
     func append(_ range: Range<Int>, count: Int, to outbound: inout SendBuffer) {
         if let joined, joined.range == range { return outbound.append(whole: joined.bytes) }
         guard range.count > 1, count <= Self.joinedBytesMax, outbound.isEmpty else {

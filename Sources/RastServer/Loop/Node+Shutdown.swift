@@ -123,7 +123,7 @@ extension Node {
         listensAgainAt = nil
     }
 
-    /// Transfers leadership if this node leads. Consensus gives a transfer up after an election timeout. A
+    /// Transfers leadership if this node leads. RaftCore gives a transfer up after an election timeout. A
     /// member that has not taken over by then may hang, so another one is asked.
     private mutating func transferLeadership() {
         var successors: Shutdown.Successors

@@ -131,7 +131,7 @@ extension Node {
         now = monotonicNanoseconds()
     }
 
-    /// Reads the data directory. Meanwhile, clients and the log are told about the progress.
+    /// Reads the data directory. Reports the progress to clients and the log.
     private static func recover(
         _ configuration: NodeConfiguration, in directory: DataDirectory, _ entrance: borrowing Entrance,
         _ log: Logger

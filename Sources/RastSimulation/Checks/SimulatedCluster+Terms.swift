@@ -93,7 +93,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// Entries that Consensus counts as durable are on the disk.
+    /// Entries that RaftCore counts as durable are on the disk.
     func checkDurable(_ node: SimulatedNode) throws(Violation) {
         guard node.isStarted, let index = node.process?.replica.raft.durable, index > .zero else { return }
         let count = Int(index.rawValue)

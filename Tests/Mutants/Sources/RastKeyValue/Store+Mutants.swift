@@ -1,6 +1,6 @@
 // The wrong behaviour of the store's mutants.
 
-/// The active mutants of the store. The simulator sets them, because this module does not import Consensus.
+/// The active mutants of the store. The simulator sets them, because this module does not import RaftCore.
 public enum StoreMutants {
     nonisolated(unsafe) public static var cursorSkipsKey = false
     nonisolated(unsafe) public static var idempotencyKeysIgnored = false

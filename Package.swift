@@ -92,6 +92,7 @@ let package = Package(
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
         target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastNetwork", "RastTLS"]),
+        target("RastImport", ["RastBlockingClient", "RastJSON", "RastNetwork"]),
         target("RastLoad", ["RastBlockingClient", "RastHTTP", "RastNetwork", "RastTLS"]),
         // Embedded files.
         .target(name: "CRastAssets"),
@@ -99,7 +100,7 @@ let package = Package(
             name: "rast",
             dependencies: [
                 "RastServer", "RastBlockingClient", "RastLoad", "RastSimulation", "RastSnapshot",
-                "RastJournal", "RastNetwork", "RastWire",
+                "RastJournal", "RastNetwork", "RastWire", "RastImport",
                 "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),

@@ -73,6 +73,16 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
         }
     }
 
+    /// The failures of single nodes that this error reports.
+    public var failures: [NodeFailure] {
+        switch self {
+        case .unreachable(let failures): failures
+        case .rejected(let failure), .timedOut(let failure, _, _), .noLeader(let failure, _, _),
+            .refused(let failure, _), .outcomeUnknown(let failure), .interrupted(let failure):
+            [failure]
+        }
+    }
+
     /// 1 if a node refused the request, 3 if no leader could decide on it.
     public var exitStatus: Int32 {
         switch self {

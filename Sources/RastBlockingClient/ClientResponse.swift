@@ -60,6 +60,13 @@ public struct ClientResponse: Sendable {
             missing: (document["missing"]?.elements ?? []).compactMap(\.number))
     }
 
+    /// The text of an error response of etcd's API, safe to print.
+    public var etcdMessage: String? {
+        guard !isSuccess, let document = JSONValue(body) else { return nil }
+        // A stream wraps its error.
+        return (document["message"] ?? document["error"]?["message"])?.bytes.map { printable($0) }
+    }
+
     /// Whether the token or the client certificate is missing, invalid or insufficient.
     public var isDenied: Bool { status == 401 || status == 403 }
 
@@ -69,7 +76,7 @@ public struct ClientResponse: Sendable {
         if status == 401, !endpoint.credentials.hasToken {
             return "A token is required (401 unauthorized): give it with --token-file or RAST_TOKEN."
         }
-        guard let problem else { return "HTTP status \(status), without details" }
+        guard let problem else { return etcdMessage ?? "HTTP status \(status), without details" }
         if problem.code == "client_certificate_required", !endpoint.credentials.hasCertificate {
             return "A client certificate is required (403): give it with --cert and --key."
         }

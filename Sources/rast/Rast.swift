@@ -19,6 +19,7 @@ struct Rast: ParsableCommand {
               rast members                      list the members; subcommands add, remove and replace them
               rast cert create-ca DIR           begin to secure a cluster; `rast dev --secure` shows one
               rast backup FILE                  save the store; `rast restore` creates a new cluster from it
+              rast import --from-etcd URL       copy the keys and leases of a running etcd
               rast bench                        measure throughput and latency
               rast log DIR | jq                 print the replicated log of a node
 
@@ -35,7 +36,7 @@ struct Rast: ParsableCommand {
             ListCommand.self, WatchCommand.self, TxnCommand.self,
             LockCommand.self, StatusCommand.self, HealthCommand.self, TransferLeaderCommand.self,
             MembersCommand.self, CertCommand.self, TokenCommand.self, BackupCommand.self, RestoreCommand.self,
-            RecoverCommand.self,
+            RecoverCommand.self, ImportCommand.self,
             LogCommand.self,
             BenchCommand.self, SimulateCommand.self,
         ])

@@ -1,0 +1,105 @@
+// `rast import`: copies the keys and leases of a running etcd.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastImport
+internal import RastServer
+
+struct ImportCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "import",
+        abstract: "Copy the keys and leases of a running etcd, and follow its changes.",
+        discussion: """
+            It only reads from etcd. It can be stopped at any time, and the same command resumes. To switch \
+            over, stop etcd's clients, run it with --finish, and start the clients with rast's URLs. Leases \
+            keep their ids, but keys get new revisions. For a backup of rast, use `rast restore`.
+
+            EXAMPLES:
+              rast import --from-etcd http://10.0.0.9:2379
+              rast import --from-etcd http://10.0.0.9:2379 --finish
+            """)
+
+    @Flag(help: "Catch up once and end the import, instead of following changes.")
+    var finish = false
+    @Flag(help: "Accept a cluster that is not empty, and delete all keys and leases that etcd does not have.")
+    var replace = false
+    @Flag(help: "Name and leave out keys that exceed rast's size limits, instead of stopping.")
+    var skipOversized = false
+    @OptionGroup(title: "Source") var source: ImportSourceOptions
+    @OptionGroup(title: "Target") var options: ClientOptions
+
+    func run() throws {
+        let timeout = try ClientOptions.nanoseconds(options.timeout)
+        let etcd = try source.cluster(timeoutNanoseconds: timeout)
+        let rast = ImportCluster(try options.nodes(), timeoutNanoseconds: timeout)
+        let progress = ImportProgress()
+        do throws(ImportError) {
+            let importer = try Importer(
+                from: etcd, to: rast, replaces: replace, skipsOversized: skipOversized, report: progress.show)
+            if !finish { try importer.follow() }
+            let (revision, leases) = try importer.finish()
+            printLine(
+                "Finished at etcd's revision \(revision) (leases: \(leases)). Start the clients with rast's URLs."
+            )
+        } catch {
+            progress.clear()
+            switch error {
+            case .superseded where !finish: printLine(error.description)
+            case .unavailable:
+                printError("\(error) Check --from-etcd and --endpoints, or wait longer with --timeout.")
+                throw ExitCode(3)
+            case .superseded, .refused, .outdated, .failed: throw failed(error.description)
+            }
+        }
+    }
+}
+
+/// The source has credentials of its own, so that neither cluster receives those of the other.
+struct ImportSourceOptions: ParsableArguments {
+    @Option(help: ArgumentHelp("Client URLs of one or more members of etcd.", valueName: "url,url"))
+    var fromEtcd: String
+    @Option(help: ArgumentHelp("A user of etcd who may read all keys.", valueName: "name"))
+    var etcdUser: String?
+    @Option(
+        help: ArgumentHelp("A file with the user's password (default: ETCDCTL_PASSWORD).", valueName: "file"),
+        completion: .file())
+    var etcdPasswordFile: String?
+    @Option(
+        help: ArgumentHelp("The CAs of etcd (default: the system's).", valueName: "file"), completion: .file()
+    )
+    var etcdCacert: String?
+    @Option(help: ArgumentHelp("The client certificate for etcd.", valueName: "file"), completion: .file())
+    var etcdCert: String?
+    @Option(
+        help: ArgumentHelp("The key of --etcd-cert (default: in its file).", valueName: "file"),
+        completion: .file())
+    var etcdKey: String?
+
+    func cluster(timeoutNanoseconds: UInt64) throws -> ImportCluster {
+        guard !fromEtcd.contains("@") else {
+            throw UsageError("--from-etcd expects URLs without user and password: use --etcd-user.")
+        }
+        do {
+            let credentials = try Credentials(ca: etcdCacert, certificate: etcdCert, key: etcdKey)
+            return ImportCluster(
+                try Endpoint.list(fromEtcd, credentials: credentials), login: try login(),
+                timeoutNanoseconds: timeoutNanoseconds)
+        } catch let error as CredentialsError {
+            throw UsageError("\(error).")
+        } catch let error as Endpoint.InvalidURL {
+            throw UsageError("--from-etcd expects \(error.description.replacing(":8001,", with: ":2379,")).")
+        }
+    }
+
+    private func login() throws -> (name: String, password: String)? {
+        guard let etcdUser else {
+            if etcdPasswordFile != nil { throw UsageError("--etcd-password-file needs --etcd-user.") }
+            return nil
+        }
+        let line = try etcdPasswordFile.map { try fileContents($0).prefix { $0 != 0x0A && $0 != 0x0D } }
+        guard
+            let password = line.map({ String(decoding: $0, as: UTF8.self) })
+                ?? environmentValue("ETCDCTL_PASSWORD")
+        else { throw UsageError("--etcd-user needs --etcd-password-file or ETCDCTL_PASSWORD.") }
+        return (etcdUser, password)
+    }
+}

@@ -26,6 +26,8 @@ public enum Interest: Sendable {
     /// Edge-triggered, for both directions: reported once for each change. After an event, read or write
     /// until the call would block, or remember that more is possible.
     case changes
+    /// Edge-triggered, for reading: reported when more data arrive.
+    case arrivals
 }
 
 /// An epoll instance with the events of its last wait.
@@ -53,6 +55,7 @@ public struct Poller: ~Copyable {
         let bits: UInt32 =
             switch interest {
             case .reading: linux_readable
+            case .arrivals: linux_readable | linux_edge_triggered
             case .changes:
                 linux_readable | linux_writable | linux_peer_closed | linux_edge_triggered
             }

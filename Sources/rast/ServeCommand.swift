@@ -121,6 +121,11 @@ struct ServeCommand: ParsableCommand {
             "How long to serve requests after SIGTERM, while /readyz sends load balancers elsewhere.",
             valueName: "time"))
     var drainTime = Self.text(ProcessSettings().drainTime)
+    @Option(
+        help: ArgumentHelp(
+            "The number of threads that serve clients; auto: two fewer than cores, at most 8.",
+            valueName: "n|auto"))
+    var ioThreads = "auto"
     @OptionGroup(title: "Members") var members: ServeMemberOptions
     @OptionGroup(title: "Security") var security: ServeSecurityOptions
     @Option(
@@ -208,6 +213,10 @@ struct ServeCommand: ParsableCommand {
         }
         configuration.process.logLevel = level
         configuration.process.drainTime = try time(drainTime, for: "--drain-time", min: 0)
+        configuration.process.ioThreads = Int(ioThreads)
+        if Int(ioThreads) == nil, ioThreads != "auto" {
+            throw UsageError("--io-threads expects auto or a number, not \"\(ioThreads)\".")
+        }
         try members.apply(to: &configuration, hasID: id != nil)
         try configuration.check()
         return configuration

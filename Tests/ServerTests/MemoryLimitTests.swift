@@ -1,4 +1,4 @@
-// The memory that a node may take, from kernel files as containers and services see them.
+// The memory and cores that a node may take, from kernel files as containers and services see them.
 import Foundation
 import RaftCore
 import RastNetwork
@@ -31,6 +31,26 @@ private final class Root {
         var files = files
         files["/proc/meminfo"] = files["/proc/meminfo"] ?? Self.machine
         return try Root(files).limit?.bytes
+    }
+
+    @Test("the affinity mask and the lowest quota limit the usable cores")
+    func cores() throws {
+        var files = ["/proc/self/cgroup": "0::/a/b\n", "/proc/self/mountinfo": Self.version2]
+        func count(with name: String, _ text: String) throws -> Int {
+            files[name] = text
+            return withExtendedLifetime(try Root(files)) { usableCores(root: $0.path, online: 32) }
+        }
+        #expect(try count(with: "/sys/fs/cgroup/a/b/cpu.max", "max 100000\n") == 32)
+        #expect(try count(with: "/proc/self/status", "Cpus_allowed:\tffffffff,ffffffff\n") == 32)
+        #expect(try count(with: "/proc/self/status", "Name:\tr\nCpus_allowed:\t3,000000ff\n") == 10)
+        #expect(try count(with: "/sys/fs/cgroup/a/cpu.max", "5 0\n") == 10)
+        #expect(try count(with: "/sys/fs/cgroup/a/cpu.max", "350000 100000\n") == 4)
+        files = [
+            "/proc/self/cgroup": "3:cpu,cpuacct:/\n", "/cpu/cpu.cfs_period_us": "100000\n",
+            "/proc/self/mountinfo": "30 23 0:26 / /cpu rw - cgroup cgroup rw,cpu,cpuacct\n",
+        ]
+        #expect(try count(with: "/cpu/cpu.cfs_quota_us", "-1\n") == 32)
+        #expect(try count(with: "/cpu/cpu.cfs_quota_us", "5000\n") == 1)
     }
 
     @Test("without cgroups, the machine's memory is the limit")

@@ -18,6 +18,9 @@ let descriptorLimit: Int = {
 /// By how much time limits are extended: the thread sanitizer checks every access.
 let slowness = getenv("RAST_SANITIZER").map { strcmp($0, "thread") == 0 } == true ? 10 : 1
 
+/// For nodes whose test does not choose.
+private let ioThreads = getenv("TEST_IO_THREADS").map { String(cString: $0) } ?? "0"
+
 /// One `rast serve` with temporary data.
 final class TestNode {
     let port: UInt16
@@ -39,7 +42,7 @@ final class TestNode {
             [
                 "rast", "serve", "--listen", listen, "--data", "\(folder)/data", "--election-timeout",
                 "\(electionTimeout)ms", "--heartbeat", "10ms", "--segment-size", "1048576",
-                "--parent", "\(getpid())",
+                "--parent", "\(getpid())", "--io-threads", ioThreads,
             ] + flags
         let starts = Mailbox<pid_t>()
         // The parent-death signal comes when the thread ends that has started the child, so this one waits.
@@ -112,6 +115,19 @@ final class TestNode {
         let line = Self.text("/proc/\(process)/stat").split(separator: ")").last ?? ""
         let fields = line.split(separator: " ")
         return fields.count > 12 ? (Int(fields[11]) ?? 0) + (Int(fields[12]) ?? 0) : 0
+    }
+
+    /// How often each I/O thread has gone to sleep.
+    var ioThreadSleeps: [Int] {
+        var found = glob_t()
+        defer { globfree(&found) }
+        guard glob("/proc/\(process)/task/*/status", 0, nil, &found) == 0 else { return [] }
+        return (0..<Int(found.gl_pathc)).compactMap { index in
+            let status = found.gl_pathv[index].map { Self.text(String(cString: $0)) } ?? ""
+            guard status.hasPrefix("Name:\tio-") else { return nil }
+            let words = status.split { $0.isWhitespace }.drop { $0 != "voluntary_ctxt_switches:" }
+            return words.dropFirst().first.flatMap { Int($0) }
+        }
     }
 
     /// Whether the log's second file is prepared. It stays open.

@@ -182,6 +182,10 @@ public struct NodeConfiguration: Sendable {
         if !Store.Settings.historyBytesRange.contains(store.historyBytes) {
             throw UsageError("--history-bytes expects 1 to 17179869184 bytes.")
         }
+        if !ProcessSettings.ioThreadsRange.contains(process.ioThreads ?? 0) {
+            throw UsageError(
+                "--io-threads expects auto, or 0 to \(ProcessSettings.ioThreadsRange.upperBound).")
+        }
         for origin in allowedOrigins where !OriginPolicy.isOrigin(origin) {
             throw UsageError(
                 "--allow-origin expects origins such as https://kv.example.com, not \"\(origin)\".")

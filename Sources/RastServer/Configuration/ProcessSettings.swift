@@ -8,11 +8,22 @@ public struct ProcessSettings: Sendable {
     public var logLevel = Logger.Level.info
     /// How long a node that was asked to stop still accepts requests, while `/readyz` answers 503.
     public var drainTime = Interval.milliseconds(0)
+    /// The number of threads that serve clients. With 0, the core's thread does. Nil: it depends on the cores.
+    public var ioThreads: Int?
 
     public init() {}
+
+    /// The allowed values of ``ioThreads``.
+    public static let ioThreadsRange = 0...64
+
+    /// The default number of I/O threads. Two cores are left to the core's thread, the disk and the kernel.
+    package static func ioThreads(forCores cores: Int) -> Int { min(max(cores - 2, 0), 8) }
 }
 
 extension NodeConfiguration {
+    /// The start fixes it, because the usable cores can change.
+    var ioThreadCount: Int { process.ioThreads ?? ProcessSettings.ioThreads(forCores: usableCores()) }
+
     /// A flag whose value can differ when the configuration is read again.
     private struct Flag: Sendable {
         let name: String
@@ -43,6 +54,7 @@ extension NodeConfiguration {
         Flag("--redirect", \.mayRedirect, isReloadable: true),
         Flag("--log-tail", \.logTailBytes, isReloadable: true),
         Flag("--disk-reserve", \.diskReserveBytes, isReloadable: true),
+        Flag("--io-threads", \.process.ioThreads),
         Flag("--id", \.node),
         Flag("--listen", \.listen),
         Flag("--advertise", \.advertise),

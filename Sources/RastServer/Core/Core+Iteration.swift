@@ -19,7 +19,6 @@ extension Core {
     mutating func beginIteration(at now: UInt64) {
         self.now = now
         peers.now = now
-        scansLeft = Self.scansMax
         measureDisk()
         replica.tick(Instant(nanoseconds: now))
         expireTransfer()

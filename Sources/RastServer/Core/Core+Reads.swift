@@ -78,7 +78,7 @@ extension Core {
             // `.readable` comes again once it is decided whether the lease has ended.
             if case .held = outcome { return }
             guard let read = waitingReads.remove(token) else { return }
-            answer(outcome, for: read.ticket)
+            answer(outcome, of: lease, for: read.ticket)
             return
         }
         guard let read = waitingReads.remove(token) else { return }
@@ -178,9 +178,12 @@ extension Core {
             .unchanged(since: after, revision: replica.store.revision, exists: current != nil), to: ticket)
     }
 
-    private mutating func answer(_ outcome: KeepAliveResult, for ticket: SlotToken) {
+    private mutating func answer(_ outcome: KeepAliveResult, of lease: UInt64, for ticket: SlotToken) {
         switch outcome {
-        case .alive, .held: answer(.leases, isLocal: false, for: ticket)
+        case .alive, .held:
+            // While a frontend held the times of all leases, the next keepalive would copy them.
+            let remaining = replica.remainingTimes(lease)
+            reply(.leases(replica.store, LeaseTimes { $0 == lease ? remaining : nil }), to: ticket)
         case .absent: reply(.leaseNotFound(revision: replica.store.revision), to: ticket)
         case .failed(let failure): fail(ticket, failure)
         }

@@ -14,6 +14,18 @@ extension Core {
         publish()
     }
 
+    /// Executes requests of an I/O thread, and removes them. After `end`, it leaves all but a few for later.
+    mutating func execute(_ requests: inout [CoreRequest], until end: UInt64) {
+        var count = 0
+        for request in requests {
+            execute(request)
+            count += 1
+            if count % Self.requestsPerClockCheck == 0, monotonicNanoseconds() >= end { break }
+        }
+        requests.removeFirst(count)
+    }
+    private static let requestsPerClockCheck = 16
+
     private mutating func execute(_ request: CoreRequest) {
         let deadline = request.deadline
         switch request.operation {
@@ -47,7 +59,6 @@ extension Core {
             }
         case .read(let query, let guarantee):
             read(query, guarantee, for: request.ticket, until: deadline)
-        case .scan(let scan): self.scan(scan, for: request.ticket)
         case .status:
             measureDisk()
             reply(.status(status), to: request.ticket)

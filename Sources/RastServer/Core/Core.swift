@@ -27,8 +27,8 @@ struct Core: ~Copyable {
     var peers: PeerLinks
     /// Published to frontends.
     var state = CoreState()
-    /// For frontends, which empty it.
-    var replies: [CoreReply] = []
+    /// For each frontend, which empties its own.
+    var replies: [[CoreReply]]
     /// Reads whose state is not current enough yet.
     var waitingReads = SlotMap<WaitingRead>()
     var transfer: RequestedTransfer?
@@ -37,8 +37,6 @@ struct Core: ~Copyable {
     var health: MemberHealth
     /// Nanoseconds of the monotonic clock at the beginning of the iteration.
     var now: UInt64
-    /// The number of events that may still be looked at in this iteration for watchers that are behind.
-    var scansLeft = 0
     var buffers = Buffers()
     var end = End.none
 
@@ -81,6 +79,7 @@ struct Core: ~Copyable {
             seed: .random(in: 0 ... .max))
         replica.progress.stopwatch = { monotonicNanoseconds() }
         journal = recovered.journal
+        replies = Array(repeating: [], count: 1 + configuration.ioThreadCount)
         diskSpace = DiskSpaceRecord(usage: directory.usage())
         meters = CoreMeters()
         health = MemberHealth(configuration)
@@ -115,8 +114,8 @@ struct Core: ~Copyable {
 
     /// Whether there is something to do though no event comes.
     var hasWork: Bool {
-        replica.hasEffects || replica.hasUnappliedEntries || !buffers.operations.isEmpty || !replies.isEmpty
-            || !peers.lostRequests.isEmpty
+        replica.hasEffects || replica.hasUnappliedEntries || !buffers.operations.isEmpty
+            || replies.contains { !$0.isEmpty } || !peers.lostRequests.isEmpty
     }
 
     /// When the next iteration is due though nothing happens.
@@ -131,7 +130,7 @@ struct Core: ~Copyable {
     }
 
     mutating func reply(_ result: CoreResult, to ticket: SlotToken) {
-        replies.append(CoreReply(ticket: ticket, result: result))
+        replies[ticket.frontend].append(CoreReply(ticket: ticket.with(frontend: 0), result: result))
     }
 }
 

@@ -1,5 +1,6 @@
 // The source of new connections: the listener itself, or the thread that completes TLS handshakes.
 internal import Logging
+internal import RaftCore
 internal import RastNetwork
 
 struct Entrance: ~Copyable {
@@ -9,6 +10,11 @@ struct Entrance: ~Copyable {
     /// When the last connection was accepted, and whether new ones are refused.
     var acceptedAt: UInt64 = 0
     var isClosed = false
+    var reserve = ReservedConnections()
+    /// New connections for each I/O thread, until the end of the iteration.
+    var accepted: [[Moved<Connection>]] = []
+    /// The frontend that got the last connection.
+    var lastFrontend = 0
 
     init(
         _ listener: consuming Listener, _ configuration: NodeConfiguration, _ credentials: CredentialWatcher,
@@ -19,6 +25,7 @@ struct Entrance: ~Copyable {
             acceptor = try TLSAcceptor(try listener.duplicate(), configuration, credentials, log)
         }
         self.init(listener, acceptor)
+        accepted = Array(repeating: [], count: configuration.ioThreadCount)
     }
 
     private init(_ listener: consuming Listener, _ acceptor: TLSAcceptor?) {
@@ -37,4 +44,16 @@ struct Entrance: ~Copyable {
             try poller.add(listener.descriptor, as: EventSource.listener.token, for: .reading)
         }
     }
+}
+
+/// Connections beyond the limit: peers and probes are served though all other places are taken.
+struct ReservedConnections {
+    /// In the order in which they came. Some may be closed.
+    var tokens: [SlotToken] = []
+    /// When the log last had that there are no descriptors.
+    var shortageLoggedAt: UInt64 = 0
+
+    static let countMax = 64
+    /// How long one may be silent.
+    static let idleTime = Interval.milliseconds(1_000)
 }

@@ -1,4 +1,4 @@
-// Accepted connections: accepting, flushing, closing, and timeouts (Interface §10).
+// Accepted connections: events, flushing, closing, and timeouts (Interface §10).
 internal import DequeModule
 internal import Logging
 internal import RaftCore
@@ -6,86 +6,13 @@ internal import RastAPI
 internal import RastHTTP
 internal import RastNetwork
 internal import RastTLS
+internal import Synchronization
 
 extension Frontend {
-    /// The most connections that are accepted in one iteration, for the sake of those that exist.
-    private static let acceptsMax = 256
-
-    /// Accepts waiting connections. Answers false if there are no descriptors even to refuse one: then the
-    /// listener must not be polled for a while, or the loop would spin.
-    mutating func acceptConnections(polledBy poller: borrowing Poller) -> Bool {
-        if let acceptor = entrance.acceptor {
-            for accepted in acceptor.takeConnections() {
-                add(accepted.takeSocket(), accepted.security, polledBy: poller)
-            }
-            return true
-        }
-        for _ in 0..<Self.acceptsMax {
-            switch entrance.listener.accept() {
-            case .none: return true
-            case .shed: logShortage()
-            case .stuck:
-                logShortage()
-                return false
-            case .connection(let socket):
-                var security: ConnectionSecurity?
-                if access.settings.isActive { security = ConnectionSecurity(of: socket, access.settings) }
-                add(socket, security, polledBy: poller)
-            }
-        }
-        return true
-    }
-
-    private mutating func logShortage() {
-        if now < reserve.shortageLoggedAt + 5_000_000_000 { return }
-        reserve.shortageLoggedAt = now
-        log.warning("\(Self.shortageMessage)")
-    }
-    static let shortageMessage =
-        "out of descriptors: connections are turned away; raise the limit (ulimit -n)"
-
-    private mutating func add(
-        _ socket: consuming Descriptor, _ security: ConnectionSecurity?, polledBy poller: borrowing Poller
-    ) {
-        entrance.acceptedAt = now
-        let count = connections.count - forwardedCount
-        let isReserved = count >= configuration.connectionsMax
-        if count >= configuration.connectionsMax + ReservedConnections.countMax, !closeSilentReserved() {
-            // The socket goes out of scope, and is closed.
-            return
-        }
-        let deadline = now + headTime(isReserved: isReserved).nanoseconds
-        let token = connections.insert(
-            Connection(socket: socket, isReserved: isReserved, deadline: deadline))
-        connections[Int(token.slot)].security = security
-        // The handshake may have read the first request, and then no event reports it.
-        if security?.tls != nil { makeRunnable(Int(token.slot)) }
-        if isReserved { reserve.tokens.append(token) }
-        timers.set(deadline, for: token.rawValue)
-        do throws(SystemError) {
-            try poller.add(connections[Int(token.slot)].socket, as: token, for: .changes)
-        } catch {
-            log.error("a connection cannot be watched: \(error)")
-            _ = connections.remove(token)
-        }
-    }
-
     /// How long a head may take.
     func headTime(isReserved: Bool) -> Interval {
         isReserved
             ? min(configuration.headTime, ReservedConnections.idleTime) : configuration.headTime
-    }
-
-    /// Closes the oldest reserved connection that has sent nothing. Answers whether there is one.
-    private mutating func closeSilentReserved() -> Bool {
-        reserve.tokens.removeAll { !connections.contains($0) }
-        let silent = reserve.tokens.first { token in
-            let slot = Int(token.slot)
-            guard case .head = connections[slot].state, !connections[slot].isPeer else { return false }
-            return connections[slot].inbound.isEmpty && connections[slot].outbound.isEmpty
-        }
-        if let silent { close(Int(silent.slot)) }
-        return silent != nil
     }
 
     mutating func take(_ readiness: RastNetwork.PollerEvent) {
@@ -112,12 +39,12 @@ extension Frontend {
     /// Closes a connection. A reply of the core to it is ignored.
     mutating func close(_ slot: Int) {
         if connections[slot].security?.isUnaudited == true { audit(slot, status: nil) }
-        memory.bytesHeld -= connections[slot].load.bytesCounted
+        memory.add(-connections[slot].load.bytesCounted)
         connections[slot].inbound.discard(to: &pool)
         endStream(slot)
         endLong(slot)
         leaveWatch(slot)
-        if connections[slot].origin != nil { forwardedCount -= 1 }
+        if connections[slot].origin == nil { seat.share.connections.subtract(1, ordering: .relaxed) }
         _ = connections.remove(connections.token(at: slot))
     }
 
@@ -192,7 +119,9 @@ extension Frontend {
 
     mutating func flush() {
         schedule.answered.removeAll(keepingCapacity: true)
+        releaseMemoryForOthers()
         deliverForwardedResponses()
+        shareCounts()
         for number in schedule.unflushed where connections.isTaken(Int(number)) {
             let slot = Int(number)
             guard connections[slot].isUnflushed else { continue }
@@ -299,12 +228,12 @@ extension Frontend {
 
     private mutating func setTimer(_ slot: Int, at deadline: UInt64) {
         connections[slot].timer.firesAt = deadline
-        timers.set(deadline, for: connections.token(at: slot).rawValue)
+        schedule.timers.set(deadline, for: connections.token(at: slot).rawValue)
     }
 
     mutating func expireTimers() {
         for _ in 0..<Schedule.continuedMax {
-            guard let name = timers.due(at: now) else { return }
+            guard let name = schedule.timers.due(at: now) else { return }
             let token = SlotToken(rawValue: name)
             if connections.contains(token) { expireTimer(token) }
         }

@@ -5,6 +5,7 @@ internal import RastAPI
 internal import RastHTTP
 internal import RastNetwork
 internal import RastWire
+internal import Synchronization
 
 extension Frontend {
     /// Answers that there is no result: where else to ask, or what is known of the outcome.
@@ -120,9 +121,22 @@ extension Frontend {
         let hasHead = connections[slot].current.hasHead
         let duration = hasHead ? now - connections[slot].current.startedAt : 0
         let method = hasHead ? connections[slot].current.parser.head.method : .other
-        responses.counts.observe(route(slot), method, status: status, nanoseconds: duration)
+        responses.uncounted.append((route(slot), method, status, duration))
         if access.audit != nil { audit(slot, status: status) }
         if duration >= configuration.slowRequest.nanoseconds { logSlow(slot, status, duration) }
+    }
+
+    /// Adds this frontend's counts to the node's. It precedes the sending, so that a client with a response
+    /// finds it in the metrics of any thread.
+    mutating func shareCounts() {
+        seat.share.watchers.store(watches.table.count, ordering: .relaxed)
+        if responses.uncounted.isEmpty { return }
+        seat.group.requestCounts.withLock { counts in
+            for one in responses.uncounted {
+                counts.observe(one.route, one.method, status: one.status, nanoseconds: one.nanoseconds)
+            }
+        }
+        responses.uncounted.removeAll(keepingCapacity: true)
     }
 
     func route(_ slot: Int) -> Route? {

@@ -27,8 +27,7 @@ extension Frontend {
         guard let watcher = connections[slot].watcher else { return }
         if case .changed = watcher.mode { return endPoll(slot) }
         guard watcher.isBehind else { return }
-        // One event is enough.
-        scan(watcher, slot, bytesMax: 0)
+        scan(watcher, slot)
     }
 
     /// The key has changed, or the time is over.

@@ -4,16 +4,19 @@ internal import RastAPI
 internal import RastHTTP
 internal import RastKeyValue
 internal import RastNetwork
+internal import Synchronization
 
 /// The memory that connections hold beyond small buffers.
 struct ConnectionMemory {
-    var bytesHeld = 0
+    private let seat: FrontendSeat
     /// Streams that wait for memory for their next chunk.
     var starved: [SlotToken] = []
     /// The part of ``bytesHeld`` that is taken by large events.
     fileprivate var largeEventBytes = 0
     /// When slow connections were last looked for.
     fileprivate var checkedAt: UInt64 = 0
+    /// When this frontend may next wait for others to release memory.
+    private var waitsAgainAt: UInt64 = 0
 
     /// Smaller buffers and responses are always granted.
     fileprivate static let smallBytesMax = BufferPool.bufferBytes
@@ -22,9 +25,38 @@ struct ConnectionMemory {
     /// Watchers are closed before others, and after this time: they can continue at their cursor.
     fileprivate static let slowWatcherNanoseconds: UInt64 = 100_000_000
     fileprivate static let checkInterval: UInt64 = 10_000_000
+    private static let reclaimTimeMax: UInt64 = 100_000_000
 
-    /// When the next iteration is due though nothing happens: by then, other watchers may count as slow.
-    func wakeAt(_ now: UInt64) -> UInt64 { starved.isEmpty ? .max : now + Self.slowWatcherNanoseconds }
+    init(_ seat: FrontendSeat) { self.seat = seat }
+
+    /// The sum of all frontends.
+    var bytesHeld: Int { seat.group.bytesHeld.load(ordering: .relaxed) }
+
+    func add(_ bytes: Int) {
+        if bytes == 0 { return }
+        seat.share.bytesHeld.add(bytes, ordering: .relaxed)
+        seat.group.bytesHeld.add(bytes, ordering: .relaxed)
+    }
+
+    /// Has other frontends close their slow connections, so that no request is refused for their sake.
+    ///
+    /// An I/O thread waits for that. Waiting in vain takes a tenth of its time at most. The core's thread
+    /// never waits: peers have a reserve.
+    fileprivate mutating func reclaimFromOthers(downTo bytesMax: Int) {
+        if bytesHeld <= bytesMax { return }
+        let began = monotonicNanoseconds()
+        let waits = !seat.isOnCoreThread && began >= waitsAgainAt
+        seat.group.reclaimMemory(
+            downTo: bytesMax, for: seat.share, until: waits ? began + Self.reclaimTimeMax : 0)
+        if waits, bytesHeld > bytesMax { waitsAgainAt = began + 10 * (monotonicNanoseconds() - began) }
+    }
+
+    /// When the next iteration is due though nothing happens: by then, other watchers may count as slow, or
+    /// another thread may have released memory.
+    func wakeAt(_ now: UInt64) -> UInt64 {
+        if starved.isEmpty { return .max }
+        return now + (seat.isOnCoreThread ? Self.slowWatcherNanoseconds : Self.checkInterval)
+    }
 }
 
 extension Frontend {
@@ -34,7 +66,7 @@ extension Frontend {
     /// Updates the sum after a connection has come to hold more or less.
     mutating func updateMemory(_ slot: Int) {
         let held = connections[slot].bytesHeld
-        memory.bytesHeld += held - connections[slot].load.bytesCounted
+        memory.add(held - connections[slot].load.bytesCounted)
         connections[slot].load.bytesCounted = held
     }
 
@@ -43,7 +75,11 @@ extension Frontend {
         let limit = bytesMax(slot)
         if memory.bytesHeld + count <= limit { return true }
         releaseLargeEvents(isMemoryShort: true)
-        closeSlow(except: slot, downTo: limit - count)
+        if now >= memory.checkedAt + ConnectionMemory.checkInterval {
+            memory.checkedAt = now
+            closeSlow(except: slot, downTo: limit - count)
+            memory.reclaimFromOthers(downTo: limit - count)
+        }
         return memory.bytesHeld + count <= limit
     }
 
@@ -106,7 +142,7 @@ extension Frontend {
     }
 
     mutating func updateLargeEventMemory() {
-        memory.bytesHeld += watches.large.bytes - memory.largeEventBytes
+        memory.add(watches.large.bytes - memory.largeEventBytes)
         memory.largeEventBytes = watches.large.bytes
     }
 
@@ -147,10 +183,18 @@ extension Frontend {
 
     // Slow connections ------------------------------------------------------------------------------------
 
+    /// Closes slow connections if another frontend needs their memory.
+    mutating func releaseMemoryForOthers() {
+        let bytesMax = seat.share.wantedBytesMax.load(ordering: .relaxed)
+        if bytesMax == .max { return }
+        releaseLargeEvents(isMemoryShort: true)
+        if memory.bytesHeld > bytesMax { closeSlow(except: nil, downTo: bytesMax) }
+        // A lower size has rung the doorbell again.
+        _ = seat.share.wantedBytesMax.compareExchange(expected: bytesMax, desired: .max, ordering: .releasing)
+    }
+
     /// Closes slow connections, the slowest first, until all together hold at most `bytesMax`.
     private mutating func closeSlow(except one: Int?, downTo bytesMax: Int) {
-        if now < memory.checkedAt + ConnectionMemory.checkInterval { return }
-        memory.checkedAt = now
         var slow: [(isWatcher: Bool, since: UInt64, token: SlotToken)] = []
         for slot in 0..<connections.limit where connections.isTaken(slot) && slot != one {
             let load = connections[slot].load

@@ -28,7 +28,7 @@ extension Frontend {
     mutating func markAsPeer(_ slot: Int) {
         if connections[slot].isPeer { return }
         connections[slot].isPeer = true
-        schedule.newPeers.append(connections.token(at: slot))
+        if seat.isOnCoreThread { schedule.newPeers.append(connections.token(at: slot)) }
     }
 
     /// Registers peers' connections with a second poller. Their events are found there when thousands of
@@ -65,7 +65,8 @@ extension Frontend {
         flushLater(slot)
         if connections[slot].peerRequests.isEmpty {
             if connections[slot].closesAfterPeerRequests { connections[slot].closesWhenSent = true }
-            makeRunnable(slot)
+            // Otherwise each response would cost an empty iteration.
+            if connections[slot].hasMore { makeRunnable(slot) }
         } else if wasFull {
             makeRunnable(slot)
         }
@@ -78,7 +79,6 @@ extension Frontend {
     mutating func execute(_ request: ByteSlice, for origin: PeerRequestID) {
         let bytes = Array(request.bytes[request.range])
         let token = connections.insert(Connection(executing: bytes, for: origin))
-        forwardedCount += 1
         let slot = Int(token.slot)
         updateMemory(slot)
         process(slot)

@@ -13,6 +13,7 @@ extension Frontend {
     mutating func take(_ replies: inout [CoreReply], _ core: CoreState) {
         self.core = core
         for reply in replies { take(reply) }
+        schedule.postponed.noteAnswered(replies)
         replies.removeAll(keepingCapacity: true)
     }
 
@@ -29,8 +30,6 @@ extension Frontend {
             refuse(PeerRequestID(connection: token, number: number), refusal)
         case .forwardedRequest(let request, let number):
             execute(request, for: PeerRequestID(connection: token, number: number))
-        case .events(let found): if isScanning(slot) { take(found, slot) }
-        case .eventsGone(let oldest): if isScanning(slot) { endScan(slot, oldest: oldest) }
         case .leaderResponse(let response): if isForwarded(slot) { passOn(response, slot) }
         case .notForwarded(let wasSent, let noLeader):
             if isForwarded(slot) { lostForwarded(slot, wasSent: wasSent, noLeader) }
@@ -50,8 +49,6 @@ extension Frontend {
             return
         }
     }
-
-    private func isScanning(_ slot: Int) -> Bool { connections[slot].watcher?.isScanning ?? false }
 
     private func isForwarded(_ slot: Int) -> Bool {
         if case .forwarded = connections[slot].state { true } else { false }
@@ -84,7 +81,8 @@ extension Frontend {
             if isKeepAlive || !postpones(slot) { respondLeases(slot, store, times) }
         case .leaseNotFound(let revision): respondLeaseNotFound(slot, revision)
         case .status(var status):
-            status.watchers = UInt64(watches.table.count)
+            shareCounts()
+            status.watchers = UInt64(seat.group.watchers)
             respond(slot) { $0.append(status, to: &$1) }
         case .readiness(let checks): respondReadiness(slot, checks)
         case .memberChange(let response): respond(slot) { $0.append(response, to: &$1) }
@@ -93,9 +91,7 @@ extension Frontend {
         case .snapshotStored(let index, let bytes):
             respond(slot) { $0.append(snapshotIndex: index, bytes: bytes, to: &$1) }
         // Each of these was handled before, or is late.
-        case .events, .eventsGone, .leaderResponse, .notForwarded, .peerResponse, .peerRefusal,
-            .forwardedRequest:
-            return
+        case .leaderResponse, .notForwarded, .peerResponse, .peerRefusal, .forwardedRequest: return
         }
     }
 
@@ -263,9 +259,10 @@ extension Frontend {
 
     private mutating func respondMetrics(_ slot: Int, _ metrics: RastAPI.Metrics) {
         var metrics = metrics
-        metrics.requests = responses.counts
-        metrics.watchers = UInt64(watches.table.count)
-        metrics.connections = UInt64(connections.count - forwardedCount)
+        shareCounts()
+        metrics.requests = seat.group.requestCounts.withLock { $0 }
+        metrics.watchers = UInt64(seat.group.watchers)
+        metrics.connections = UInt64(seat.group.connections)
         metrics.connectionBytes = UInt64(max(0, memory.bytesHeld))
         metrics.certificateExpiry =
             access.credentials.certificates.map { UInt64(clamping: $0.expires) }.min() ?? 0

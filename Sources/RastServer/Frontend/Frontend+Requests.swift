@@ -93,7 +93,11 @@ extension Frontend {
         }
         let action = connections[slot].current.request.action
         if case .peer(let call) = action {
-            if verifiesProof(slot, body) { submit(call, body, slot) }
+            if !seat.isOnCoreThread {
+                schedule.departing.append(connections.token(at: slot))
+            } else if verifiesProof(slot, body) {
+                submit(call, body, slot)
+            }
             return .wait
         }
         // Responses go out in the order of the requests.
@@ -122,8 +126,7 @@ extension Frontend {
         case .leases, .lease: readFromLeader(.leases, slot)
         case .keepAlive:
             let lease = connections[slot].current.request.lease
-            let arrival = Instant(nanoseconds: connections[slot].current.startedAt)
-            readFromLeader(.keepAlive(lease: lease, since: arrival), slot)
+            readFromLeader(.keepAlive(lease: lease, since: arrival(slot)), slot)
         case .transfer: transferLeadership(slot, body)
         case .changeMembers: changeMembers(slot, body)
         case .snapshot: request(.takeSnapshot, for: slot)
@@ -274,6 +277,12 @@ extension Frontend {
         request(.read(query, guarantee), for: slot)
     }
 
+    /// When a keepalive has arrived. The core may have granted its lease since an I/O thread read the clock.
+    func arrival(_ slot: Int) -> Instant {
+        let isExact = seat.isOnCoreThread || connections[slot].current.heldAt != 0
+        return Instant(nanoseconds: isExact ? connections[slot].current.startedAt : monotonicNanoseconds())
+    }
+
     /// Reads what only the leader knows.
     private mutating func readFromLeader(_ query: ReadQuery, _ slot: Int) {
         request(.read(query, .linearizable(atLeast: Revision(0), requestsReadIndex: false)), for: slot)
@@ -297,9 +306,12 @@ extension Frontend {
         return connections[slot].current.startedAt + milliseconds * 1_000_000 <= now
     }
 
-    /// Continues with the oldest postponed response. The next one follows once this one is made.
+    /// Continues with the oldest postponed responses. Further ones follow once the core has replied.
     mutating func resumePostponed() {
-        while let token = schedule.postponed.popFirst() {
+        guard schedule.postponed.isDue else { return }
+        // An I/O thread resumes several, because it waits for the replies.
+        let countMax = seat.isOnCoreThread ? 1 : 16
+        while schedule.postponed.resumed.count < countMax, let token = schedule.postponed.popFirst() {
             guard connections.contains(token) else { continue }
             let slot = Int(token.slot)
             guard connections[slot].isWaiting, connections[slot].current.hasRequest else { continue }
@@ -314,7 +326,7 @@ extension Frontend {
                 let isLocal = request.consistency == .local
                 send(.read(query(slot), .confirmed(isLocal: isLocal)), for: slot)
             }
-            return
+            schedule.postponed.resumed.append(token)
         }
     }
 

@@ -139,7 +139,7 @@ extension Frontend {
     // Backups ---------------------------------------------------------------------------------------------
 
     mutating func backUp(_ slot: Int, _ metadata: SnapshotMetadata, _ store: Store, _ staleness: Staleness?) {
-        if !connections[slot].isHead, streams.backups >= OpenStreams.backupsMax {
+        if !connections[slot].isHead, !seat.group.beginBackup() {
             refuse(slot, .tooManyBackups)
             return
         }
@@ -147,7 +147,6 @@ extension Frontend {
         answer(slot).appendBackupHead(
             storeRevision: store.revision, staleness: staleness, to: &connections[slot].outbound.bytes)
         guard beginStream(slot, from: start) else { return }
-        streams.backups += 1
         compress(CompressedResponse(BackupSource(metadata, store), .backup, bytesHeld: 0), slot)
     }
 
@@ -300,7 +299,7 @@ extension Frontend {
         case .streaming: streams.count -= 1
         case .compressing(let response):
             streams.count -= 1
-            if case .backup = response.kind { streams.backups -= 1 }
+            if case .backup = response.kind { seat.group.endBackup() }
             streams.compression.thread(for: response.kind).release(response.source)
         case .head, .body, .discarding, .waiting, .submitting, .forwarded, .polling, .watching, .closing:
             return

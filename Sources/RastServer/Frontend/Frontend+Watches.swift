@@ -1,4 +1,5 @@
 // Watches and long polls: how they catch up, get events, and end (Interface §3, rule 24).
+internal import DequeModule
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
@@ -76,11 +77,11 @@ extension Frontend {
         else { return }
         guard hasStreamMemory(for: ListStream.chunkBytes, slot) else { return }
         if case .currentKeys(let keys) = watcher.mode { return sendCurrentKeys(keys, slot) }
-        scan(watcher, slot, bytesMax: ListStream.chunkBytes)
+        scan(watcher, slot)
     }
 
     /// Looks for the next events of a watcher that is behind, or makes it a live one.
-    mutating func scan(_ watcher: WatchPosition, _ slot: Int, bytesMax: Int) {
+    mutating func scan(_ watcher: WatchPosition, _ slot: Int) {
         if watcher.cursor > .end(of: watches.served) {
             waitForEvents(slot)
         } else if watcher.isPoll, watcher.topic.hasEvent(after: watcher.cursor) {
@@ -89,13 +90,11 @@ extension Frontend {
             becomeLive(slot)
         } else {
             connections[slot].watcher?.mode = .scanning
-            let scan = EventScan(
-                keys: watcher.topic.keys, after: watcher.cursor, through: watches.served, bytesMax: bytesMax)
-            send(.scan(scan), for: slot)
+            watches.scanning.append(connections.token(at: slot))
         }
     }
 
-    /// The core has looked for the next events.
+    /// Takes the next events from the history.
     mutating func take(_ found: FoundEvents, _ slot: Int) {
         guard let watcher = connections[slot].watcher else { return }
         connections[slot].watcher?.mode = .behind
@@ -178,12 +177,6 @@ extension Frontend {
 
     // Serving ---------------------------------------------------------------------------------------------
 
-    /// The position after which the live watchers need events; nil if they need none now.
-    mutating func eventsWantedAfter() -> EventID? {
-        if watches.table.isEmpty || core.divergence != nil { return nil }
-        return watches.nextBatch(through: core.revision)
-    }
-
     /// Writes events to the feeds of the live watchers, and ends long polls for their keys.
     mutating func take(_ batch: EventBatch) {
         if batch.hasGap {
@@ -207,6 +200,7 @@ extension Frontend {
         if let divergence = core.divergence { endWatches(.noLeader(divergence)) }
         guard !watches.table.isEmpty else {
             watches.deactivateFeeds()
+            if !watches.scanning.isEmpty { watches.scanning.removeAll() }
             watches.skip(to: core.revision)
             return
         }

@@ -7,14 +7,14 @@ internal import RastHTTP
 internal import RastKeyValue
 internal import RastNetwork
 
-/// Accepts connections, reads requests, and sends responses, lists and events.
+/// Reads requests, and sends responses, lists and events. The core's thread and each I/O thread have one.
 ///
 /// It knows neither the replica nor the journal nor peers. It hands requests to the core as ``CoreRequest``s,
 /// and gets ``CoreReply``s. A connection's functions take its slot in ``connections``.
 struct Frontend: ~Copyable {
     private(set) var configuration: NodeConfiguration
     let log: Logger
-    var entrance: Entrance
+    let seat: FrontendSeat
     var access: AccessControl
     var connections = SlotMap<Connection>()
     /// For the core, which empties it.
@@ -23,19 +23,11 @@ struct Frontend: ~Copyable {
     var core = CoreState()
     /// Nanoseconds of the monotonic clock at the beginning of the iteration.
     var now: UInt64 = 0
-    /// No new request is taken, and each response closes its connection.
-    var isStopping = false
-    /// `/readyz` answers 503 already, and each response closes its connection, so that clients go elsewhere.
-    var isLeaving = false
-    var held = HeldRequests()
+    var phase = ServicePhase()
     var schedule = Schedule()
     var budget = TimeBudget()
-    var timers = Timers()
     var pool = BufferPool()
-    var memory = ConnectionMemory()
-    var reserve = ReservedConnections()
-    /// Connections without a socket: requests that peers have forwarded.
-    var forwardedCount = 0
+    var memory: ConnectionMemory
     var streams: OpenStreams
     var watches = Watches()
     var responses: ResponseContext
@@ -44,17 +36,21 @@ struct Frontend: ~Copyable {
     var scratch: [UInt8] = []
 
     init(
-        _ configuration: NodeConfiguration, _ entrance: consuming Entrance, _ compression: Compression,
+        _ configuration: NodeConfiguration, _ seat: FrontendSeat, _ compression: Compression,
         _ security: NodeSecurity, _ log: Logger
     ) {
         self.configuration = configuration
         self.log = log
-        self.entrance = entrance
+        self.seat = seat
+        memory = ConnectionMemory(seat)
         access = AccessControl(configuration.security, security)
         streams = OpenStreams(compression: compression)
         responses = ResponseContext(node: configuration.node)
         limits = FrontendLimits(configuration)
     }
+
+    var isStopping: Bool { phase.isStopping }
+    var isLeaving: Bool { phase.isLeaving }
 
     mutating func beginIteration(at now: UInt64, _ core: CoreState) {
         self.now = now
@@ -71,7 +67,7 @@ struct Frontend: ~Copyable {
 
     /// From now on, each response closes its connection. Watches and long polls end.
     mutating func stop() {
-        isStopping = true
+        phase.isStopping = true
         endWatches(.refused(.shuttingDown))
     }
 
@@ -80,9 +76,9 @@ struct Frontend: ~Copyable {
 
     /// When the next iteration is due though nothing happens.
     var wakeAt: UInt64 {
-        var moment = min(timers.next ?? .max, memory.wakeAt(now))
+        var moment = min(schedule.timers.next ?? .max, schedule.held.wakeAt, memory.wakeAt(now))
         if !streams.throttle.paused.isEmpty { moment = min(moment, streams.throttle.resumesAt) }
-        if let next = watches.wakeAt { moment = min(moment, next) }
+        if let next = watches.serveAt { moment = min(moment, next) }
         return moment
     }
 
@@ -125,7 +121,8 @@ struct ResponseContext {
     /// The date and the node's id.
     private(set) var commonFields: CommonFields
     private var updatedAt: UInt64 = 0
-    var counts = RequestCounts()
+    /// Responses that are not in ``FrontendGroup/requestCounts`` yet.
+    var uncounted: [(route: Route?, method: Method, status: Int, nanoseconds: UInt64)] = []
 
     init(node: NodeID) { commonFields = CommonFields(node: node.rawValue) }
 
@@ -140,24 +137,7 @@ struct ResponseContext {
 struct OpenStreams {
     let compression: Compression
     var count = 0
-    /// How many of them are backups.
-    var backups = 0
     var throttle = ListThrottle()
 
-    /// Each backup holds a state of the store.
-    static let backupsMax = 4
-
     init(compression: Compression) { self.compression = compression }
-}
-
-/// Connections beyond the limit: peers and probes are served though all other places are taken.
-struct ReservedConnections {
-    /// In the order in which they came. Some may be closed.
-    var tokens: [SlotToken] = []
-    /// When the log last had that there are no descriptors.
-    var shortageLoggedAt: UInt64 = 0
-
-    static let countMax = 64
-    /// How long one may be silent.
-    static let idleTime = Interval.milliseconds(1_000)
 }

@@ -57,7 +57,7 @@ extension Frontend {
         if isStopping || age >= min(timeout, election) { return false }
         let pause = min(max(age, HeldRequests.pause), HeldRequests.pauseMax)
         connections[slot].state = .waiting
-        held.requests.append(
+        schedule.held.requests.append(
             HeldRequests.Held(token: connections.token(at: slot), failure: failure, retryAt: now + pause))
         return true
     }
@@ -80,15 +80,15 @@ extension Frontend {
 
     /// Tries the held requests again once there is a leader. Their bytes are still in the buffer.
     mutating func continueHeld() {
-        if held.requests.isEmpty { return }
+        if schedule.held.requests.isEmpty { return }
         let hasLeader = core.isLeader || core.otherLeader != nil
-        let waiting = held.requests
-        held.requests.removeAll(keepingCapacity: true)
+        let waiting = schedule.held.requests
+        schedule.held.requests.removeAll(keepingCapacity: true)
         for request in waiting where connections.contains(request.token) {
             let slot = Int(request.token.slot)
             guard connections[slot].isWaiting else { continue }
             if now < request.retryAt {
-                held.requests.append(request)
+                schedule.held.requests.append(request)
             } else if hasLeader || core.isRemoved {
                 connections[slot].state = .body
                 makeRunnable(slot)

@@ -10,8 +10,9 @@ struct Schedule {
     var sending: Deque<SlotToken> = []
     /// They are continued in the next iteration, before new events.
     var runnable: [SlotToken] = []
-    /// Large responses that an earlier iteration had no time for, oldest first.
-    var postponed: Deque<SlotToken> = []
+    var postponed = PostponedResponses()
+    var held = HeldRequests()
+    var timers = Timers()
     /// Responses that another thread is still to write.
     var long = LongResponses()
     /// They got a response, and have a further request in their buffer. They are continued in the same
@@ -24,6 +25,8 @@ struct Schedule {
 
     /// Peers' connections that are not registered with the urgent poller yet.
     var newPeers: [SlotToken] = []
+    /// Peers' connections that an I/O thread passes to the core's thread in this iteration.
+    var departing: [SlotToken] = []
     /// The most connections that an iteration continues, and the most whose time is over: as many as the
     /// poller reports at once.
     static let continuedMax = 512
@@ -32,8 +35,36 @@ struct Schedule {
     var running: [SlotToken] = []
 
     var isEmpty: Bool {
-        unflushed.isEmpty && sending.isEmpty && runnable.isEmpty && postponed.isEmpty && submitting.isEmpty
+        unflushed.isEmpty && sending.isEmpty && runnable.isEmpty && !postponed.isDue && submitting.isEmpty
             && forwardedResponses.isEmpty && !long.isDue
+    }
+}
+
+/// Large responses that an earlier iteration had no time for.
+struct PostponedResponses {
+    /// Oldest first.
+    private var waiting: Deque<SlotToken> = []
+    /// The core reads their state again.
+    var resumed: [SlotToken] = []
+    /// The number of resumed ones that were postponed once more. They keep their places.
+    private var returned = 0
+
+    var isDue: Bool { !waiting.isEmpty && resumed.isEmpty }
+
+    mutating func append(_ token: SlotToken) {
+        guard resumed.contains(token) else { return waiting.append(token) }
+        waiting.insert(token, at: returned)
+        returned += 1
+    }
+
+    mutating func popFirst() -> SlotToken? {
+        returned = 0
+        return waiting.popFirst()
+    }
+
+    mutating func noteAnswered(_ replies: [CoreReply]) {
+        if resumed.isEmpty { return }
+        resumed.removeAll { token in replies.contains { $0.ticket == token } }
     }
 }
 

@@ -1,4 +1,5 @@
 // All watchers: their positions, and the events that are written for the live ones (Interface §3, rule 24).
+internal import DequeModule
 internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork
@@ -13,7 +14,7 @@ struct WatchPosition {
         case currentKeys(CurrentKeysStream)
         /// It gets the events after its cursor from the history, as fast as it takes them.
         case behind
-        /// The core looks for the next events after its cursor.
+        /// It is in ``Watches/scanning``.
         case scanning
         /// Its cursor is ahead of everything that was written.
         case ahead
@@ -71,6 +72,8 @@ struct Watches {
     private(set) var hasMoreToWrite = false
     /// Watchers whose cursor is ahead of `served`, or that wait for its next revision to be complete.
     var ahead: Set<SlotToken> = []
+    /// Watchers whose next events are to be found in the history, oldest first. Some may have ended.
+    var scanning: Deque<SlotToken> = []
     /// Topics that got events since ``clearTouched()``, and those among them with a held event.
     private(set) var touched: [WatchTopic] = []
     private var holding: [WatchTopic] = []
@@ -257,9 +260,6 @@ struct Watches {
 
     /// When live watchers are served next though nothing else happens.
     var serveAt: UInt64? { active.isEmpty ? nil : repaidAt - min(repaidAt, Self.aheadTime) }
-
-    /// When the next iteration is due though nothing else happens.
-    var wakeAt: UInt64? { hasMoreToWrite ? 0 : serveAt }
 
     /// A slice took so much processor time: serving pauses until that is made up for.
     ///

@@ -44,9 +44,6 @@ enum CoreResult: Sendable {
     case compacted(oldest: Revision, revision: Revision)
     /// The client has received an event after the cluster's last revision, so it is of another cluster.
     indirect case unknownEvent(EventID, oldest: Revision, revision: Revision)
-    indirect case events(FoundEvents)
-    /// The next events of a watcher are not in the history any more, which has only those after `oldest`.
-    case eventsGone(oldest: Revision)
 
     indirect case status(Status)
     indirect case readiness([RastAPI.Readiness.Check])
@@ -77,33 +74,6 @@ enum CoreFailure: Sendable {
     case timedOut(WriteOutcome)
     case storeFull(bytes: Int, bytesMax: Int)
     case refused(Refusal)
-}
-
-/// The events that an ``EventScan`` has found.
-struct FoundEvents: Sendable {
-    struct Match: Sendable {
-        let event: Event
-        /// Whether it is the last of its revision that is watched.
-        let isLast: Bool
-
-        /// The position after this event.
-        var cursor: EventID { isLast ? .end(of: event.revision) : event.id }
-    }
-    var matches: [Match] = []
-    /// All up to here was found, or is of other keys.
-    var cursor: EventID
-    /// Whether the scan has come to its end.
-    var isComplete: Bool
-}
-
-/// The latest events, for all live watchers.
-struct EventBatch: Sendable {
-    /// In order.
-    var events: [Event] = []
-    /// The batch has all events up to here.
-    var through: EventID
-    /// Events before the batch are missing: the history does not have them any more.
-    var hasGap = false
 }
 
 /// How long leases live without a further keepalive, at one moment.

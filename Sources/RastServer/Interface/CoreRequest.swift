@@ -12,8 +12,8 @@ internal import RastWire
 /// Keys and values are references into the connection's buffer, so no byte is copied on the way. In return,
 /// a connection does not write to its buffer until the core has taken the batch.
 struct CoreRequest: Sendable {
-    /// The connection that waits for the reply.
-    let ticket: SlotToken
+    /// The connection that waits for the reply. An I/O thread adds its number.
+    var ticket: SlotToken
     /// When the client's time is over.
     let deadline: Instant
     let operation: CoreOperation
@@ -33,8 +33,6 @@ enum CoreOperation: Sendable {
     case offer(key: ByteSlice, valueBytes: Int)
 
     case read(ReadQuery, ReadGuarantee)
-    /// Events that one watcher lacks; answered in the same exchange by `.events`, or by `.eventsGone`.
-    indirect case scan(EventScan)
 
     case status, readiness, members, metrics
     /// The node takes a snapshot; answered by `.snapshotStored`.
@@ -106,13 +104,4 @@ enum ReadGuarantee: Sendable {
     case bounded(atLeast: Revision, age: Interval)
     /// An earlier reply to the same request had the guarantee, and its response was postponed.
     case confirmed(isLocal: Bool)
-}
-
-/// Which events a watcher that is behind the live ones needs next.
-struct EventScan: Sendable {
-    let keys: WatchedKeys
-    let after: EventID
-    let through: Revision
-    /// The scan ends once it has found so much, and has found one event at least.
-    let bytesMax: Int
 }

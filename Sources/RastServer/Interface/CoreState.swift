@@ -4,7 +4,7 @@ internal import RastAPI
 internal import RastKeyValue
 internal import RastWire
 
-/// The state of the core as frontends know it: a copy, at most one iteration old.
+/// The state of the core as frontends know it: a copy from its last iteration.
 ///
 /// It decides how a request is handled, never whether it may be executed: the core checks that itself.
 struct CoreState: Sendable {

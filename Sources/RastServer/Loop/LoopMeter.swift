@@ -1,5 +1,4 @@
 // Measures the iterations of the event loop, and names the work that took longest in a long one.
-internal import RastAPI
 internal import RastNetwork
 
 /// The parts of an iteration, by the words that the log has for them.
@@ -20,6 +19,9 @@ struct LoopMeter {
     /// Longer iterations are logged. (In nanoseconds.)
     private static let longTime: UInt64 = 100_000_000
 
+    /// The time of the iteration up to the last noted work.
+    var duration: UInt64 { lastAt - beganAt }
+
     /// An iteration begins, after the loop has waited.
     mutating func begin(at now: UInt64) {
         beganAt = now
@@ -39,12 +41,9 @@ struct LoopMeter {
     /// - Parameters:
     ///   - work: what the time since the last call went to.
     ///   - applying: the time that went to applying entries. Other work includes it.
-    ///   - durations: gets the iteration's duration.
     /// - Returns: a message for the log if the iteration took long.
-    mutating func end(with work: LoopWork, applying: UInt64, _ durations: inout Histogram) -> String? {
+    mutating func end(with work: LoopWork, applying: UInt64) -> String? {
         note(work)
-        let duration = lastAt - beganAt
-        durations.observe(nanoseconds: duration)
         if duration < Self.longTime { return nil }
         if applying >= longest.nanoseconds / 2 { longest = (.applying, applying) }
         return """

@@ -65,7 +65,8 @@ extension Node {
             asked to stop (signal \(signal)): /readyz answers 503, and requests are served for another \
             \(text) (--drain-time)
             """)
-        frontend.isLeaving = true
+        frontend.phase.isLeaving = true
+        ioThreads.announce(frontend.phase)
         shutdown = .announced(until: now + time.nanoseconds, successors)
         transferLeadership()
     }
@@ -81,6 +82,7 @@ extension Node {
         shutdown = .draining(until: now + Self.finishTime, successors)
         transferLeadership()
         frontend.stop()
+        ioThreads.announce(frontend.phase)
     }
 
     mutating func continueShutdown() {
@@ -95,15 +97,17 @@ extension Node {
                 transferLeadership()
             }
         case .draining(let until, _):
-            let isBusy = core.hasWaitingRequests || core.leadsOthers || frontend.isBusy
+            let isBusy = core.hasWaitingRequests || core.leadsOthers || frontend.isBusy || ioThreads.isBusy
             if isBusy && now < until {
                 transferLeadership()
                 return
             }
-            if !frontend.entrance.isClosed { closeEntrance() }
-            if now < min(until, frontend.entrance.acceptedAt + Self.firstRequestTime) { return }
+            if !entrance.isClosed { closeEntrance() }
+            if now < min(until, entrance.acceptedAt + Self.firstRequestTime) { return }
             if core.leadsOthers { log.warning("leadership could not be transferred") }
-            if core.hasWaitingRequests || frontend.hasRequestsInFlight {
+            if now >= until,
+                core.hasWaitingRequests || frontend.hasRequestsInFlight || ioThreads.hasRequestsInFlight
+            {
                 log.warning("5 s have passed: requests that are still in flight get no response")
             }
             shutdown = .closingJournal(until: max(until, now + Self.finishTime / 5))
@@ -115,11 +119,11 @@ extension Node {
     /// A proxy repeats a write elsewhere if its connection is refused or gets `503`, but not if it
     /// ends without a response. So the node takes the waiting connections, and then refuses new ones.
     private mutating func closeEntrance() {
-        _ = frontend.acceptConnections(polledBy: poller)
-        frontend.entrance.listener.stopListening()
-        frontend.entrance.isClosed = true
+        _ = frontend.acceptConnections(at: &entrance, polledBy: poller)
+        entrance.listener.stopListening()
+        entrance.isClosed = true
         // It may not be registered: with TLS, or while descriptors are short.
-        try? poller.remove(frontend.entrance.listener.descriptor)
+        try? poller.remove(entrance.listener.descriptor)
         listensAgainAt = nil
     }
 
@@ -147,6 +151,7 @@ extension Node {
     /// After the last iteration: sends the responses that are written.
     mutating func close() {
         frontend.flush()
+        ioThreads.end()
         core.disk.close()
         log.notice("stopped")
     }

@@ -1,15 +1,20 @@
 // One node: the event loop with its frontend and its core.
 internal import Logging
 internal import RaftCore
+internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastReplica
 
 /// The event loop of a node. It decides nothing: it passes events to their owners, and requests and replies
 /// between them.
 struct Node: ~Copyable {
     let log: Logger
     var configuration: NodeConfiguration
+    var entrance: Entrance
+    /// Serves peers, and without I/O threads also clients.
     var frontend: Frontend
+    var ioThreads: IOThreads
     var core: Core
     var poller: Poller
     /// Peers' connections and the wake-up of finished writes, once more. They must not wait behind thousands
@@ -18,6 +23,7 @@ struct Node: ~Copyable {
     let wake: LoopWaker
     let signals: SignalInbox
     let reloader: ConfigurationReloader
+    var reloads: Reloads
     var shutdown = Shutdown.none
     /// When the node was last asked to stop, without repetitions.
     var stopRequestedAt: UInt64?
@@ -29,10 +35,11 @@ struct Node: ~Copyable {
 
     /// Runs until the node is asked to end.
     mutating func run() throws(SystemError) {
-        try frontend.entrance.register(with: poller)
+        try entrance.register(with: poller)
         try poller.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
         try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
         try poller.add(signals.descriptor, as: EventSource.signals.token, for: .reading)
+        try poller.add(ioThreads.bell.descriptor, as: EventSource.doorbell.token, for: .arrivals)
         core.start()
         while !isOver { try iterate() }
     }
@@ -48,15 +55,18 @@ struct Node: ~Copyable {
     /// write to the disk and one append to each peer carry them all, and each client gets one `send`.
     private mutating func iterate() throws(SystemError) {
         let count = try poller.wait(until: nextIteration())
+        // Before the clock is read: leases and the age of a state must not count from before a request.
+        if !ioThreads.isEmpty { try ioThreads.collect() }
         now = monotonicNanoseconds()
         meter.begin(at: now)
-        if let changed = reloader.takeChanged() { reload(changed) }
+        if let changed = reloads.takeConfiguration() { reload(changed) }
         core.beginIteration(at: now)
         frontend.beginIteration(at: now, core.state)
-        if let changed = reloader.security.credentials.takeChanged() {
+        if let changed = reloads.takeCredentials() {
             frontend.reload(changed)
             core.peers.reload(changed)
         }
+        frontend.adopt(&ioThreads.peers, polledBy: poller)
         frontend.reviewAccess()
         if poller.isFull {
             // The kernel reports ready descriptors in turn, and a heartbeat may be behind thousands of them.
@@ -68,26 +78,29 @@ struct Node: ~Copyable {
         frontend.expireTimers()
         meter.note(.events)
         exchange()
+        ioThreads.executeRequests(on: &core)
         core.finishIteration()
+        ioThreads.deliver(from: &core, &entrance.accepted)
         meter.note(.requests)
-        frontend.take(&core.replies, core.state)
+        frontend.take(&core.replies[0], core.state)
         frontend.continueHeld()
+        if frontend.needsHistory { frontend.readHistory(core.replica.store.history) }
         frontend.flush()
         core.flushPeers()
         meter.note(.responses)
         serveWatchers()
         registerConnections()
         continueShutdown()
-        let applying = core.meters.applying
-        if let message = meter.end(with: .watchers, applying: applying, &core.meters.loops) {
+        if let message = meter.end(with: .watchers, applying: core.meters.applying) {
             log.log(.warning, message, limitedAs: .longIterations)
         }
+        core.meters.loops.observe(nanoseconds: meter.duration)
     }
 
     /// When the next iteration is due though no event comes.
     private func nextIteration() -> UInt64 {
-        if core.hasWork || frontend.hasWork { return 0 }
-        let moment = min(core.wakeAt, frontend.wakeAt, frontend.held.wakeAt)
+        if core.hasWork || frontend.hasWork || frontend.hasHistoryWork || !ioThreads.beginSleep() { return 0 }
+        let moment = min(core.wakeAt, frontend.wakeAt)
         switch shutdown {
         case .none: return moment
         case .announced(let until, _): return min(moment, until)
@@ -109,13 +122,13 @@ struct Node: ~Copyable {
         case EventSource.linkBits: core.take(readiness, ofLink: Int(slot & ~EventSource.kindMask))
         default:
             if readiness.token == EventSource.listener.token {
-                if !frontend.acceptConnections(polledBy: poller) { pauseListening() }
+                if !frontend.acceptConnections(at: &entrance, polledBy: poller) { pauseListening() }
             } else if readiness.token == EventSource.wake.token {
                 wake.clear()
                 core.takeResults()
                 core.takeHandshakes()
                 frontend.takeChunks()
-            } else {
+            } else if readiness.token == EventSource.signals.token {
                 while let signal = signals.next() { take(signal: signal) }
             }
         }
@@ -126,14 +139,14 @@ struct Node: ~Copyable {
     private mutating func exchange() {
         while !frontend.requests.isEmpty {
             core.execute(&frontend.requests)
-            frontend.take(&core.replies, core.state)
+            frontend.take(&core.replies[0], core.state)
             frontend.continueAnswered()
         }
     }
 
     /// Gives the live watchers the events of this iteration.
     private mutating func serveWatchers() {
-        while let cursor = frontend.eventsWantedAfter() { frontend.take(core.events(after: cursor)) }
+        if frontend.needsHistory { frontend.writeEvents(from: core.replica.store.history) }
         frontend.serveWatchers()
     }
 
@@ -144,7 +157,7 @@ struct Node: ~Copyable {
         core.peers.registerConnections(with: poller, urgent: urgent)
         guard let moment = listensAgainAt, now >= moment else { return }
         do throws(SystemError) {
-            try frontend.entrance.register(with: poller)
+            try entrance.register(with: poller)
             listensAgainAt = nil
         } catch {
             listensAgainAt = now + 100_000_000
@@ -155,7 +168,7 @@ struct Node: ~Copyable {
     /// A client waits that can be neither accepted nor refused: the loop must not spin on it.
     private mutating func pauseListening() {
         do throws(SystemError) {
-            try poller.remove(frontend.entrance.listener.descriptor)
+            try poller.remove(entrance.listener.descriptor)
             listensAgainAt = now + 100_000_000
         } catch {
             log.error("the listener cannot be paused: \(error)")
@@ -170,12 +183,13 @@ enum EventSource {
     private static let fixedBits: UInt32 = 2 << 28
     static let kindMask: UInt32 = 15 << 28
 
-    case listener, wake, signals
+    case listener, wake, signals, doorbell
     var token: SlotToken {
         switch self {
         case .listener: SlotToken(slot: Self.fixedBits, generation: 1)
         case .wake: SlotToken(slot: Self.fixedBits | 1, generation: 1)
         case .signals: SlotToken(slot: Self.fixedBits | 2, generation: 1)
+        case .doorbell: SlotToken(slot: Self.fixedBits | 7, generation: 1)
         }
     }
 }

@@ -9,8 +9,8 @@ internal import Synchronization
 /// It polls the files, because inotify(7) misses changes on network file systems and behind symbolic links.
 final class CredentialWatcher: Sendable {
     private let credentials: Mutex<NodeCredentials>
-    /// Whether the event loop has not taken the current ones yet.
-    private let hasChanged = Atomic(false)
+    /// The number of changes.
+    private let version = Atomic(0)
     private let hangUps = Mailbox<Bool>(capacity: 1)
     private let configuration: NodeConfiguration
     private let log: Logger
@@ -49,9 +49,9 @@ final class CredentialWatcher: Sendable {
     var current: NodeCredentials { credentials.withLock { $0 } }
 
     /// The new credentials, once after each change.
-    func takeChanged() -> NodeCredentials? {
-        hasChanged.load(ordering: .relaxed) && hasChanged.exchange(false, ordering: .acquiring)
-            ? current : nil
+    func takeChanged(since known: inout Int) -> NodeCredentials? {
+        let latest = version.load(ordering: .acquiring)
+        return exchange(&known, with: latest) == latest ? nil : current
     }
 
     /// Has all files read again.
@@ -88,7 +88,7 @@ final class CredentialWatcher: Sendable {
             return
         }
         credentials.withLock { $0 = changed }
-        hasChanged.store(true, ordering: .releasing)
+        version.add(1, ordering: .releasing)
         log.notice("reloaded the \(files.group.rawValue) from \(files.paths.joined(separator: ", "))")
     }
 

@@ -14,8 +14,8 @@ final class ConfigurationReloader: Sendable {
     private let log: Logger
     /// The configuration as it was last read.
     private let current: Mutex<NodeConfiguration>
-    /// Whether the event loop has not taken it over yet.
-    private let hasChanged = Atomic(false)
+    /// The number of changes.
+    private let version = Atomic(0)
 
     init(
         _ current: NodeConfiguration, _ source: @escaping ConfigurationSource, _ writer: LogWriter,
@@ -46,7 +46,7 @@ final class ConfigurationReloader: Sendable {
                 current.reload(from: new)
                 return changes
             }
-            hasChanged.store(true, ordering: .releasing)
+            version.add(1, ordering: .releasing)
             var text = "SIGHUP: the configuration was read again. "
             text +=
                 changes.reloaded.isEmpty
@@ -65,10 +65,8 @@ final class ConfigurationReloader: Sendable {
     }
 
     /// The configuration with the new settings, once after each change.
-    func takeChanged() -> NodeConfiguration? {
-        guard hasChanged.load(ordering: .relaxed), hasChanged.exchange(false, ordering: .acquiring) else {
-            return nil
-        }
-        return current.withLock { $0 }
+    func takeChanged(since known: inout Int) -> NodeConfiguration? {
+        let latest = version.load(ordering: .acquiring)
+        return exchange(&known, with: latest) == latest ? nil : current.withLock { $0 }
     }
 }

@@ -66,9 +66,11 @@ extension Node {
                 HostPort(host: reachable.host, port: listener.address.port),
                 isSecure: configuration.advertise.isSecure)
         }
+        configuration.process.ioThreads = configuration.ioThreadCount
         fitDescriptorLimit(&configuration, log)
         configuration.fitMemory(
-            threads: threads + (configuration.security.isActive ? securityThreads : 0), log)
+            threads: threads + configuration.ioThreadCount * FrontendLoop.threads
+                + (configuration.security.isActive ? securityThreads : 0), log)
         let entrance: Entrance
         do throws(SystemError) {
             entrance = try Entrance(listener, configuration, reloader.security.credentials, log)
@@ -116,10 +118,17 @@ extension Node {
         let compression = try Compression(throttledBy: disk, wake: wake)
         let core = try Core(
             configuration, in: directory, recovered, disk, reloader.security.credentials, wake, log)
+        let group = try FrontendGroup(ioThreads: configuration.ioThreadCount)
+        var ioThreads = IOThreads(group)
+        try ioThreads.start(group, configuration, reloader, disk, log)
+        if !ioThreads.isEmpty { log.info("I/O threads that serve clients: \(configuration.ioThreadCount)") }
         log.notice(
             "listening at \(entrance.listener.addresses.map(\.description).joined(separator: " and "))")
         for error in entrance.listener.missing { log.info("this machine has no such address: \(error)") }
-        frontend = Frontend(configuration, entrance, compression, reloader.security, log)
+        frontend = Frontend(configuration, FrontendSeat(0, in: group), compression, reloader.security, log)
+        reloads = Reloads(reloader)
+        self.entrance = entrance
+        self.ioThreads = ioThreads
         self.core = core
         self.poller = poller
         self.urgent = urgent
@@ -175,7 +184,8 @@ extension Node {
     /// Raises the soft limit of descriptors, which is often far below the hard one. If that is too low, fewer
     /// connections are served: it would be worse if a log file could not be opened.
     private static func fitDescriptorLimit(_ configuration: inout NodeConfiguration, _ log: Logger) {
-        let others = ReservedConnections.countMax + 64
+        let others =
+            ReservedConnections.countMax + 64 + configuration.ioThreadCount * FrontendLoop.descriptors
         let handshakes = configuration.security.acceptsTLS ? configuration.handshakesMax : 0
         let wanted = configuration.connectionsMax + handshakes + others
         let limit = raiseOpenFilesLimit(to: wanted)

@@ -1,0 +1,91 @@
+// Finds the cgroups of this process (cgroups(7)).
+internal import Glibc
+
+/// The cgroups that limit this process: its own and all above it, in either version.
+struct ControlGroups {
+    let root: String
+
+    /// The folders with the files of a controller, such as `memory`.
+    func folders(of controller: Substring) -> [(path: String, isVersion2: Bool)] {
+        let groups = MemoryLimit.text(at: "\(root)/proc/self/cgroup").split(separator: "\n")
+            .map { $0.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false) }
+            .filter { $0.count == 3 }
+        let version2 = groups.first { $0[1].isEmpty }.map { String($0[2]) }
+        let version1 = groups.first { $0[1].split(separator: ",").contains(controller) }.map { String($0[2]) }
+        var found: [(path: String, isVersion2: Bool)] = []
+        for line in MemoryLimit.text(at: "\(root)/proc/self/mountinfo").split(separator: "\n") {
+            guard let mount = Mount(line) else { continue }
+            if mount.type == "cgroup2", let version2 {
+                found += folders(upward: version2, in: mount).map { ($0, true) }
+            } else if mount.type == "cgroup", mount.options.contains(controller), let version1 {
+                found += folders(upward: version1, in: mount).map { ($0, false) }
+            }
+        }
+        return found
+    }
+
+    func words(at path: String) -> [Substring] {
+        MemoryLimit.text(at: root + path).split { $0.isWhitespace }
+    }
+
+    private func folders(upward group: String, in mount: Mount) -> [String] {
+        var folder = mount.folder(of: group)
+        var found = [folder]
+        while folder.utf8.count > mount.point.utf8.count, let end = folder.lastIndex(of: "/") {
+            folder = String(folder[..<end])
+            found.append(folder)
+        }
+        return found
+    }
+
+    /// A line of mountinfo (proc(5)).
+    private struct Mount {
+        /// The folder of the file system that is mounted at `point`.
+        let source: String
+        let point: String
+        let type: Substring
+        let options: [Substring]
+
+        init?(_ line: Substring) {
+            let fields = line.split(separator: " ")
+            guard let dash = fields.firstIndex(of: "-"), dash >= 6, fields.count > dash + 3 else {
+                return nil
+            }
+            source = Self.unescaped(fields[3])
+            point = Self.unescaped(fields[4])
+            type = fields[dash + 1]
+            options = fields[dash + 3].split(separator: ",")
+        }
+
+        /// The folder with a cgroup's files. In a container, the cgroup may lie outside of the mounted part.
+        /// Then the limits at the mount point count.
+        func folder(of group: String) -> String {
+            let above = source == "/" ? "" : source
+            guard group.utf8.count < Int(PATH_MAX), group.hasPrefix("\(above)/"),
+                !group.split(separator: "/").contains("..")
+            else {
+                return point
+            }
+            let rest = group.dropFirst(above.count)
+            return rest == "/" ? point : point + rest
+        }
+
+        /// Spaces and some other characters are written as three octal digits.
+        private static func unescaped(_ text: Substring) -> String {
+            var bytes: [UInt8] = []
+            var rest = Array(text.utf8)[...]
+            while let byte = rest.popFirst() {
+                let digits = rest.prefix(3)
+                guard byte == UInt8(ascii: "\\"), digits.count == 3,
+                    let code = UInt8(String(decoding: digits, as: UTF8.self), radix: 8)
+                else {
+                    bytes.append(byte)
+                    continue
+                }
+                bytes.append(code)
+                rest = rest.dropFirst(3)
+            }
+            return String(decoding: bytes, as: UTF8.self)
+        }
+    }
+}

@@ -1,0 +1,93 @@
+// The limits and counts that hold for all frontends of a node together.
+internal import Glibc
+internal import RastAPI
+internal import RastNetwork
+internal import Synchronization
+
+/// One frontend's part of the sums. Others read it.
+final class FrontendShare: Sendable {
+    /// Open connections, and those on their way to this frontend.
+    let connections = Atomic(0)
+    let watchers = Atomic(0)
+    let bytesHeld = Atomic(0)
+    /// Another frontend needs the memory of all connections to fall to this size; `Int.max`: none does.
+    let wantedBytesMax = Atomic(Int.max)
+    /// Wakes the frontend's thread.
+    let bell: Doorbell
+
+    init() throws(SystemError) { bell = try Doorbell() }
+}
+
+/// All frontends of a node. Number 0 runs on the core's thread, the others on I/O threads.
+final class FrontendGroup: Sendable {
+    let shares: [FrontendShare]
+    let requestCounts = Locked(RequestCounts())
+    /// The sum of all shares, which is needed too often to add them up.
+    let bytesHeld = Atomic(0)
+    private let backups = Atomic(0)
+
+    /// Each backup holds a state of the store.
+    private static let backupsMax = 4
+
+    init(ioThreads: Int) throws(SystemError) {
+        var shares: [FrontendShare] = []
+        for _ in 0...ioThreads { shares.append(try FrontendShare()) }
+        self.shares = shares
+    }
+
+    var connections: Int { shares.reduce(0) { $0 + $1.connections.load(ordering: .relaxed) } }
+    var watchers: Int { shares.reduce(0) { $0 + $1.watchers.load(ordering: .relaxed) } }
+
+    /// The I/O thread with the fewest connections, or 0 if there is none. Equal ones take turns.
+    func leastLoaded(after last: Int) -> Int {
+        let count = shares.count - 1
+        var best = (number: 0, connections: Int.max)
+        for step in 0..<count {
+            let number = 1 + (last + step) % count
+            let connections = shares[number].connections.load(ordering: .relaxed)
+            if connections < best.connections { best = (number, connections) }
+        }
+        return best.number
+    }
+
+    /// Counts a further backup, if one may begin.
+    func beginBackup() -> Bool {
+        if backups.add(1, ordering: .relaxed).newValue <= Self.backupsMax { return true }
+        endBackup()
+        return false
+    }
+
+    func endBackup() { backups.subtract(1, ordering: .relaxed) }
+
+    /// Has the other frontends close their slow connections, until all together hold at most `bytesMax`.
+    /// Blocks until that is so, or all have tried, or the deadline has come.
+    func reclaimMemory(downTo bytesMax: Int, for own: FrontendShare, until deadline: UInt64) {
+        let others = shares.filter { $0 !== own && $0.bytesHeld.load(ordering: .relaxed) > 0 }
+        for other in others {
+            other.wantedBytesMax.min(bytesMax, ordering: .relaxed)
+            other.bell.ring()
+        }
+        while others.contains(where: { $0.wantedBytesMax.load(ordering: .acquiring) != .max }),
+            bytesHeld.load(ordering: .relaxed) > bytesMax, monotonicNanoseconds() < deadline
+        {
+            // The caller has closed its own already. Two frontends must not wait for each other.
+            own.wantedBytesMax.store(.max, ordering: .releasing)
+            usleep(50)
+        }
+    }
+}
+
+/// A frontend's place in its group.
+struct FrontendSeat {
+    let group: FrontendGroup
+    let number: Int
+    let share: FrontendShare
+
+    init(_ number: Int, in group: FrontendGroup) {
+        self.group = group
+        self.number = number
+        share = group.shares[number]
+    }
+
+    var isOnCoreThread: Bool { number == 0 }
+}

@@ -1,0 +1,139 @@
+// The event loop of an I/O thread: one frontend with its own poller (decision 18).
+internal import Logging
+internal import RastAPI
+internal import RastKeyValue
+internal import RastNetwork
+
+/// Serves the clients that the core's thread passes to it, and exchanges batches with that thread.
+struct FrontendLoop: ~Copyable {
+    private var frontend: Frontend
+    private var poller: Poller
+    /// For the frontend's compression threads.
+    private let wake: LoopWaker
+    private let channel: FrontendChannel
+    private var reloads: Reloads
+    private var input = CoreOutput()
+    private var connectionsTaken = 0
+    /// As the core's thread was last told.
+    private var needsHistory = false
+    private var meter = LoopMeter()
+
+    /// Reloaded credentials and unused large events are noticed within this time. (In nanoseconds.)
+    private static let sleepMax: UInt64 = 200_000_000
+    /// The poller, the doorbell and the waker.
+    static let descriptors = 3
+    /// Its own, and those of ``Compression``.
+    static let threads = 4
+
+    init(
+        _ seat: FrontendSeat, _ channel: FrontendChannel, _ configuration: NodeConfiguration,
+        _ reloader: ConfigurationReloader, _ disk: DiskThread, _ log: Logger
+    ) throws(SystemError) {
+        let wake = try LoopWaker()
+        let poller = try Poller()
+        try poller.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
+        try poller.add(channel.frontendBell.descriptor, as: EventSource.doorbell.token, for: .arrivals)
+        let compression = try Compression(throttledBy: disk, wake: wake)
+        frontend = Frontend(configuration, seat, compression, reloader.security, log)
+        reloads = Reloads(reloader)
+        self.poller = poller
+        self.wake = wake
+        self.channel = channel
+    }
+
+    /// Runs until the node ends.
+    mutating func run() {
+        do throws(SystemError) {
+            while !frontend.phase.isOver { try iterate() }
+        } catch {
+            channel.toCore.withLock { $0.failure = error }
+            channel.coreBell.ring()
+        }
+    }
+
+    private mutating func iterate() throws(SystemError) {
+        let count = try poller.wait(until: nextIteration())
+        channel.frontendBell.answer()
+        takeInput()
+        meter.note(.responses)
+        frontend.continueDeferred()
+        for index in 0..<count { take(poller[index]) }
+        frontend.continueAnswered()
+        frontend.expireTimers()
+        frontend.continueHeld()
+        // The core works on the requests while this thread sends responses.
+        sendOutput()
+        meter.note(.events)
+        if frontend.needsHistory, let history = input.history { frontend.readHistory(history) }
+        meter.note(.watchers)
+        frontend.flush()
+        meter.note(.responses)
+        if let history = input.history { frontend.writeEvents(from: history) }
+        frontend.serveWatchers()
+        if frontend.isStopping { reportDrain() }
+        if let message = meter.end(with: .watchers, applying: 0) {
+            frontend.log.log(.warning, message, limitedAs: .longIterations)
+        }
+    }
+
+    /// When the next iteration is due though no event comes.
+    private func nextIteration() -> UInt64 {
+        // Without the history, the doorbell tells when it has come.
+        if frontend.hasWork || frontend.hasHistoryWork && input.history != nil { return 0 }
+        if frontend.needsHistory != needsHistory || !channel.frontendBell.beginSleep() { return 0 }
+        return min(frontend.wakeAt, frontend.now + Self.sleepMax)
+    }
+
+    private mutating func take(_ readiness: PollerEvent) {
+        if readiness.token == EventSource.wake.token {
+            wake.clear()
+            frontend.takeChunks()
+        } else if readiness.token != EventSource.doorbell.token {
+            frontend.take(readiness)
+        }
+    }
+
+    private mutating func takeInput() {
+        // This may free many records, which must not happen under the lock.
+        input.history = nil
+        channel.toFrontend.withLock { $0.move(to: &input) }
+        let now = monotonicNanoseconds()
+        meter.begin(at: now)
+        if let changed = reloads.takeConfiguration() { frontend.reload(from: changed) }
+        if let changed = reloads.takeCredentials() { frontend.reload(changed) }
+        frontend.beginIteration(at: now, input.state)
+        let stops = input.phase.isStopping && !frontend.isStopping
+        frontend.phase = input.phase
+        frontend.take(&input.replies, input.state)
+        // After the replies, which may have begun watches.
+        if stops { frontend.stop() }
+        if let failure = input.divergence { frontend.endWatches(failure) }
+        frontend.reviewAccess()
+        connectionsTaken += input.connections.count
+        frontend.adopt(&input.connections, polledBy: poller)
+    }
+
+    private mutating func sendOutput() {
+        var peers = frontend.releasePeers(polledBy: poller)
+        if frontend.requests.isEmpty, peers.isEmpty, frontend.needsHistory == needsHistory { return }
+        needsHistory = frontend.needsHistory
+        let number = frontend.seat.number
+        for index in frontend.requests.indices {
+            frontend.requests[index].ticket = frontend.requests[index].ticket.with(frontend: number)
+        }
+        channel.toCore.withLock {
+            $0.requests.append(moving: &frontend.requests)
+            $0.connections.append(moving: &peers)
+            $0.needsHistory = needsHistory
+        }
+        channel.coreBell.ring()
+    }
+
+    /// (A node that stops looks at it every few milliseconds.)
+    private func reportDrain() {
+        let drain = DrainProgress(
+            isBusy: frontend.isBusy, hasRequestsInFlight: frontend.hasRequestsInFlight,
+            connectionsTaken: connectionsTaken)
+        channel.toCore.withLock { $0.drain = drain }
+    }
+}

@@ -1,0 +1,135 @@
+// The I/O threads as the core's thread sees them: their requests, and everything that it sends them.
+internal import Logging
+internal import RastAPI
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastReplica
+
+/// Starts and ends the I/O threads, and owns the core's end of each channel.
+struct IOThreads: ~Copyable {
+    private struct IOThread {
+        let channel: FrontendChannel
+        let handle: Moved<Thread>
+        /// Requests that are taken from the channel, and not executed yet.
+        var requests: [CoreRequest] = []
+        var connectionsSent = 0
+        var needsHistory = false
+        /// The revision of the history that it has; nil if it has none.
+        var historyRevision: Revision?
+    }
+
+    /// Frontend n is at n − 1.
+    private var threads: [IOThread] = []
+    /// The thread whose requests come first in the next iteration.
+    private var turn = 0
+    /// Wakes the core's thread.
+    let bell: Doorbell
+    /// Connections of peers, for the frontend on the core's thread.
+    var peers: [Moved<Connection>] = []
+
+    /// An iteration executes requests for this time, so that heartbeats go on. (In nanoseconds.)
+    private static let executionTime: UInt64 = 5_000_000
+
+    init(_ group: FrontendGroup) { bell = group.shares[0].bell }
+
+    deinit { end() }
+
+    mutating func start(
+        _ group: FrontendGroup, _ configuration: NodeConfiguration, _ reloader: ConfigurationReloader,
+        _ disk: DiskThread, _ log: Logger
+    ) throws(SystemError) {
+        for number in 1..<group.shares.count {
+            let seat = FrontendSeat(number, in: group)
+            let channel = FrontendChannel(frontendBell: seat.share.bell, coreBell: bell)
+            let moved = Moved(try FrontendLoop(seat, channel, configuration, reloader, disk, log))
+            let thread = try Thread(named: "io-\(number)") {
+                var loop = moved.take()
+                loop?.run()
+            }
+            threads.append(IOThread(channel: channel, handle: Moved(thread)))
+        }
+    }
+
+    var isEmpty: Bool { threads.isEmpty }
+
+    /// Returns whether the core's thread may sleep. If so, the next request wakes it.
+    func beginSleep() -> Bool { isEmpty || threads.allSatisfy { $0.requests.isEmpty } && bell.beginSleep() }
+
+    /// Takes everything that the threads have sent.
+    ///
+    /// - Throws: the error with which a thread has ended.
+    mutating func collect() throws(SystemError) {
+        bell.answer()
+        for index in threads.indices {
+            let channel = threads[index].channel
+            let failure = channel.toCore.withLock {
+                threads[index].requests.append(moving: &$0.requests)
+                threads[index].needsHistory = $0.needsHistory
+                peers.append(moving: &$0.connections)
+                return $0.failure
+            }
+            if let failure { throw failure }
+        }
+    }
+
+    /// Executes the collected requests, in the order in which each thread has sent them.
+    mutating func executeRequests(on core: inout Core) {
+        if isEmpty { return }
+        let end = monotonicNanoseconds() + Self.executionTime
+        turn = (turn + 1) % threads.count
+        for step in threads.indices {
+            core.execute(&threads[(turn + step) % threads.count].requests, until: end)
+        }
+    }
+
+    /// Gives each thread its replies, its new connections and the core's state. A new state alone wakes only
+    /// threads with watchers.
+    mutating func deliver(from core: inout Core, _ accepted: inout [[Moved<Connection>]]) {
+        for index in threads.indices {
+            let (channel, needsHistory) = (threads[index].channel, threads[index].needsHistory)
+            let revision = needsHistory ? core.state.revision : nil
+            let hasEvents = revision != threads[index].historyRevision || core.state.divergence != nil
+            let hasWork = !core.replies[index + 1].isEmpty || !accepted[index].isEmpty
+            threads[index].historyRevision = revision
+            threads[index].connectionsSent += accepted[index].count
+            var history = needsHistory ? core.replica.store.history : nil
+            channel.toFrontend.withLock {
+                $0.replies.append(moving: &core.replies[index + 1])
+                $0.connections.append(moving: &accepted[index])
+                $0.state = core.state
+                // The previous one is released outside of the lock.
+                swap(&$0.history, &history)
+                if let divergence = core.state.divergence { $0.divergence = .noLeader(divergence) }
+            }
+            if hasWork || needsHistory && hasEvents { channel.frontendBell.ring() }
+        }
+    }
+
+    // Shutdown --------------------------------------------------------------------------------------------
+
+    func announce(_ phase: ServicePhase) {
+        for thread in threads {
+            thread.channel.toFrontend.withLock { $0.phase = phase }
+            thread.channel.frontendBell.ring()
+        }
+    }
+
+    /// Whether a thread has something left to send, or has not reported yet.
+    var isBusy: Bool {
+        threads.contains { thread in
+            guard let drain = thread.channel.toCore.withLock({ $0.drain }) else { return true }
+            return drain.isBusy || drain.connectionsTaken < thread.connectionsSent
+        }
+    }
+
+    var hasRequestsInFlight: Bool {
+        threads.contains { thread in thread.channel.toCore.withLock { $0.drain?.hasRequestsInFlight == true }
+        }
+    }
+
+    /// Waits until the threads have sent the responses to all delivered replies, and have ended.
+    func end() {
+        announce(ServicePhase(isStopping: true, isOver: true))
+        for thread in threads { if let handle = thread.handle.take() { handle.join() } }
+    }
+}

@@ -39,8 +39,9 @@ import Testing
     @Test("with a low limit of descriptors, probes are served and log files are opened")
     func lowLimit() throws {
         let node = try TestNode(descriptors: 200)
-        #expect(node.log.contains("only 200 files may be open here: 72 connections are served"))
-        let held = try (0..<72).map { _ in
+        let count = 72 - 3 * ioThreads
+        #expect(node.log.contains("only 200 files may be open here: \(count) connections are served"))
+        let held = try (0..<count).map { _ in
             let caller = try TestClient(node.port)
             #expect(try caller.ask("GET", "/kv/a").status == 404)
             return caller

@@ -19,7 +19,7 @@ let descriptorLimit: Int = {
 let slowness = getenv("RAST_SANITIZER").map { strcmp($0, "thread") == 0 } == true ? 10 : 1
 
 /// For nodes whose test does not choose.
-private let ioThreads = getenv("TEST_IO_THREADS").map { String(cString: $0) } ?? "0"
+let ioThreads = getenv("TEST_IO_THREADS").flatMap { Int(String(cString: $0)) } ?? 0
 
 /// One `rast serve` with temporary data.
 final class TestNode {
@@ -42,7 +42,7 @@ final class TestNode {
             [
                 "rast", "serve", "--listen", listen, "--data", "\(folder)/data", "--election-timeout",
                 "\(electionTimeout)ms", "--heartbeat", "10ms", "--segment-size", "1048576",
-                "--parent", "\(getpid())", "--io-threads", ioThreads,
+                "--parent", "\(getpid())", "--io-threads", "\(ioThreads)",
             ] + flags
         let starts = Mailbox<pid_t>()
         // The parent-death signal comes when the thread ends that has started the child, so this one waits.

@@ -8,7 +8,7 @@ public struct ProcessSettings: Sendable {
     public var logLevel = Logger.Level.info
     /// How long a node that was asked to stop still accepts requests, while `/readyz` answers 503.
     public var drainTime = Interval.milliseconds(0)
-    /// The number of threads that serve clients. With 0, the core's thread does. Nil: it depends on the cores.
+    /// The number of threads that serve clients. With 0, the core's thread does. Nil: automatic.
     public var ioThreads: Int?
 
     public init() {}

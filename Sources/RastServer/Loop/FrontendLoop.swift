@@ -14,7 +14,7 @@ struct FrontendLoop: ~Copyable {
     private var reloads: Reloads
     private var input = CoreOutput()
     private var connectionsTaken = 0
-    /// As the core's thread was last told.
+    /// As last reported to the core's thread.
     private var needsHistory = false
     private var meter = LoopMeter()
 

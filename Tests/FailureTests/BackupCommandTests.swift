@@ -181,15 +181,15 @@ extension Failures {
                     usleep(UInt32(milliseconds * 1_000))
                     child.killNow()
                     let isMarked = access(data + "/restoring", F_OK) == 0
-                    let isWhole = access(data + "/snapshot/1-1.ndjson", F_OK) == 0
+                    let isComplete = access(data + "/snapshot/1-1.ndjson", F_OK) == 0
                     if isMarked {
                         interrupted += 1
                         let run = try ProgramRun(TestCluster.program, cluster.arguments(1, data: data))
                         try #require(run.end == 1 && run.output.contains("was interrupted"), "\(run)")
-                        try #require(!isWhole)
+                        try #require(!isComplete)
                     }
-                    if isWhole { try FileManager.default.removeItem(atPath: data) }
-                    if !isWhole && !isMarked { try #require(access(data + "/rast.json", F_OK) != 0) }
+                    if isComplete { try FileManager.default.removeItem(atPath: data) }
+                    if !isComplete && !isMarked { try #require(access(data + "/rast.json", F_OK) != 0) }
                 }
                 let run = try ProgramRun(TestCluster.program, arguments)
                 try #require(run.end == 0, "after \(interrupted): \(run)")

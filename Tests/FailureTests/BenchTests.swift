@@ -66,7 +66,7 @@ extension Failures {
             return list.output.split(separator: "\n").count
         }
 
-        @Test("reports of mixed, paced and local loads are consistent, and no keys remain")
+        @Test("reports of mixed, fixed-rate and local loads are consistent, and no keys remain")
         func sums() throws {
             try withCluster(electionTimeout: "3s") { cluster in
                 _ = try cluster.newLeader()
@@ -78,15 +78,15 @@ extension Failures {
                 let share = Double(mixed.reads?.answered ?? 0) / Double(mixed.answered)
                 #expect(share > 0.4 && share < 0.6)
 
-                let paced = try report(
+                let fixedRate = try report(
                     bench(
                         cluster, "--duration", "2", "--rate", "200", "--reads", "0", "--connections", "8",
                         "--output", "json"))
-                expectSums(paced)
+                expectSums(fixedRate)
                 // Each scheduled time is one request, with or without a response. A response counts when it
                 // arrives after the warm-up, so a stall can add the 20 requests of those 100 ms.
-                #expect((392...428).contains(paced.requests + paced.unsent), "\(paced)")
-                #expect(paced.reads == nil)
+                #expect((392...428).contains(fixedRate.requests + fixedRate.unsent), "\(fixedRate)")
+                #expect(fixedRate.reads == nil)
 
                 // More than a cluster can serve: latencies count from the scheduled times.
                 let flooded = try report(

@@ -3,7 +3,7 @@ import Foundation
 import Testing
 
 extension Failures {
-    @Suite("Damage", .serialized)
+    @Suite("Corruption", .serialized)
     struct Corruption {
         /// Flips one bit in the middle of a stopped node's log, and returns its offset.
         private func flip(_ cluster: TestCluster, _ id: Int) throws -> Int {

@@ -108,14 +108,14 @@ extension Failures {
                 cluster.kill(cluster.ids)
                 try cluster.start(1)
                 var reason: String?
-                let isTold = Clock.poll(seconds: 10) {
+                let isReported = Clock.poll(seconds: 10) {
                     guard let answer = cluster.get(1, "/kv/a"), answer.member("code") == "no_leader" else {
                         return false
                     }
                     reason = answer.member("reason")
                     return true
                 }
-                try #require(isTold && reason == "starting", "\(reason ?? "no answer")")
+                try #require(isReported && reason == "starting", "\(reason ?? "no answer")")
                 // A node that has been a member waits for an election.
                 try cluster.start()
                 try cluster.ready()

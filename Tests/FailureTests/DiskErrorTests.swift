@@ -17,7 +17,7 @@ extension Failures {
             "a write or sync without disk space is repeated, and writes are refused until it succeeds",
             .enabled(if: TestCluster.canTrace, "needs strace that may attach"),
             arguments: ["pwrite64:error=ENOSPC", "fdatasync:error=ENOSPC", "fdatasync:error=EDQUOT"])
-        func noRoom(injection: String) throws {
+        func noSpace(injection: String) throws {
             try withCluster(of: 1) { cluster in
                 var written = ["before", "after"]
                 try #require(put(cluster, "before") == 201)

@@ -61,8 +61,8 @@ extension Failures {
             try withCluster { cluster in
                 let load = ClientLoad(cluster)
                 load.start()
-                for (turn, id) in (cluster.ids + cluster.ids).enumerated() {
-                    if turn < cluster.ids.count {
+                for (step, id) in (cluster.ids + cluster.ids).enumerated() {
+                    if step < cluster.ids.count {
                         cluster.signal(id, SIGTERM)
                         try #require(cluster.waitForExit(id) == 0, "node \(id) does not end on SIGTERM")
                     } else {
@@ -115,7 +115,7 @@ extension Failures {
         }
 
         @Test("on SIGTERM, a leader transfers leadership, exits with 0, and loses no acknowledged write")
-        func handOver() throws {
+        func transfersLeadership() throws {
             try withCluster { cluster in
                 let load = ClientLoad(cluster)
                 load.start()

@@ -75,10 +75,10 @@ extension Failures {
                     try #require(Clock.now - start >= 10)
                     try #require(living(file).isEmpty, "\(living(file))")
                 }
-                let isTold = Clock.poll(seconds: 10) {
+                let isReported = Clock.poll(seconds: 10) {
                     ["command", "child", "orphan"].allSatisfy { said.contains("\($0)-terminated\n") }
                 }
-                try #require(isTold, "\(said)")
+                try #require(isReported, "\(said)")
             }
         }
 

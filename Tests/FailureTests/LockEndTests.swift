@@ -38,7 +38,7 @@ extension Failures {
             private var size: Int { FileManager.default.contents(atPath: file)?.count ?? 0 }
 
             /// Whether nothing is written for a quarter of a second.
-            func rests(within seconds: Double) -> Bool {
+            func fallsSilent(within seconds: Double) -> Bool {
                 Clock.poll(seconds: seconds) {
                     let before = size
                     usleep(250_000)
@@ -80,7 +80,7 @@ extension Failures {
                 defer { lock.process.killNow() }
                 lock.process.send(SIGKILL)
                 try next(cluster, after: lock)
-                #expect(lock.rests(within: 5))
+                #expect(lock.fallsSilent(within: 5))
             }
         }
 
@@ -92,7 +92,7 @@ extension Failures {
                 kill(try lock.holder(), SIGKILL)
                 try next(cluster, after: lock)
                 #expect(lock.process.wait(seconds: 20) == 3)
-                #expect(lock.rests(within: 5))
+                #expect(lock.fallsSilent(within: 5))
             }
         }
 
@@ -105,7 +105,7 @@ extension Failures {
                 defer { cluster.signal(1, SIGCONT) }
                 // The last keepalive was at most now. The rest is for a slow machine.
                 let start = Clock.now
-                #expect(lock.rests(within: 20))
+                #expect(lock.fallsSilent(within: 20))
                 #expect(Clock.now - start < 6)
                 #expect(lock.process.wait(seconds: 30) == 3)
             }
@@ -124,7 +124,7 @@ extension Failures {
                 try #require(isFree)
                 kill(-lock.process.id, SIGCONT)
                 kill(holder, SIGCONT)
-                #expect(lock.rests(within: 5))
+                #expect(lock.fallsSilent(within: 5))
                 #expect(lock.process.wait(seconds: 30) == 3)
             }
         }

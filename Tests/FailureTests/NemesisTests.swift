@@ -20,15 +20,15 @@ extension Failures {
                 let clients = ContendingClients(cluster, seed: seed)
                 clients.start()
                 let nemesis = Nemesis(cluster, clients, seed: seed, kinds: kinds)
-                var lastTold = 0.0
-                var toldCount = 0
+                var lastPrinted = 0.0
+                var printedCount = 0
                 do {
                     try nemesis.run(seconds: seconds) { passed in
-                        guard passed - lastTold > 15 else { return }
-                        lastTold = passed
+                        guard passed - lastPrinted > 15 else { return }
+                        lastPrinted = passed
                         let faults = nemesis.effects.counts.values.reduce(0, +)
-                        print(nemesis.events[toldCount...].joined(separator: "; "))
-                        toldCount = nemesis.events.count
+                        print(nemesis.events[printedCount...].joined(separator: "; "))
+                        printedCount = nemesis.events.count
                         print(String(format: "%4.0f s: %d faults; %@", passed, faults, clients.summary))
                         fflush(nil)
                     }

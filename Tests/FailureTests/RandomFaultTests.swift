@@ -3,7 +3,7 @@ import Foundation
 import Testing
 
 extension Failures {
-    @Suite("Chance", .serialized)
+    @Suite("Random faults", .serialized)
     struct RandomFaults {
         private static func setting(_ name: String, _ defaultValue: Int) -> Int {
             ProcessInfo.processInfo.environment[name].flatMap { Int($0) } ?? defaultValue

@@ -25,7 +25,7 @@ extension Failures {
             )
             var encoder = BackupEncoder(metadata, of: store)
             var bytes: [UInt8] = []
-            while let piece = encoder.next() { bytes += piece }
+            while let chunk = encoder.next() { bytes += chunk }
             try Data(bytes).write(to: URL(fileURLWithPath: file))
         }
 

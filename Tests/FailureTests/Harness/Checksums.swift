@@ -12,7 +12,7 @@ enum Checksums {
         return ~sum
     }
 
-    /// Sets the checksum of a page. It stands in the first member, and covers the bytes after it up to the
+    /// Sets the checksum of a page. It is in the first member, and covers the bytes after it up to the
     /// newline.
     static func sealed(_ page: [UInt8]) -> [UInt8] {
         var page = page

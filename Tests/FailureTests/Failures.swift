@@ -1,6 +1,6 @@
 // The suite of all tests with real processes.
 import Testing
 
-/// Runs all suites one after the other, because each needs the machine for itself.
+/// One process runs these suites one after the other. `scripts/run-suites` decides which share the machine.
 @Suite("Failures", .serialized)
 enum Failures {}

@@ -47,6 +47,13 @@ final class TestCluster {
         return (nodes[place], nodes[(place + 1) % 3])
     }
 
+    /// `scripts/run-suites` gives each concurrent process its own ports, as in `TEST_PORTS=10000-12999`.
+    private static let portRange: ClosedRange<UInt16> = {
+        let text = getenv("TEST_PORTS").map { String(cString: $0) } ?? ""
+        let bounds = text.split(separator: "-").compactMap { UInt16($0) }.sorted()
+        return bounds.count == 2 ? bounds[0]...bounds[1] : 10_000...31_999
+    }()
+
     /// The ports of all clusters so far.
     private static let given = Mutex<Set<UInt16>>([])
 
@@ -64,7 +71,7 @@ final class TestCluster {
             setsockopt(
                 socket, SOL_SOCKET, SO_REUSEADDR, &isReused, socklen_t(MemoryLayout.size(ofValue: isReused)))
             var address = sockaddr_in()
-            let port = UInt16.random(in: 10_000..<32_000)
+            let port = UInt16.random(in: portRange)
             address.sin_family = sa_family_t(AF_INET)
             address.sin_port = port.bigEndian
             address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian

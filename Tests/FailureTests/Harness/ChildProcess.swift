@@ -115,9 +115,10 @@ final class Spawner: @unchecked Sendable {
     /// The environment without options of `rast`, because tests set their own, nor what `own` replaces.
     private static func inherited(without own: [String]) -> [String] {
         let names = Set(own.compactMap { $0.split(separator: "=").first })
-        return ProcessInfo.processInfo.environment.filter {
-            !$0.key.hasPrefix("RAST_") && !names.contains($0.key[...])
-        }.map { "\($0.key)=\($0.value)" }
+        var variables = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("RAST_") }
+        // The default depends on the number of cores, and results must not.
+        variables["RAST_IO_THREADS"] = variables["TEST_IO_THREADS"] ?? "0"
+        return variables.filter { !names.contains($0.key[...]) }.map { "\($0.key)=\($0.value)" }
     }
 }
 

@@ -1,14 +1,28 @@
 // Sockets of the tests: free ports, listeners, and raw connections to a node.
 import Foundation
+import Synchronization
 
 /// Free ports on 127.0.0.1.
 enum Ports {
+    /// `scripts/run-suites` gives each concurrent process its own ports, as in `TEST_PORTS=10000-12999`.
+    private static let range: ClosedRange<UInt16> = {
+        let text = getenv("TEST_PORTS").map { String(cString: $0) } ?? ""
+        let bounds = text.split(separator: "-").compactMap { UInt16($0) }.sorted()
+        return bounds.count == 2 ? bounds[0]...bounds[1] : 10_000...31_999
+    }()
+
+    /// Ports are given in order, so that the port of a stopped node is not given again.
+    private static let next = Mutex(UInt16.random(in: range))
+
     /// Chooses ports below the kernel's range for outgoing connections, so that no client takes the port of a
     /// stopped node.
     static func free(_ count: Int, except taken: [UInt16] = []) throws -> [UInt16] {
         var ports: [UInt16] = []
         for _ in 0..<1_000 where ports.count < count {
-            let port = UInt16.random(in: 10_000..<32_000)
+            let port = next.withLock { next in
+                next = next < range.upperBound ? next + 1 : range.lowerBound
+                return next
+            }
             if !ports.contains(port) && !taken.contains(port) && isFree(port) { ports.append(port) }
         }
         if ports.count < count { throw Unexpected("no \(count) free ports") }

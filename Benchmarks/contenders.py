@@ -81,7 +81,7 @@ class Contender:
     tls = None
 
     def __init__(self, folder):
-        self.folder = os.path.join(folder, self.name)
+        self.folder = os.path.join(folder, self.name.replace("/", ""))
         self.processes = {}
         self.ports = []
 
@@ -161,6 +161,10 @@ class Contender:
     def local(self):
         return None
 
+    def transaction(self, value):
+        """Writes a key if it exists."""
+        return None
+
 
 class Rast(Contender):
     name = "rast"
@@ -204,6 +208,10 @@ class Rast(Contender):
 
     def local(self):
         return "GET", "/kv/k%d?consistency=local", None, {}
+
+    def transaction(self, value):
+        body = '{"if":[{"key":"k%d","version":{"gt":0}}],"then":[{"put":{"key":"k%d","value":"' + value + '"}}]}'
+        return "POST", "/txn", body, {"Content-Type": "application/json"}
 
 
 class Etcd(Contender):
@@ -269,6 +277,19 @@ class EtcdGateway(Etcd):
 
     def local(self):
         return "POST", "/v3/kv/range", '{"key":"%s","serializable":true}', {"Content-Type": "application/json"}
+
+    def transaction(self, value):
+        put = {"key": "%s", "value": base64.b64encode(value.encode()).decode()}
+        exists = {"key": "%s", "target": "VERSION", "result": "GREATER", "version": 0}
+        body = json.dumps({"compare": [exists], "success": [{"request_put": put}]}, separators=(",", ":"))
+        return "POST", "/v3/kv/txn", body, {"Content-Type": "application/json"}
+
+
+class RastGateway(Rast):
+    """rast, with the same requests as etcd."""
+
+    name = "rast /v3"
+    write, read, local, transaction = EtcdGateway.write, EtcdGateway.read, EtcdGateway.local, EtcdGateway.transaction
 
 
 class GoRaft(Contender):

@@ -35,6 +35,7 @@ def ratios(results, contender, test, connections):
 TESTS = {
     "put": "durable PUT",
     "get": "linearizable GET",
+    "txn": "transaction",
     "local": "local GET",
     "follower": "local GET, follower",
     "new": "new connection",
@@ -69,6 +70,17 @@ def table(results, contenders, connections):
     return markdown(head, rows)
 
 
+def etcd_api(results):
+    """A Markdown table of the rate of rast's /v3, divided by those of etcd and of rast's own API in each round."""
+    rows = []
+    for (name, test, number), mine in results.items():
+        if name == "rast /v3":
+            others = (results.get((other, test, number), []) for other in ("etcd v3 JSON", "rast"))
+            shares = ([a["rate"] / b["rate"] for a, b in zip(mine, theirs) if b["rate"]] for theirs in others)
+            rows.append([TESTS[test], str(number), *(times(values) if values else "" for values in shares)])
+    return markdown(["rate of rast /v3", "connections", "against etcd v3 JSON", "against rast's own API"], rows)
+
+
 def memory(contenders, resident):
     """A Markdown table of the contenders, with their memory after the load."""
     rows = []
@@ -80,6 +92,7 @@ def memory(contenders, resident):
 
 COLOURS = {
     "rast": "#d9480f",
+    "rast /v3": "#ffa94d",
     "etcd v2": "#1c7ed6",
     "etcd v3 JSON": "#74c0fc",
     "Go raft": "#37b24d",

@@ -56,7 +56,7 @@ extension Core {
     private mutating func readAgain(_ query: ReadQuery, isLocal: Bool, for ticket: SlotToken) {
         if replica.stateIntegrity != .trusted {
             fail(ticket, .noLeader(replica.view.unavailability))
-        } else if case .leases = query, let failure = unavailability {
+        } else if query.needsLeaseTimes, let failure = unavailability {
             // Only the leader knows how long leases live.
             fail(ticket, failure)
         } else {
@@ -150,8 +150,10 @@ extension Core {
                 return
             }
             reply(.backup(metadata, store, staleness: isLocal ? staleness : nil), to: ticket)
-        case .leases, .keepAlive:
-            reply(.leases(replica.store, LeaseTimes(replica.remainingTimes)), to: ticket)
+        case .lease(let lease), .keepAlive(let lease, _):
+            let remaining = replica.remaining(lease)
+            reply(.leases(replica.store, LeaseTimes { $0 == lease ? remaining : nil }), to: ticket)
+        case .leases: reply(.leases(replica.store, LeaseTimes(replica.remainingTimes)), to: ticket)
         }
     }
 
@@ -180,10 +182,7 @@ extension Core {
 
     private mutating func answer(_ outcome: KeepAliveResult, of lease: UInt64, for ticket: SlotToken) {
         switch outcome {
-        case .alive, .held:
-            // While a frontend held the times of all leases, the next keepalive would copy them.
-            let remaining = replica.remainingTimes(lease)
-            reply(.leases(replica.store, LeaseTimes { $0 == lease ? remaining : nil }), to: ticket)
+        case .alive, .held: answer(.lease(lease), isLocal: false, for: ticket)
         case .absent: reply(.leaseNotFound(revision: replica.store.revision), to: ticket)
         case .failed(let failure): fail(ticket, failure)
         }
@@ -203,7 +202,14 @@ extension ReadQuery {
     fileprivate var isWatch: Bool {
         switch self {
         case .watch, .resumedWatch, .currentState: true
-        case .record, .change, .events, .store, .backup, .leases, .keepAlive: false
+        case .record, .change, .events, .store, .backup, .leases, .lease, .keepAlive: false
+        }
+    }
+
+    fileprivate var needsLeaseTimes: Bool {
+        switch self {
+        case .leases, .lease, .keepAlive: true
+        case .record, .change, .events, .store, .backup, .watch, .resumedWatch, .currentState: false
         }
     }
 }

@@ -9,7 +9,8 @@ internal import RastWire
 extension Core {
     /// Executes a batch, and empties it. Local reads and the like have their replies at once.
     mutating func execute(_ requests: inout [CoreRequest]) {
-        for request in requests { execute(request) }
+        // A span lends its elements, while an iterator would copy each.
+        for index in requests.indices { execute(requests.span[index]) }
         requests.removeAll(keepingCapacity: true)
         publish()
     }
@@ -17,8 +18,8 @@ extension Core {
     /// Executes requests of an I/O thread, and removes them. After `end`, it leaves all but a few for later.
     mutating func execute(_ requests: inout [CoreRequest], until end: UInt64) {
         var count = 0
-        for request in requests {
-            execute(request)
+        while count < requests.count {
+            execute(requests.span[count])
             count += 1
             if count % Self.requestsPerClockCheck == 0, monotonicNanoseconds() >= end { break }
         }

@@ -12,7 +12,7 @@ extension Frontend {
     /// Takes a batch of replies, and empties it.
     mutating func take(_ replies: inout [CoreReply], _ core: CoreState) {
         self.core = core
-        for reply in replies { take(reply) }
+        for index in replies.indices { take(replies.span[index]) }
         schedule.postponed.noteAnswered(replies)
         replies.removeAll(keepingCapacity: true)
     }

@@ -123,7 +123,7 @@ extension Frontend {
             let idempotencyKey = connections[slot].idempotencyKey(ByteSlice([]))
             request(.delete(key: connections[slot].key, precondition, idempotencyKey), for: slot)
         case .transaction, .deleteRange, .grant, .revoke: write(action, slot, body)
-        case .leases, .lease: readFromLeader(.leases, slot)
+        case .leases, .lease: readFromLeader(query(slot), slot)
         case .keepAlive:
             let lease = connections[slot].current.request.lease
             readFromLeader(.keepAlive(lease: lease, since: arrival(slot)), slot)
@@ -257,7 +257,8 @@ extension Frontend {
     private func query(_ slot: Int) -> ReadQuery {
         let action = connections[slot].current.request.action
         if action == .backup { return .backup }
-        if action == .leases || action == .lease { return .leases }
+        if action == .leases { return .leases }
+        if action == .lease { return .lease(connections[slot].current.request.lease) }
         return action == .list ? .store : .record(key: connections[slot].key)
     }
 

@@ -40,9 +40,13 @@ extension Frontend {
     }
 
     /// Writes the head of a stream of events, and adds its watcher. Answers the format; nil: the request was
-    /// a HEAD, and is answered.
+    /// a HEAD, or the node stops, and it is answered.
     mutating func joinWatch(_ slot: Int, after cursor: EventID, _ revision: Revision) -> WatchFormat? {
         guard let watch = connections[slot].current.request.watch else { return nil }
+        if isStopping {
+            refuse(slot, .shuttingDown)
+            return nil
+        }
         let start = connections[slot].outbound.bytes.count
         answer(slot).appendWatchHead(
             watch.form, storeRevision: revision, to: &connections[slot].outbound.bytes)

@@ -87,6 +87,8 @@ enum ReadQuery: Sendable {
     case backup
     /// The store, and how long leases live, which only the leader knows; answered by `.leases`.
     case leases
+    /// As `.leases`, with the time of one lease. While a frontend has all times, a keepalive copies them.
+    case lease(UInt64)
     /// A lease is kept alive from the moment of its client's request; answered by `.leases` or
     /// `.leaseNotFound`.
     case keepAlive(lease: UInt64, since: Instant)

@@ -115,8 +115,7 @@ let package = Package(
             "Snapshot", ["RastSnapshot", "RastWire", "RastKeyValue", "RaftCore", "RastJournal", "CRastZlib"],
             .optimised),
         tests(
-            "Replica", ["RastReplica", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastJSON"],
-            .optimised),
+            "Replica", ["RastReplica", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastJSON"]),
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),
         tests("Network", ["RastNetwork", "CRastLinux"]),

@@ -26,9 +26,11 @@ extension [UInt8] {
     /// Overwrites the eight digits at `digits` with this checksum.
     mutating func patch(sum: UInt32, digits: Int) {
         var sum = sum
+        // Checks once that the array is not shared, instead of for each digit.
+        var bytes = mutableSpan
         for offset in (digits..<digits + 8).reversed() {
             let digit = UInt8(truncatingIfNeeded: sum & 15)
-            self[offset] = digit < 10 ? digit + 0x30 : digit - 10 + 0x61
+            bytes[offset] = digit < 10 ? digit + 0x30 : digit - 10 + 0x61
             sum >>= 4
         }
     }

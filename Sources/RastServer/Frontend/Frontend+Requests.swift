@@ -270,8 +270,7 @@ extension Frontend {
                 return request(
                     .read(query, .bounded(atLeast: revision, age: .milliseconds(limit))), for: slot)
             }
-            request(.read(query, .local(atLeast: revision)), for: slot)
-            return
+            return request(.read(query, .local(atLeast: revision)), for: slot)
         }
         let guarantee = ReadGuarantee.linearizable(
             atLeast: revision, requestsReadIndex: !connections[slot].current.request.mayRedirect)

@@ -3,11 +3,19 @@
 /// The version of everything that members store and exchange. A released version never changes.
 ///
 /// A feature names the version that introduces it, as ``memberRecords`` does.
+///
+/// ```swift
+/// let hasRecords = raft.membership.roster.format >= FormatVersion.memberRecords
+/// ```
 public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvertible {
+    /// The number, for storage and messages.
     public let rawValue: UInt64
 
+    /// Wraps a number, without checking its range.
     @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    /// Orders by the number.
     @inlinable public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    /// The text in logs and transcripts.
     public var description: String { "\(rawValue)" }
 
     /// The format of the first release.

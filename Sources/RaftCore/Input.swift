@@ -1,40 +1,71 @@
 // Inputs and outputs of consensus: events that happen to a member, and its requests to the replica.
 
 /// Identifies a peer's request that the shell keeps open until it is answered. RaftCore only passes it on.
+///
+/// ```swift
+/// let input = RaftInput.received(message, exchange: Exchange(17))
+/// ```
 public struct Exchange: Hashable, Sendable, CustomStringConvertible {
+    /// The number, for storage and messages.
     public let rawValue: UInt64
+    /// Wraps a number, without checking its range.
     @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    /// The text in logs and transcripts.
     public var description: String { "#\(rawValue)" }
 }
 
 /// Identifies a waiting read. The caller chooses the number.
+///
+/// ```swift
+/// let input = RaftInput.read(ReadID(1))
+/// ```
 public struct ReadID: Hashable, Sendable, CustomStringConvertible {
+    /// The number, for storage and messages.
     public let rawValue: UInt64
+    /// Wraps a number, without checking its range.
     @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    /// The text in logs and transcripts.
     public var description: String { "r\(rawValue)" }
 }
 
 /// Identifies one disk write of entries. Writes are numbered from 1 in each incarnation, and complete in
 /// order.
+///
+/// ```swift
+/// func completion(of output: RaftOutput) -> RaftInput? {
+///     if case .persist(let write, _) = output { .persisted(write) } else { nil }
+/// }
+/// ```
 public struct WriteID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The term in which the write was requested.
     public let term: Term
+    /// The number of the write in this incarnation.
     public let sequence: UInt64
+    /// Only the core chooses these numbers. A caller may need to rebuild an id from them.
     @inlinable public init(term: Term, sequence: UInt64) {
         self.term = term
         self.sequence = sequence
     }
+    /// Whether `a` was requested before `b`.
     @inlinable public static func < (a: Self, b: Self) -> Bool { a.sequence < b.sequence }
+    /// The text in logs and transcripts.
     public var description: String { "\(term)/\(sequence)" }
 }
 
 /// Term and vote, which must be durable (§5.1). `count` increases with each change, to recognise a late
 /// completion.
+///
+/// ```swift
+/// let initial = HardState(term: .zero, vote: nil, count: 0)
+/// ```
 public struct HardState: Hashable, Sendable {
+    /// The latest term that this node has seen.
     public let term: Term
     /// The candidate that this node voted for in `term`.
     public let vote: NodeID?
+    /// The number of changes. Store it with the others.
     public let count: UInt64
+    /// The state as it was read from the disk. A new node has zeros and no vote.
     public init(term: Term, vote: NodeID?, count: UInt64) {
         self.term = term
         self.vote = vote
@@ -42,6 +73,11 @@ public struct HardState: Hashable, Sendable {
     }
 }
 
+/// An event that the caller reports to ``Raft/step(_:into:)``.
+///
+/// ```swift
+/// let iteration: [RaftInput] = [.tick(now: Instant(nanoseconds: 1)), .propose(count: 2), .iterationEnded]
+/// ```
 public enum RaftInput: Sendable {
     /// Time has passed.
     case tick(now: Instant)
@@ -63,6 +99,7 @@ public enum RaftInput: Sendable {
     case sent(to: NodeID, through: LogIndex)
     /// Answers `.replicate` too: the entries are being read from disk. `fetched` follows.
     case fetching(for: NodeID)
+    /// The entries for this peer are in memory now, so they are offered again.
     case fetched(for: NodeID)
     /// The connection to a peer broke. Appends in flight on it are lost.
     case connectionLost(to: NodeID)
@@ -96,9 +133,17 @@ public enum RaftInput: Sendable {
     case admitted(at: EntryID)
 }
 
+/// A request or a report of ``Raft/step(_:into:)`` to its caller.
+///
+/// ```swift
+/// var outputs: [RaftOutput] = []
+/// raft.step(.received(message, exchange: Exchange(0)), into: &outputs)
+/// for case .commit(let index) in outputs { print("apply up to \(index)") }
+/// ```
 public enum RaftOutput: Hashable, Sendable {
     /// The proposed entries have these indexes and this term.
     case appended(first: LogIndex, count: UInt64, term: Term)
+    /// Nothing of the proposal was appended.
     case refused(ProposalRefusal)
     /// Entries after `after` are no longer in this node's log.
     case truncated(after: LogIndex)
@@ -106,6 +151,7 @@ public enum RaftOutput: Hashable, Sendable {
     case accepted(first: LogIndex, last: LogIndex)
     /// Write everything up to `through` that was not yet submitted to the disk.
     case persist(WriteID, through: EntryID)
+    /// Make this term and vote durable, and then report ``RaftInput/persistedVote(_:)``.
     case persistVote(HardState)
     /// The replica may send this peer entries after `after`, up to `through`. Answered by `.sent` or
     /// `.fetching`.
@@ -145,6 +191,7 @@ public enum RaftOutput: Hashable, Sendable {
     /// The entry just appended in this term holds this membership. It answers `.changeMembership`, ends joint
     /// consensus, promotes a learner, or is the first entry of a new log.
     case configurationAppended(ClusterConfiguration, Term)
+    /// The requested change of the membership was not appended.
     case changeRefused(MembershipChangeRefusal)
     /// This incarnation of the peer started from an older state of its disk. It lacks entries that it had
     /// acknowledged, and may have forgotten a vote. The leader probes it again, and the replica decides
@@ -157,6 +204,13 @@ public enum RaftOutput: Hashable, Sendable {
     case configurationChanged(ClusterConfiguration, isCommitted: Bool)
 }
 
+/// The reason why a proposal was not appended. It is safe to repeat it.
+///
+/// ```swift
+/// var outputs: [RaftOutput] = []
+/// raft.step(.propose(count: 1), into: &outputs)
+/// if case .refused(.notLeader(let leader?)) = outputs.first { print("ask node \(leader)") }
+/// ```
 public enum ProposalRefusal: Hashable, Sendable {
     /// This node does not lead. The value is the leader, if it is known.
     case notLeader(NodeID?)
@@ -165,8 +219,20 @@ public enum ProposalRefusal: Hashable, Sendable {
 }
 
 /// The role of a member (Figure 2), without the state of that role.
+///
+/// ```swift
+/// let acceptsProposals = raft.role == .leader
+/// ```
 public enum Role: Hashable, Sendable, CustomStringConvertible {
-    case follower, preCandidate, candidate, leader
+    /// Receives entries from a leader, or waits for one.
+    case follower
+    /// Asks whether it would win an election, without raising its term.
+    case preCandidate
+    /// Asks for votes in a new term.
+    case candidate
+    /// Accepts proposals and replicates them.
+    case leader
+    /// The text in logs and transcripts.
     public var description: String {
         switch self {
         case .follower: "follower"

@@ -4,11 +4,17 @@
 ///
 /// Invariants: the runs are ordered by index and by term, none is empty, and the first one starts just after
 /// `base`.
+///
+/// ```swift
+/// let log = LogShape(runs: [.init(term: Term(1), count: 3), .init(term: Term(4), count: 2)])
+/// print(log.last)  // 4.5
+/// ```
 public struct LogShape: Hashable, Sendable {
     /// The entry just before the first one in the log, or ``EntryID/zero``. A snapshot covers everything up
     /// to here (§7).
     public private(set) var base: EntryID
     private(set) var runs: [RunStart] = []
+    /// The index of the last entry, or of the base in an empty log.
     public private(set) var lastIndex: LogIndex
 
     struct RunStart: Hashable, Sendable {
@@ -16,17 +22,23 @@ public struct LogShape: Hashable, Sendable {
         let first: LogIndex
     }
 
+    /// A log whose entries after `base` have the terms of `runs`.
     public init(base: EntryID = .zero, runs: [Message.Run] = []) {
         self.base = base
         lastIndex = base.index
         for run in runs { append(run.count, of: run.term) }
     }
 
+    /// The term of the last entry, or of the base in an empty log.
     public var lastTerm: Term { runs.last?.term ?? base.term }
     /// The id of the last entry.
     public var last: EntryID { EntryID(term: lastTerm, index: lastIndex) }
 
     /// The term of the entry at `index`, or nil outside the log. The base counts as inside.
+    ///
+    /// ```swift
+    /// let committedTerm = raft.log.term(at: raft.commit)
+    /// ```
     public func term(at index: LogIndex) -> Term? {
         guard index <= lastIndex, index >= base.index else { return nil }
         if index == base.index { return base.term }
@@ -79,6 +91,10 @@ public struct LogShape: Hashable, Sendable {
     }
 
     /// The terms of the entries after `after`, up to `through`. Precondition: `after` is in the log.
+    ///
+    /// ```swift
+    /// let uncommitted = raft.log.runs(after: raft.commit, through: raft.log.lastIndex)
+    /// ```
     public func runs(after: LogIndex, through: LogIndex) -> [Message.Run] {
         guard after < through else { return [] }
         var found: [Message.Run] = []
@@ -97,6 +113,10 @@ public struct LogShape: Hashable, Sendable {
     ///
     /// Logs that disagree at `place` cannot agree after that entry. So one rejection skips a whole term
     /// (§5.3).
+    ///
+    /// ```swift
+    /// let hint = raft.log.lastAgreement(before: EntryID(term: Term(2), index: LogIndex(9)))
+    /// ```
     public func lastAgreement(before place: EntryID) -> EntryID {
         if place.index < base.index { return .zero }
         var index = min(place.index, lastIndex)

@@ -1,6 +1,10 @@
 // The members of the cluster, and quorums of them (§6: in joint consensus, both majorities).
 
 /// The members that consensus knows. All arrays are sorted by id.
+///
+/// ```swift
+/// let members = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)], learners: [NodeID(4)])
+/// ```
 public struct Membership: Hashable, Sendable {
     /// Members whose majority decides.
     public let voters: [NodeID]
@@ -13,6 +17,7 @@ public struct Membership: Hashable, Sendable {
     /// The format and the addresses, which change by the same entries.
     public var roster: Roster
 
+    /// Sorts the ids. Each may appear once in a list, and a voter is no learner.
     public init(
         voters: [NodeID], outgoing: [NodeID] = [], learners: [NodeID] = [], rising: [NodeID] = [],
         roster: Roster = Roster()
@@ -39,11 +44,25 @@ public struct Membership: Hashable, Sendable {
         return count
     }
 
+    /// Whether the node is a voter or a learner.
+    ///
+    /// ```swift
+    /// let isMember = raft.membership.contains(raft.id)
+    /// ```
     public func contains(_ id: NodeID) -> Bool { isVoter(id) || learners.contains(id) }
 
+    /// Whether the node votes, in joint consensus in either set.
+    ///
+    /// ```swift
+    /// let isVoter = raft.membership.isVoter(raft.id)
+    /// ```
     public func isVoter(_ id: NodeID) -> Bool { voters.contains(id) || outgoing.contains(id) }
 
     /// Whether the voters for which `holds` is true are a majority of each set of voters.
+    ///
+    /// ```swift
+    /// let survivesLoss = raft.membership.isQuorum { $0 != NodeID(3) }
+    /// ```
     @inlinable
     public func isQuorum(where holds: (NodeID) -> Bool) -> Bool {
         Self.isMajority(of: voters, where: holds)
@@ -52,6 +71,11 @@ public struct Membership: Hashable, Sendable {
 
     /// The highest number that a quorum has reached. In joint consensus, this is the lower one of both
     /// majorities' numbers.
+    ///
+    /// ```swift
+    /// let applied = [NodeID(1): 9, NodeID(2): 7]
+    /// let byMajority = raft.membership.reached(0) { applied[$0] ?? 0 }
+    /// ```
     @inlinable
     public func reached<Number: Comparable>(_ zero: Number, by number: (NodeID) -> Number) -> Number {
         var best = zero
@@ -75,11 +99,17 @@ public struct Membership: Hashable, Sendable {
 }
 
 /// A membership and the index of its log entry. The last configuration in the log is in force (rule 19).
+///
+/// ```swift
+/// let initial = ClusterConfiguration(index: .zero, membership: Membership(voters: [NodeID(1)]))
+/// ```
 public struct ClusterConfiguration: Hashable, Sendable {
     /// The index of the entry that holds the membership; 0 for the initial one from `--peers`.
     public let index: LogIndex
+    /// The members from this entry on.
     public let membership: Membership
 
+    /// A configuration as it was read from a log entry or a snapshot.
     public init(index: LogIndex, membership: Membership) {
         self.index = index
         self.membership = membership

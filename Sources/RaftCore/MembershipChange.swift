@@ -1,6 +1,10 @@
 // Changes of the membership, and the configurations that result from them (§6; thesis §4).
 
 /// A change of the membership.
+///
+/// ```swift
+/// let input = RaftInput.changeMembership(.learner(NodeID(4), rises: true))
+/// ```
 public enum MembershipChange: Hashable, Sendable {
     /// Adds a node that receives entries and does not vote. If it rises, the leader promotes it when it has
     /// caught up.
@@ -9,6 +13,7 @@ public enum MembershipChange: Hashable, Sendable {
     case promote(NodeID)
     /// Makes a voter a learner.
     case demote(NodeID, rises: Bool)
+    /// Removes a voter or a learner. A leader may remove itself.
     case remove(NodeID)
     /// A member reports in this incarnation that it lost its data. Everything that it said before is void.
     ///
@@ -24,6 +29,10 @@ public enum MembershipChange: Hashable, Sendable {
 }
 
 /// The reason why the membership stays unchanged.
+///
+/// ```swift
+/// func isWorthRetrying(_ output: RaftOutput) -> Bool { output == .changeRefused(.inProgress) }
+/// ```
 public enum MembershipChangeRefusal: Error, Hashable, Sendable {
     /// This node does not lead.
     case notLeader
@@ -45,6 +54,10 @@ public enum MembershipChangeRefusal: Error, Hashable, Sendable {
 
 extension Membership {
     /// The resulting membership. It is joint if the voters change (§6).
+    ///
+    /// ```swift
+    /// let joint = try raft.membership.changed(by: .remove(NodeID(3)))
+    /// ```
     ///
     /// - Throws: `.unknown`, `.noChange`, `.inProgress`, or `.atRisk` if no voter would be left.
     public func changed(by change: MembershipChange) throws(MembershipChangeRefusal) -> Membership {

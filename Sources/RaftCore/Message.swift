@@ -1,15 +1,24 @@
 // Messages between members: the RPCs of the paper's Figure 2 and of the thesis's §6.4 and §9.6.
 
 /// One request or response between two members.
+///
+/// ```swift
+/// let decoded = Message(
+///     from: NodeID(2), to: NodeID(1), incarnation: Incarnation(1), term: Term(3), body: .noted)
+/// ```
 public struct Message: Hashable, Sendable {
+    /// The sender.
     public let from: NodeID
+    /// The receiver. Any other member drops the message.
     public let to: NodeID
     /// The sender's incarnation. When a leader sees a new one, it discards its knowledge of that peer's log.
     public let incarnation: Incarnation
     /// The sender's term. In a pre-vote, the term that the sender would campaign in.
     public let term: Term
+    /// The request or response.
     public let body: Body
 
+    /// A message as it was decoded from the network.
     public init(from: NodeID, to: NodeID, incarnation: Incarnation, term: Term, body: Body) {
         self.from = from
         self.to = to
@@ -18,6 +27,11 @@ public struct Message: Hashable, Sendable {
         self.body = body
     }
 
+    /// The kinds of messages. Each request has a response.
+    ///
+    /// ```swift
+    /// let needsResponse = !message.body.isAnswer
+    /// ```
     public enum Body: Hashable, Sendable {
         /// AppendEntries (§5.3). The entries follow `after`, and `runs` describes them.
         case append(Append)
@@ -39,10 +53,12 @@ public struct Message: Hashable, Sendable {
         /// Asks whether the receiver would vote for the sender (thesis §9.6). The receiver's state does not
         /// change.
         case preVote(last: EntryID)
+        /// The response to `preVote`.
         case preVoted(granted: Bool)
         /// RequestVote (§5.2). `isTransfer`: the leader requested this election, so the receiver votes
         /// although it has a leader.
         case vote(last: EntryID, isTransfer: Bool)
+        /// The response to `vote`. A granted vote is durable.
         case voted(granted: Bool)
         /// Tells the receiver to campaign at once, because the leader transfers leadership (thesis §3.10).
         case timeoutNow
@@ -60,20 +76,33 @@ public struct Message: Hashable, Sendable {
     }
 
     /// Consecutive entries of one term. `count` is positive.
+    ///
+    /// ```swift
+    /// let run = Message.Run(term: Term(2), count: 100)
+    /// ```
     public struct Run: Hashable, Sendable {
+        /// The term of all these entries.
         public let term: Term
+        /// The number of entries.
         public let count: UInt64
+        /// A run of `count` entries.
         public init(term: Term, count: UInt64) {
             self.term = term
             self.count = count
         }
     }
 
+    /// The positions of the entries in an append. The caller transports their bytes.
+    ///
+    /// ```swift
+    /// if case .append(let append) = message.body { print(append.count, "entries after", append.after) }
+    /// ```
     public struct Append: Hashable, Sendable {
         /// The entry just before the new ones: prevLogTerm and prevLogIndex.
         public let after: EntryID
         /// The terms of the new entries, run-length encoded. Empty in a probe.
         public let runs: [Run]
+        /// The leader's commit index.
         public let commit: LogIndex
         /// The leader's last index when it first saw the receiver's incarnation. A corrupted receiver is
         /// healthy again when it durably holds everything up to here.
@@ -84,6 +113,7 @@ public struct Message: Hashable, Sendable {
         /// The configurations among the entries, in order. Only the receiver's replica fills this in, from
         /// the entries themselves.
         public let configurations: [ClusterConfiguration]
+        /// An append as it was decoded from the network.
         public init(
             after: EntryID, runs: [Run], commit: LogIndex, recoveryIndex: LogIndex,
             recoveryIncarnation: Incarnation = Incarnation(0),
@@ -101,20 +131,43 @@ public struct Message: Hashable, Sendable {
     }
 
     /// Consecutive bytes of a snapshot's file. RaftCore uses only the snapshot's last entry.
+    ///
+    /// ```swift
+    /// let first = Message.Chunk(snapshot: raft.log.base, sum: 0x1234, bytes: 4_096, offset: 0)
+    /// ```
     public struct Chunk: Hashable, Sendable {
         /// The last entry that the snapshot covers.
         public let snapshot: EntryID
-        /// The checksum and the length of the whole file.
+        /// The checksum of the whole file.
         public let sum: UInt32
+        /// The length of the whole file.
         public let bytes: UInt64
         /// The position of this chunk in the file.
         public let offset: UInt64
+        /// Describes a chunk, whose bytes the caller transports.
         public init(snapshot: EntryID, sum: UInt32, bytes: UInt64, offset: UInt64) {
             self.snapshot = snapshot
             self.sum = sum
             self.bytes = bytes
             self.offset = offset
         }
+    }
+}
+
+extension Message {
+    /// This message with the configurations that the receiver has found among its entries, if it has any.
+    ///
+    /// ```swift
+    /// func input(with found: [ClusterConfiguration]) -> RaftInput {
+    ///     .received(message.including(found), exchange: Exchange(0))
+    /// }
+    /// ```
+    public func including(_ configurations: [ClusterConfiguration]) -> Message {
+        guard case .append(let sent) = body else { return self }
+        let append = Append(
+            after: sent.after, runs: sent.runs, commit: sent.commit, recoveryIndex: sent.recoveryIndex,
+            recoveryIncarnation: sent.recoveryIncarnation, configurations: configurations)
+        return Message(from: from, to: to, incarnation: incarnation, term: term, body: .append(append))
     }
 }
 

@@ -1,7 +1,12 @@
 // The leader's view of one peer: its log (Figure 2: nextIndex, matchIndex), and flow control.
 
 /// The leader's view of one peer.
+///
+/// ```swift
+/// for peer in raft.leadership?.peers ?? [] { print(peer.id, "lacks", raft.log.lastIndex - peer.match) }
+/// ```
 public struct PeerProgress: Hashable, Sendable {
+    /// The peer.
     public let id: NodeID
     /// The highest index up to which the peer durably holds the leader's log. Invariant: match < next.
     public internal(set) var match: LogIndex = .zero
@@ -30,6 +35,7 @@ public struct PeerProgress: Hashable, Sendable {
     var recoveryIndex: LogIndex = .zero
     /// An append with the recovery index is in flight, or was answered.
     var hasSentRecoveryIndex = false
+    /// When the peer last answered, or when the leader began to track it.
     public internal(set) var lastHeard: Instant
     /// The highest read round that the peer has answered.
     public internal(set) var round: UInt64 = 0

@@ -1,7 +1,12 @@
 // Full disks (rule 13): a full member refuses entries and reports it, and a full leader transfers leadership.
 
 /// The free disk space of a member.
+///
+/// ```swift
+/// let input = RaftInput.diskSpace(.none)
+/// ```
 public enum DiskSpaceLevel: Hashable, Sendable {
+    /// There is space for new proposals.
     case plenty
     /// Only the space that is already allocated. The member appends its leader's entries, and proposes none.
     case low

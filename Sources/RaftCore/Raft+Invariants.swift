@@ -1,6 +1,11 @@
 // Invariants of Raft's state after every step. The simulator checks them, in release builds too.
 
 extension Raft {
+    /// Traps if the state is inconsistent. Tests call it after each step.
+    ///
+    /// ```swift
+    /// raft.checkInvariants()
+    /// ```
     public func checkInvariants() {
         log.checkInvariants()
         precondition(durable <= submitted && submitted <= log.lastIndex, "durable ≤ submitted ≤ last")

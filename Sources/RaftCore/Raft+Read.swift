@@ -62,6 +62,10 @@ extension Raft {
     }
 
     /// Makes the next tick send heartbeats, so that the leader soon knows which members answer.
+    ///
+    /// ```swift
+    /// raft.advanceHeartbeat()
+    /// ```
     public mutating func advanceHeartbeat() { leadership?.nextHeartbeat = now }
 
     /// Sends a heartbeat to all peers, which is a read round too.

@@ -1,10 +1,15 @@
 // The leader's side of replication (§5.3): its own entries, and the appends to each peer.
 
 /// The volatile state of a leader (Figure 2).
+///
+/// ```swift
+/// let slowest = raft.leadership?.peers.min { $0.match < $1.match }
+/// ```
 public struct LeaderState: Sendable {
     /// The first entry of this term. Until it is committed, the leader neither commits by counting nor
     /// answers reads.
     let firstIndex: LogIndex
+    /// The progress of the other members.
     public internal(set) var peers: [PeerProgress]
     var nextHeartbeat: Instant
     var nextQuorumCheck: Instant

@@ -4,14 +4,33 @@
 /// never blocks.
 ///
 /// A message that depends on durable state is output only after the input that confirms the write. So the
-/// caller can carry out all outputs at once.
+/// caller can carry out all outputs at once. docs/guide/raft-core.md lists the duties of the caller.
+///
+/// ```swift
+/// let members = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)])
+/// var raft = Raft(
+///     settings: .init(id: NodeID(1)), configurations: [.init(index: .zero, membership: members)],
+///     incarnation: Incarnation(1), hardState: HardState(term: .zero, vote: nil, count: 0),
+///     log: LogShape(), commit: .zero, votingStatus: .healthy, seed: .random(in: 0 ... .max))
+/// ```
 public struct Raft: Sendable {
+    /// The id, times and limits of a member.
+    ///
+    /// ```swift
+    /// var settings = Raft.Settings(id: NodeID(1))
+    /// settings.electionTimeout = .milliseconds(2_000)
+    /// ```
     public struct Settings: Sendable {
+        /// The default of ``heartbeat``.
         public static let defaultHeartbeat = Interval.milliseconds(100)
+        /// The default of ``electionTimeout``.
         public static let defaultElectionTimeout = Interval.milliseconds(500)
+        /// The default of ``appendsInFlightMax``.
         public static let defaultAppendsInFlightMax = 8
 
+        /// This member.
         public var id: NodeID
+        /// The time between a leader's heartbeats: at most half the election timeout.
         public var heartbeat = defaultHeartbeat
         /// The minimum election timeout. The actual one is random, up to twice as long. Check-quorum and
         /// leader stickiness use this value too.
@@ -24,11 +43,17 @@ public struct Raft: Sendable {
         public var transferRetryTime: Interval = .milliseconds(2_000)
         /// The maximum number of pending reads.
         public var readsMax = 100_000
+        /// The defaults, which suit a local network.
         public init(id: NodeID) { self.id = id }
     }
 
     /// Whether this member may vote and campaign.
+    ///
+    /// ```swift
+    /// let mayVote = raft.votingStatus == .healthy
+    /// ```
     public enum VotingStatus: Hashable, Sendable {
+        /// The member has everything that it ever reported as durable.
         case healthy
         /// The log lacks entries that were durable. The member neither votes nor campaigns until it has
         /// caught up (rule 12).
@@ -43,7 +68,9 @@ public struct Raft: Sendable {
         case retired
     }
 
+    /// The settings of the start.
     public let settings: Settings
+    /// The number of this start.
     public let incarnation: Incarnation
     /// The membership of the configuration in force, and the index of its entry.
     public internal(set) var membership: Membership
@@ -53,15 +80,19 @@ public struct Raft: Sendable {
     public internal(set) var configurations: [ClusterConfiguration]
     /// The roster that this node writes if it becomes the first leader of a new log.
     public var initialRoster = Roster()
+    /// Whether this member may vote and campaign now.
     public internal(set) var votingStatus: VotingStatus
     /// Whether the applied state matches the majority's, as far as this node knows (rule 25).
     public internal(set) var isStateTrusted = true
     /// The free space on this node's disk.
     public internal(set) var diskSpace = DiskSpaceLevel.plenty
 
-    // The persistent state (Figure 2), and the number of its changes that are durable.
+    // The persistent state (Figure 2).
+    /// The current term and vote, which may not be durable yet.
     public internal(set) var hardState: HardState
+    /// The number of its changes that are durable.
     var durableHardStateCount: UInt64
+    /// The terms of all entries, durable or not.
     public internal(set) var log: LogShape
     /// Every entry that is now in the log up to here is durable. Invariant: durable ≤ submitted ≤ last.
     public internal(set) var durable: LogIndex
@@ -78,8 +109,11 @@ public struct Raft: Sendable {
     var leaderContradictions = LeaderContradictions()
     /// A corrupted node is healthy again when it holds this term's log up to here. Zero if unknown.
     var recoveryIndex: LogIndex = .zero
+    /// The leader of the current term, if it is known.
     public internal(set) var leader: NodeID?
+    /// The time of the last tick.
     public internal(set) var now = Instant(nanoseconds: 0)
+    /// When the last message of a leader arrived.
     public internal(set) var lastLeaderContact: Instant?
     var electionDeadline = Instant(nanoseconds: 0)
     var random: Random
@@ -102,6 +136,8 @@ public struct Raft: Sendable {
         let leader: NodeID?
     }
 
+    /// Restores a member from its durable state, as a follower.
+    ///
     /// - Parameters:
     ///   - settings: times and limits.
     ///   - configurations: the configuration of the snapshot, or the initial one with index 0, and then those
@@ -141,10 +177,13 @@ public struct Raft: Sendable {
         random = Random(seed: seed)
     }
 
+    /// The current term.
     public var term: Term { hardState.term }
+    /// This member.
     public var id: NodeID { settings.id }
     /// Whether writes of entries are in progress.
     public var isWriting: Bool { !writes.isEmpty }
+    /// The current role. A leader may have been replaced without knowing it.
     public var role: Role {
         if leadership != nil { return .leader }
         guard let election else { return .follower }
@@ -152,6 +191,11 @@ public struct Raft: Sendable {
     }
 
     /// Processes one input, and appends the resulting outputs.
+    ///
+    /// ```swift
+    /// var outputs: [RaftOutput] = []
+    /// raft.step(.tick(now: raft.now + .milliseconds(10)), into: &outputs)
+    /// ```
     public mutating func step(_ input: RaftInput, into out: inout [RaftOutput]) {
         switch input {
         case .tick(let now): tick(now, into: &out)

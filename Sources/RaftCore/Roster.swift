@@ -1,13 +1,20 @@
 // The part of a membership that no quorum depends on: format, addresses, removed members (rules 29, 30).
 
 /// The URLs of a member: visible ASCII without quotes and backslashes.
+///
+/// ```swift
+/// let urls = MemberURLs(client: "https://a:8001", peer: "https://a:8002")
+/// ```
 public struct MemberURLs: Hashable, Sendable {
+    /// The address for clients.
     public var client: String
+    /// The address for other members.
     public var peer: String
 
     /// The maximum length of each. The longest host name fits.
     public static let bytesMax = 300
 
+    /// The core stores the addresses, and never uses them.
     public init(client: String, peer: String) {
         self.client = client
         self.peer = peer
@@ -15,8 +22,14 @@ public struct MemberURLs: Hashable, Sendable {
 }
 
 /// The log's record of one member.
+///
+/// ```swift
+/// let record = MemberRecord(id: NodeID(1), urls: .init(client: "http://a:8001", peer: "http://a:8001"))
+/// ```
 public struct MemberRecord: Hashable, Sendable {
+    /// The member.
     public let id: NodeID
+    /// Its addresses.
     public var urls: MemberURLs
     /// A request or a move has set the address, so `--peers` may be outdated. Otherwise a different entry in
     /// `--peers` is taken for another route to the same address, such as a proxy.
@@ -28,6 +41,7 @@ public struct MemberRecord: Hashable, Sendable {
     /// An incarnation of the disk with which the member was last admitted; nil if it has its first one.
     public var admitted: Incarnation?
 
+    /// The record of a member that has its first disk.
     public init(
         id: NodeID, urls: MemberURLs, overridesPeers: Bool = false, hasStarted: Bool = true,
         replaces: NodeID? = nil
@@ -48,6 +62,10 @@ public struct MemberRecord: Hashable, Sendable {
 }
 
 /// The format of a cluster, and its records of present and former members. In format 1, there are none.
+///
+/// ```swift
+/// let address = raft.membership.roster[message.to]?.urls.peer
+/// ```
 public struct Roster: Hashable, Sendable {
     /// The format of this entry, and of all later ones. It never decreases along a log.
     public var format: FormatVersion
@@ -59,12 +77,14 @@ public struct Roster: Hashable, Sendable {
     /// Beyond this number of removed members, the lowest ids are forgotten.
     public static let removedMax = 1_000
 
+    /// A caller that keeps addresses elsewhere uses the empty default.
     public init(format: FormatVersion = .first, records: [MemberRecord] = [], removed: [NodeID] = []) {
         self.format = format
         self.records = records.sorted { $0.id < $1.id }
         self.removed = removed.sorted()
     }
 
+    /// The record of a member. Nil removes it.
     public subscript(id: NodeID) -> MemberRecord? {
         get { records.first { $0.id == id } }
         set {
@@ -75,6 +95,10 @@ public struct Roster: Hashable, Sendable {
     }
 
     /// Whether the member has been admitted with another disk than that of this incarnation.
+    ///
+    /// ```swift
+    /// let isFromOldDisk = raft.membership.roster.supersedes(message.incarnation, of: message.from)
+    /// ```
     public func supersedes(_ incarnation: Incarnation, of id: NodeID) -> Bool {
         for at in records.indices where records[at].id == id { return records[at].supersedes(incarnation) }
         return false

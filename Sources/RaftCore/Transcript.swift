@@ -13,6 +13,7 @@ extension Message: CustomStringConvertible {
 }
 
 extension Message.Body: CustomStringConvertible {
+    /// The text in logs and transcripts.
     public var description: String {
         switch self {
         case .append(let append): "append \(append)"
@@ -62,6 +63,7 @@ private func entryRange(from first: LogIndex, to last: LogIndex, of term: Term) 
 }
 
 extension HardState: CustomStringConvertible {
+    /// The text in logs and transcripts.
     public var description: String {
         guard let vote else { return "term \(term)" }
         return "term \(term) for \(vote)"
@@ -83,10 +85,12 @@ extension Membership: CustomStringConvertible {
 }
 
 extension ClusterConfiguration: CustomStringConvertible {
+    /// The text in logs and transcripts.
     public var description: String { "\(index): \(membership)" }
 }
 
 extension MembershipChange: CustomStringConvertible {
+    /// The text in logs and transcripts.
     public var description: String {
         switch self {
         case .learner(let id, let rises): rises ? "learner \(id) rising" : "learner \(id)"
@@ -101,6 +105,7 @@ extension MembershipChange: CustomStringConvertible {
 }
 
 extension Raft.VotingStatus: CustomStringConvertible {
+    /// The text in logs and transcripts.
     public var description: String {
         switch self {
         case .healthy: "healthy"
@@ -113,6 +118,7 @@ extension Raft.VotingStatus: CustomStringConvertible {
 }
 
 extension RaftInput: CustomStringConvertible {
+    /// The text in logs and transcripts.
     public var description: String {
         switch self {
         case .tick(let now): "tick \(now.nanoseconds / 1_000_000)ms"
@@ -142,6 +148,7 @@ extension RaftInput: CustomStringConvertible {
 }
 
 extension RaftOutput: CustomStringConvertible {
+    /// The text in logs and transcripts.
     public var description: String {
         switch self {
         case .appended(let first, let count, let term):
@@ -189,6 +196,7 @@ extension RaftOutput: CustomStringConvertible {
 }
 
 extension MembershipChangeRefusal: CustomStringConvertible {
+    /// The text in logs and transcripts.
     public var description: String {
         switch self {
         case .notLeader: "this node does not lead"
@@ -204,6 +212,7 @@ extension MembershipChangeRefusal: CustomStringConvertible {
 }
 
 extension ProposalRefusal: CustomStringConvertible {
+    /// The text in logs and transcripts.
     public var description: String {
         switch self {
         case .notLeader(let leader?): "\(leader) leads"

@@ -38,9 +38,15 @@ func tests(
         swiftSettings: optimisation == .optimised ? common : common + [unoptimised])
 }
 
+let commitStamp: Target.PluginUsage = "RastCommitStamp"
+
 let package = Package(
     name: "rast",
-    products: [.executable(name: "rast", targets: ["rast"])],
+    products: [
+        .executable(name: "rast", targets: ["rast"]),
+        .library(name: "RaftCore", targets: ["RaftCore"]),
+        .library(name: "RastNode", targets: ["RastNode"]),
+    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
@@ -91,6 +97,9 @@ let package = Package(
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
+        target(
+            "RastNode",
+            ["RastServer", "RastNetwork", "RaftCore", .product(name: "Logging", package: "swift-log")]),
         target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastNetwork", "RastTLS"]),
         target("RastImport", ["RastBlockingClient", "RastJSON", "RastNetwork"]),
         target("RastLoad", ["RastBlockingClient", "RastHTTP", "RastNetwork", "RastTLS"]),
@@ -104,7 +113,8 @@ let package = Package(
                 "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
-            ], swiftSettings: common),
+            ], swiftSettings: common, plugins: [commitStamp]),
+        .plugin(name: "RastCommitStamp", capability: .buildTool(), path: "packaging/CommitStamp"),
         tests("Consensus", ["RaftCore"], exclude: ["Scenarios"], .optimised),
         tests("JSON", ["RastJSON"]),
         tests("HTTP", ["RastHTTP"]),
@@ -165,3 +175,20 @@ let package = Package(
             path: "Benchmarks/Instructions", swiftSettings: common),
     ]
 )
+
+// Builds of the server and its tests can do without SwiftNIO. scripts/test-products tests this part.
+if Context.environment["RAST_SERVER_ONLY", default: ""].isEmpty {
+    package.products.append(.library(name: "RastClient", targets: ["RastClient"]))
+    package.dependencies.append(.package(url: "https://github.com/apple/swift-nio", from: "2.101.0"))
+    package.targets += [
+        target(
+            "RastClient",
+            [
+                "RastBlockingClient", "RastTLS",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+            ]),
+        .executableTarget(name: "CounterExample", dependencies: ["RaftCore"], path: "Examples/Counter"),
+    ]
+}

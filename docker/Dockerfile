@@ -1,6 +1,6 @@
 # The container image of rast. Run from the root of the project:
 #
-#     docker build -f docker/Dockerfile -t rast .
+#     docker build -f docker/Dockerfile -t rast --build-arg RAST_COMMIT=$(git rev-parse --short=12 HEAD) .
 #     docker run --rm -p 127.0.0.1:8001:8001 -v rast:/data rast        # one node, without security
 #
 # For a secured cluster of three: docker/compose.yaml, docker/kubernetes.
@@ -13,17 +13,14 @@ RUN apt-get update \
     && apt-get install --yes --no-install-recommends libdeflate-dev libssl-dev pkg-config zlib1g-dev \
     && rm -rf /var/lib/apt/lists/*
 
-# Remove the shared libraries, so that libdeflate and OpenSSL are linked statically, like the Swift libraries.
-RUN rm /usr/lib/*/libdeflate.so /usr/lib/*/libssl.so /usr/lib/*/libcrypto.so
-
 WORKDIR /rast
 # Packages have a separate layer, because they change less often than the sources.
 COPY Package.* ./
-RUN swift package resolve
+RUN RAST_SERVER_ONLY=1 swift package --scratch-path .build-static resolve
 COPY . .
-RUN swift build -c release --static-swift-stdlib --product rast \
-    && install -D --strip -m 0755 \
-        "$(swift build -c release --static-swift-stdlib --show-bin-path)/rast" /out/rast
+# For `rast --version`: the context has no .git.
+ARG RAST_COMMIT
+RUN packaging/build-binary /out/rast
 
 FROM debian:bookworm-slim
 
@@ -35,8 +32,8 @@ COPY --from=build /out/rast /usr/local/bin/rast
 # Client commands trust the public CAs unless they get --cacert. OpenSSL looks for them here.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /usr/lib/ssl/cert.pem
 
-# The binary includes the Swift libraries, libdeflate and OpenSSL. The base image has the others, zlib1g and libstdc++6.
-# Running the binary here proves that none is missing. A new volume gets the owner of the folder that it is mounted on.
+# The binary is static; the base image supplies a shell for compose and for operators.
+# A new volume gets the owner of the folder that it is mounted on.
 RUN rast --version \
     && install -d -o 10001 -g 10001 -m 0750 /data /secrets
 

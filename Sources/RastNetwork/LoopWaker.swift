@@ -42,7 +42,8 @@ public struct SignalInbox: ~Copyable, Sendable {
             owning: try Descriptor.check(linux_signalfd(wanted, Int32(wanted.count)), "signalfd"))
     }
 
-    private init(sharing descriptor: consuming Descriptor) { self.descriptor = descriptor }
+    /// Reads records in the format of signalfd(2) from any nonblocking descriptor. No signal is blocked.
+    public init(sharing descriptor: consuming Descriptor) { self.descriptor = descriptor }
 
     /// A second inbox for the same signals, for another thread. Each signal is received by one of them.
     public func duplicate() throws(SystemError) -> SignalInbox {

@@ -30,7 +30,7 @@ struct Rast: ParsableCommand {
 
             EXIT STATUS: 0 done, 1 the operation failed, 2 usage, 3 no leader or unreachable.
             """,
-        version: version,
+        version: "\(version) (commit \(buildCommit))",
         subcommands: [
             DevCommand.self, ServeCommand.self, GetCommand.self, PutCommand.self, DeleteCommand.self,
             ListCommand.self, WatchCommand.self, TxnCommand.self,

@@ -15,11 +15,15 @@ public final class LogWriter: Sendable {
     private static let levels = Logger.Level.allCases
 
     private let form: LogFormat
+    /// Gets the lines instead of standard error, in a program that embeds the node.
+    private let host: Logger?
 
-    public init(form: LogFormat = .text, level: Logger.Level = .info) throws(SystemError) {
+    public init(form: LogFormat = .text, level: Logger.Level = .info, host: Logger? = nil) throws(SystemError)
+    {
         self.form = form
+        self.host = host
         levelIndex = Atomic(Self.levels.firstIndex(of: level) ?? 0)
-        Self.appendToFile()
+        if host == nil { Self.appendToFile() }
         try Thread(named: "log") { [self] in
             var repeated = RepeatedMessages()
             var taken: [LogLine] = []
@@ -67,6 +71,10 @@ public final class LogWriter: Sendable {
     /// Answers false if the line was lost, and counts it.
     @discardableResult
     private func write(_ line: LogLine) -> Bool {
+        if let host {
+            host.log(level: line.level, "\(line.message)", metadata: line.metadata)
+            return true
+        }
         var text = form.text(of: line)
         let isWritten = text.withUTF8 { bytes in
             var done = 0

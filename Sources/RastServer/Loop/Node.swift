@@ -33,14 +33,24 @@ struct Node: ~Copyable {
     /// While there are no descriptors, the listener is not polled until this moment.
     var listensAgainAt: UInt64?
 
-    /// Runs until the node is asked to end.
-    mutating func run() throws(SystemError) {
+    /// Runs until the node is asked to end. `onReady` is called once, when clients may come.
+    mutating func run(onReady: () -> Void) throws(SystemError) {
         try entrance.register(with: poller)
         try poller.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
         try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
         try poller.add(signals.descriptor, as: EventSource.signals.token, for: .reading)
         try poller.add(ioThreads.bell.descriptor, as: EventSource.doorbell.token, for: .arrivals)
         core.start()
+        // A cluster of one elects itself first, or it would refuse a request that follows at once. Other
+        // nodes must not wait for a leader: their peers may be started only after them.
+        let isAlone = configuration.peers.count == 1 && configuration.join == nil
+        let deadline = now + 5_000_000_000
+        while isAlone, core.replica.raft.membership.voters.count <= 1, !core.state.isLeader, now < deadline,
+            !isOver
+        {
+            try iterate()
+        }
+        onReady()
         while !isOver { try iterate() }
     }
 

@@ -57,6 +57,9 @@ final class CredentialWatcher: Sendable {
     /// Has all files read again.
     func reload() { hangUps.put(true) }
 
+    /// Ends the thread.
+    func close() { hangUps.close() }
+
     private func watch(_ files: [WatchedFiles]) {
         var files = files
         var warnedAt: Int64 = 0

@@ -3,6 +3,7 @@ internal import Logging
 internal import RaftCore
 internal import RastNetwork
 internal import RastTLS
+internal import Synchronization
 
 /// A connection that is ready for its first request. One thread at a time owns it.
 final class AcceptedConnection: @unchecked Sendable {
@@ -23,6 +24,9 @@ final class TLSAcceptor: Sendable {
     /// Readable while connections wait to be taken.
     let waker: LoopWaker
     private let accepted: Mailbox<AcceptedConnection>
+    /// Ends the thread.
+    private let stopper: LoopWaker
+    private let thread: Mutex<Thread?>
 
     init(
         _ listener: consuming Listener, _ configuration: NodeConfiguration, _ credentials: CredentialWatcher,
@@ -30,12 +34,20 @@ final class TLSAcceptor: Sendable {
     ) throws(SystemError) {
         waker = try LoopWaker()
         accepted = Mailbox(capacity: configuration.handshakesMax)
-        let loop = HandshakeLoop(listener, try Poller(), configuration, credentials, log) {
+        stopper = try LoopWaker()
+        let poller = try Poller()
+        try poller.add(stopper.descriptor, as: EventSource.wake.token, for: .reading)
+        let loop = HandshakeLoop(listener, poller, configuration, credentials, log) {
             [waker, accepted] in
             accepted.put($0)
             waker.notify()
         }
-        try Thread(named: "handshakes") { loop.run() }.detach()
+        thread = Mutex(try Thread(named: "handshakes") { loop.run() })
+    }
+
+    deinit {
+        stopper.notify()
+        thread.withLock { $0.take() }?.join()
     }
 
     func takeConnections() -> [AcceptedConnection] {
@@ -93,6 +105,7 @@ private final class HandshakeLoop: @unchecked Sendable {
                 let count = try poller.wait(until: isListening && handshakes.count == 0 ? nil : sweepAt)
                 for index in 0..<count {
                     let token = poller[index].token
+                    if token == EventSource.wake.token { return }
                     if token == EventSource.listener.token { try accept() } else { advance(token) }
                 }
                 if monotonicNanoseconds() < sweepAt { continue }

@@ -12,6 +12,7 @@ struct ClusterJoin {
     let settings: JoinSettings
     let credentials: CredentialWatcher
     let log: Logger
+    let isCancelled: () -> Bool
 
     private static let pauseMicroseconds: UInt32 = 250_000
 
@@ -29,10 +30,11 @@ struct ClusterJoin {
             throw StartFailure("\(error).")
         }
         defer { responder.end() }
-        while true {
+        while !isCancelled() {
             usleep(Self.pauseMicroseconds)
             if let joined = try askAll() { return joined }
         }
+        throw StartFailure("The node was stopped before it had joined its cluster.")
     }
 
     private func askAll() throws(StartFailure) -> (node: NodeID, members: ReportedMembers)? {

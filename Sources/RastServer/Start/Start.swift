@@ -42,7 +42,7 @@ public func serve(
         }
         var node = try Node.start(configuration, in: directory, signals, reloader, log)
         startSignals.end()
-        try node.run()
+        try node.run { ReadinessNotification.send(log) }
         node.close()
         security.audit?.close()
         if node.core.end == .withoutData { try startWithoutData(directory, log, writer) }
@@ -52,9 +52,10 @@ public func serve(
 }
 
 extension Node {
-    fileprivate static func start(
+    /// `embedding` is nil if the node has the process to itself.
+    static func start(
         _ configuration: NodeConfiguration, in directory: DataDirectory, _ signals: consuming SignalInbox,
-        _ reloader: ConfigurationReloader, _ log: Logger
+        _ reloader: ConfigurationReloader, _ log: Logger, embedding: EmbeddedNode? = nil
     ) throws(StartFailure) -> Node {
         let began = monotonicNanoseconds()
         // The port is taken before the log is read, so that a second start of a node fails at once.
@@ -67,7 +68,7 @@ extension Node {
                 isSecure: configuration.advertise.isSecure)
         }
         configuration.process.ioThreads = configuration.ioThreadCount
-        fitDescriptorLimit(&configuration, log)
+        fitDescriptorLimit(&configuration, mayRaise: embedding == nil, log)
         configuration.fitMemory(
             threads: threads + configuration.ioThreadCount * FrontendLoop.threads
                 + (configuration.security.isActive ? securityThreads : 0), log)
@@ -84,7 +85,7 @@ extension Node {
             } else {
                 let joining = ClusterJoin(
                     configuration: configuration, settings: join, credentials: reloader.security.credentials,
-                    log: log)
+                    log: log, isCancelled: { embedding?.isStopRequested == true })
                 (configuration.node, configuration.joinedMembers) = try joining.run(at: entrance)
             }
             configuration.peers = [.init(id: configuration.node, url: configuration.peerURL)]
@@ -116,6 +117,8 @@ extension Node {
         let urgent = try Poller()
         let disk = DiskThread(wake: wake)
         let compression = try Compression(throttledBy: disk, wake: wake)
+        var isStarted = false
+        defer { if !isStarted { disk.close() } }
         let core = try Core(
             configuration, in: directory, recovered, disk, reloader.security.credentials, wake, log)
         let group = try FrontendGroup(ioThreads: configuration.ioThreadCount)
@@ -138,6 +141,7 @@ extension Node {
         self.signals = signals
         self.reloader = reloader
         now = monotonicNanoseconds()
+        isStarted = true
     }
 
     /// Reads the data directory. Reports the progress to clients and the log.
@@ -183,12 +187,14 @@ extension Node {
 
     /// Raises the soft limit of descriptors, which is often far below the hard one. If that is too low, fewer
     /// connections are served: it would be worse if a log file could not be opened.
-    private static func fitDescriptorLimit(_ configuration: inout NodeConfiguration, _ log: Logger) {
+    private static func fitDescriptorLimit(
+        _ configuration: inout NodeConfiguration, mayRaise: Bool, _ log: Logger
+    ) {
         let others =
             ReservedConnections.countMax + 64 + configuration.ioThreadCount * FrontendLoop.descriptors
         let handshakes = configuration.security.acceptsTLS ? configuration.handshakesMax : 0
         let wanted = configuration.connectionsMax + handshakes + others
-        let limit = raiseOpenFilesLimit(to: wanted)
+        let limit = raiseOpenFilesLimit(to: mayRaise ? wanted : 0)
         if limit >= wanted { return }
         configuration.handshakesMax = min(handshakes, max(1, limit / 8))
         if limit >= configuration.connectionsMax + configuration.handshakesMax + others { return }

@@ -1,0 +1,97 @@
+// Acquires and holds a key in order of arrival, with the same keys as `rast lock`.
+internal import Synchronization
+
+/// Each client adds a key to the queue, and waits for its predecessor only. So a release wakes one client.
+/// The queue gives only the order: creating `key` decides.
+struct LockQueue {
+    private let client: RastClient
+    private let key: String
+    private let prefix: String
+    private let value: RastValue
+
+    /// Longer waits have no timer, which could overflow.
+    private static let waitMax = Duration.seconds(1 << 30)
+
+    init(_ client: RastClient, kind: String, name: String, value: RastValue) throws {
+        if name.isEmpty { throw RastError.invalidArgument("The name of the \(kind) must not be empty.") }
+        self.client = client
+        self.value = value
+        key = "\(kind)/\(name)"
+        prefix = "\(kind)-queue/\(name)/"
+    }
+
+    func hold<Value: Sendable>(
+        ttl: Duration, wait: Duration?, _ body: @escaping @Sendable (RastLock) async throws -> Value
+    ) async throws -> Value {
+        let deadline = wait.flatMap { $0 < Self.waitMax ? CallDeadline.now + max($0, .zero) : nil }
+        let hasBegun = Atomic(false)
+        while true {
+            do {
+                return try await client.withLease(ttl: ttl) { lease in
+                    let lock = try await acquire(with: lease, until: deadline)
+                    try Task.checkCancellation()
+                    hasBegun.store(true, ordering: .sequentiallyConsistent)
+                    return try await firstResult {
+                        try await body(lock)
+                    } orFailure: {
+                        try await monitor(lock, pause: ttl / 20)
+                    }
+                }
+            } catch RastError.leaseLost {
+                // A client that was only waiting joins the queue again.
+                if hasBegun.load(ordering: .sequentiallyConsistent) { throw RastError.lockLost }
+            }
+        }
+    }
+
+    private func acquire(with lease: RastLease, until deadline: CallDeadline?) async throws -> RastLock {
+        do {
+            let arrival = try await client.put("\(prefix)\(lease.id)", "", lease: lease)
+            while true {
+                // The predecessor may have given up while others are still ahead, so the queue is read again.
+                if let predecessor = try await predecessor(of: arrival) {
+                    try await waitForDeletion(of: predecessor, until: deadline)
+                    continue
+                }
+                let outcome = try await client.transaction(
+                    if: [.absent(key)], then: [.put(key, value, lease: lease)])
+                if outcome.succeeded {
+                    return RastLock(key: key, fencingToken: outcome.revision, lease: lease)
+                }
+                // A client outside the queue has created the key.
+                try await waitForDeletion(of: key, until: deadline)
+            }
+        } catch RastError.refused(_, "lease_not_found", _) {
+            throw RastError.leaseLost
+        }
+    }
+
+    private func predecessor(of arrival: UInt64) async throws -> String? {
+        let ahead = try await client.list(prefix: prefix).filter { entry in
+            // The queue of `a/b` has the prefix of that of `a`.
+            entry.createdRevision < arrival
+                && entry.key.utf8.dropFirst(prefix.utf8.count).allSatisfy("0123456789".utf8.contains)
+        }
+        return ahead.max { $0.createdRevision < $1.createdRevision }?.key
+    }
+
+    private func waitForDeletion(of key: String, until deadline: CallDeadline?) async throws {
+        @Sendable func wait() async throws { _ = try await client.states(of: key).contains(nil) }
+        guard let deadline else { return try await wait() }
+        try await firstResult(of: wait) {
+            try await Task.sleep(until: deadline)
+            throw RastError.lockHeld
+        }
+    }
+
+    /// Throws when the key is deleted or replaced. While the watch is refused, the lease alone decides.
+    private func monitor(_ lock: RastLock, pause: Duration) async throws {
+        while true {
+            let isLost = try? await client.states(of: key).contains {
+                $0?.createdRevision != lock.fencingToken || $0?.lease != lock.lease
+            }
+            if isLost == true { throw RastError.lockLost }
+            try await Task.sleep(for: pause)
+        }
+    }
+}

@@ -1,0 +1,144 @@
+// Reads, writes and deletions of keys (Interface §2).
+internal import NIOCore
+internal import NIOHTTP1
+
+/// The freshness of a read.
+///
+/// ```swift
+/// let flag = try await client.get("flags/new-ui", consistency: .local(maxStaleness: .seconds(1)))
+/// ```
+public enum RastConsistency: Hashable, Sendable {
+    /// The read sees every write that was acknowledged before it.
+    case linearizable
+    /// The state of one node. Without `maxStaleness` it can have any age, and needs no quorum.
+    case local(maxStaleness: Duration? = nil)
+
+    func apply(to call: inout ClusterCall) {
+        guard case .local(let maxStaleness) = self else { return }
+        call.add("consistency", "local")
+        call.add("max-staleness", maxStaleness?.parameter)
+    }
+}
+
+/// The condition of a single write. If it does not hold, the write throws ``RastError/conditionFailed``.
+///
+/// ```swift
+/// let revision = try await client.put("owner", "me", if: .absent)
+/// try await client.delete("owner", if: .revision(revision))
+/// ```
+public enum RastPrecondition: Hashable, Sendable {
+    /// The key does not exist.
+    case absent
+    /// The key exists.
+    case exists
+    /// The key's last write has this revision. 0 stands for an absent key.
+    case revision(UInt64)
+
+    func apply(to call: inout ClusterCall) {
+        switch self {
+        case .absent, .revision(0): call.headers.add(name: "If-None-Match", value: "*")
+        case .exists: call.headers.add(name: "If-Match", value: "*")
+        case .revision(let revision): call.headers.add(name: "If-Match", value: "\"\(revision)\"")
+        }
+    }
+}
+
+extension RastClient {
+    /// Reads a key. Returns nil if it is absent.
+    ///
+    /// ```swift
+    /// let greeting = try await client.get("greeting")?.value.text
+    /// ```
+    public func get(_ key: String, consistency: RastConsistency = .linearizable) async throws -> RastEntry? {
+        var call = try ClusterCall(.GET, key: key)
+        consistency.apply(to: &call)
+        let response = try await transport.send(call)
+        if response.status == 404, response.problem.code == "key_not_found" { return nil }
+        return try RastEntry(key: key, response)
+    }
+
+    /// Reads a value in JSON. Returns nil if the key is absent.
+    ///
+    /// ```swift
+    /// let limits = try await client.get("limits", as: [String: Int].self)
+    /// ```
+    public func get<Value: Decodable>(
+        _ key: String, as type: Value.Type, consistency: RastConsistency = .linearizable
+    ) async throws -> Value? {
+        try await get(key, consistency: consistency)?.value.decode(type)
+    }
+
+    /// Writes a key, and returns its new revision. It expires after `ttl`, or with `lease`, or else never.
+    ///
+    /// ```swift
+    /// try await client.put("session/7", RastValue(bytes: [1, 2, 3]), ttl: .seconds(30))
+    /// ```
+    @discardableResult
+    public func put(
+        _ key: String, _ value: RastValue, ttl: Duration? = nil, lease: RastLease? = nil,
+        if condition: RastPrecondition? = nil
+    ) async throws -> UInt64 {
+        guard value.contentType.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) else {
+            throw RastError.invalidArgument("A content type must not contain control characters.")
+        }
+        var call = try ClusterCall(.PUT, key: key)
+        call.add("ttl", ttl?.parameter)
+        call.add("lease", lease?.id)
+        call.headers.add(name: "Content-Type", value: value.contentType)
+        call.body = ByteBuffer(bytes: value.bytes)
+        condition?.apply(to: &call)
+        return try await transport.send(call).decoded(as: WriteDocument.self).revision
+    }
+
+    /// Writes a text, and returns the key's new revision.
+    ///
+    /// ```swift
+    /// try await client.put("greeting", "hello", if: .absent)
+    /// ```
+    @discardableResult
+    public func put(
+        _ key: String, _ text: String, ttl: Duration? = nil, lease: RastLease? = nil,
+        if condition: RastPrecondition? = nil
+    ) async throws -> UInt64 {
+        try await put(key, RastValue(stringLiteral: text), ttl: ttl, lease: lease, if: condition)
+    }
+
+    /// Writes a value as JSON, and returns the key's new revision.
+    ///
+    /// ```swift
+    /// try await client.put("limits", json: ["retries": 3])
+    /// ```
+    @discardableResult
+    public func put(
+        _ key: String, json value: some Encodable, ttl: Duration? = nil, lease: RastLease? = nil,
+        if condition: RastPrecondition? = nil
+    ) async throws -> UInt64 {
+        try await put(key, .json(value), ttl: ttl, lease: lease, if: condition)
+    }
+
+    /// Deletes a key, and returns whether it existed.
+    ///
+    /// ```swift
+    /// if try await client.delete("queue/17") { print("this worker got the job") }
+    /// ```
+    @discardableResult
+    public func delete(_ key: String, if condition: RastPrecondition? = nil) async throws -> Bool {
+        var call = try ClusterCall(.DELETE, key: key)
+        condition?.apply(to: &call)
+        return try await transport.send(call).decoded(as: DeletionDocument.self).deleted > 0
+    }
+
+    /// Deletes all keys with a prefix at one revision, and returns their number.
+    ///
+    /// The cluster refuses an empty prefix, and more than 10,000 keys.
+    ///
+    /// ```swift
+    /// let count = try await client.delete(prefix: "session/")
+    /// ```
+    @discardableResult
+    public func delete(prefix: String) async throws -> Int {
+        var call = ClusterCall(.DELETE, "/kv")
+        call.add("prefix", prefix)
+        return try await transport.send(call).decoded(as: DeletionDocument.self).deleted
+    }
+}

@@ -1,0 +1,141 @@
+// Leases, and their renewal while a task works (Interface §4).
+internal import NIOCore
+internal import NIOHTTP1
+
+/// A lease. Its keys are deleted together when it ends.
+///
+/// ```swift
+/// let lease = try await client.grantLease(ttl: .seconds(30))
+/// try await client.put("services/a", "10.0.0.7", lease: lease)
+/// ```
+public struct RastLease: Hashable, Sendable {
+    /// The number by which other clients know the lease, as in `/leases/7`.
+    public let id: UInt64
+
+    /// Refers to a lease that was granted elsewhere.
+    ///
+    /// ```swift
+    /// try await client.keepAlive(RastLease(id: 7))
+    /// ```
+    public init(id: UInt64) { self.id = id }
+}
+
+private struct LeaseDocument: Decodable { let id: String }
+
+extension RastClient {
+    /// Runs `body` with a lease that stays alive, and revokes the lease afterwards.
+    ///
+    /// If no renewal succeeds for four fifths of `ttl`, `body` is cancelled, and the call throws
+    /// ``RastError/leaseLost``. So `body` has a fifth of `ttl` to end before the keys can expire.
+    ///
+    /// ```swift
+    /// try await client.withLease(ttl: .seconds(10)) { lease in
+    ///     try await client.put("services/a", "10.0.0.7", lease: lease)
+    ///     try await Task.sleep(for: .seconds(3_600))
+    /// }
+    /// ```
+    @discardableResult
+    public func withLease<Value: Sendable>(
+        ttl: Duration, _ body: @escaping @Sendable (RastLease) async throws -> Value
+    ) async throws -> Value {
+        let requestedAt = CallDeadline.now
+        let lease = try await grantLease(ttl: ttl)
+        let result: Result<Value, any Error>
+        do {
+            // After a slow grant, as during an election, too little of the time is certain.
+            let renewedAt = .now < requestedAt + ttl / 5 ? requestedAt : try await renew(lease)
+            let value = try await firstResult {
+                try await body(lease)
+            } orFailure: {
+                try await keepRenewing(lease, ttl: ttl, after: renewedAt)
+            }
+            result = .success(value)
+        } catch {
+            result = .failure(error)
+        }
+        // A new task, because this one may be cancelled. If the revocation fails, the lease expires.
+        await Task { _ = try? await revoke(lease, until: .now + min(ttl, transport.timeout)) }.value
+        return try result.get()
+    }
+
+    /// Creates a lease that ends after `ttl` (1 s to one day) without a keepalive.
+    ///
+    /// ```swift
+    /// let lease = try await client.grantLease(ttl: .seconds(30))
+    /// ```
+    public func grantLease(ttl: Duration) async throws -> RastLease {
+        var call = ClusterCall(.POST, "/leases")
+        call.body = ByteBuffer(bytes: try RastValue.json(["ttl": ttl.parameter]).bytes)
+        guard let id = UInt64(try await transport.send(call).decoded(as: LeaseDocument.self).id) else {
+            throw RastError.invalidResponse("The id of a lease is not a number.")
+        }
+        return RastLease(id: id)
+    }
+
+    /// Restarts the time of a lease, or throws ``RastError/leaseLost`` if it has ended.
+    ///
+    /// ```swift
+    /// try await client.keepAlive(lease)
+    /// ```
+    public func keepAlive(_ lease: RastLease) async throws { _ = try await renew(lease) }
+
+    /// Ends a lease and deletes its keys. It does nothing if the lease has ended.
+    ///
+    /// ```swift
+    /// try await client.revoke(lease)
+    /// ```
+    public func revoke(_ lease: RastLease) async throws { try await revoke(lease, until: nil) }
+
+    private func revoke(_ lease: RastLease, until deadline: CallDeadline?) async throws {
+        var call = ClusterCall(.DELETE, "/leases/\(lease.id)")
+        call.deadline = deadline
+        let response = try await transport.send(call)
+        guard response.isSuccess || response.problem.code == "lease_not_found" else { throw response.error }
+    }
+
+    /// Returns the moment from which the lease certainly has its full time.
+    private func renew(_ lease: RastLease, until deadline: CallDeadline? = nil) async throws -> CallDeadline {
+        var call = ClusterCall(.POST, "/leases/\(lease.id)/keepalive")
+        call.isWrite = false
+        call.deadline = deadline ?? .now + transport.timeout
+        let response = try await transport.send(call)
+        if response.isSuccess { return response.sentAt }
+        throw response.problem.code == "lease_not_found" ? RastError.leaseLost : response.error
+    }
+
+    private func keepRenewing(_ lease: RastLease, ttl: Duration, after start: CallDeadline) async throws {
+        var (renewedAt, next) = (start, start + ttl / 5)
+        while true {
+            let deadline = renewedAt + ttl * 0.8
+            try await Task.sleep(until: min(next, deadline))
+            guard .now < deadline else { throw RastError.leaseLost }
+            do {
+                renewedAt = try await renew(lease, until: deadline)
+                next = renewedAt + ttl / 5
+            } catch let error as RastError where error != .leaseLost {
+                // A refused token or certificate may be about to be replaced.
+                next = .now + ttl / 20
+            }
+        }
+    }
+}
+
+/// Runs `work`, and cancels it if `monitor` fails first.
+///
+/// The monitor outlasts a cancellation of the caller, because work that cleans up still needs its lease.
+func firstResult<Value: Sendable>(
+    of work: @escaping @Sendable () async throws -> Value,
+    orFailure monitor: @escaping @Sendable () async throws -> Void
+) async throws -> Value {
+    let monitoring = Task(operation: monitor)
+    return try await withThrowingTaskGroup(of: Value.self) { group in
+        defer { monitoring.cancel() }
+        group.addTask(operation: work)
+        group.addTask {
+            try await monitoring.value
+            throw CancellationError()
+        }
+        guard let value = try await group.next() else { throw CancellationError() }
+        return value
+    }
+}

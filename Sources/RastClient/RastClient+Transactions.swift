@@ -1,0 +1,121 @@
+// Transactions: conditions, operations and results (Interface §2).
+internal import NIOCore
+internal import NIOHTTP1
+
+/// A condition of a transaction. The numbers of an absent key are 0.
+///
+/// ```swift
+/// let conditions: [RastCondition] = [.absent("a"), .version("b", .less, 3), .value("c", .equal, "on")]
+/// ```
+public enum RastCondition: Hashable, Sendable {
+    /// The key exists.
+    case exists(String)
+    /// The key does not exist.
+    case absent(String)
+    /// Compares the revision of the key's last write.
+    case revision(String, RastRelation, UInt64)
+    /// Compares the revision that created the key.
+    case createdRevision(String, RastRelation, UInt64)
+    /// Compares the number of writes since the key was created.
+    case version(String, RastRelation, UInt64)
+    /// Compares the bytes of the value. It never holds for an absent key.
+    case value(String, RastRelation, RastValue)
+    /// The key has this lease, or with nil none.
+    case lease(String, RastLease?)
+}
+
+/// The relation of the stored number or value to the given one.
+///
+/// ```swift
+/// let isUnchanged = RastCondition.revision("stock", .lessOrEqual, 7)
+/// ```
+public enum RastRelation: String, Sendable {
+    /// `stored == given`
+    case equal = "eq"
+    /// `stored != given`
+    case notEqual = "ne"
+    /// `stored < given`
+    case less = "lt"
+    /// `stored <= given`
+    case lessOrEqual = "le"
+    /// `stored > given`
+    case greater = "gt"
+    /// `stored >= given`
+    case greaterOrEqual = "ge"
+}
+
+/// A step of a transaction. It sees the writes of earlier steps. A branch may write each key once.
+///
+/// ```swift
+/// let steps: [RastOperation] = [.delete("queue/1"), .put("taken/1", "job"), .list(prefix: "taken/")]
+/// ```
+public enum RastOperation: Hashable, Sendable {
+    /// Reads a key.
+    case get(String)
+    /// Reads the first keys with a prefix: by default 1,000, at most 10,000.
+    case list(prefix: String, limit: Int? = nil)
+    /// Writes a key.
+    case put(String, RastValue, ttl: Duration? = nil, lease: RastLease? = nil)
+    /// Deletes a key.
+    case delete(String)
+    /// Deletes all keys with a prefix, which must not be empty.
+    case deleteAll(prefix: String)
+}
+
+/// The result of one ``RastOperation``.
+///
+/// ```swift
+/// let outcome = try await client.transaction(then: [.get("a"), .get("b")])
+/// for case .get(let entry?) in outcome.results { print(entry.value.text) }
+/// ```
+public enum RastOperationResult: Hashable, Sendable {
+    /// The entry, or nil if the key is absent.
+    case get(RastEntry?)
+    /// The entries, and whether the limit has cut off others.
+    case list([RastEntry], hasMore: Bool)
+    /// The key's new revision.
+    case put(revision: UInt64)
+    /// The number of deleted keys.
+    case delete(count: Int)
+}
+
+/// The result of a transaction.
+///
+/// ```swift
+/// let outcome = try await client.transaction(if: [.absent("a")], then: [.put("a", "1")], else: [.get("a")])
+/// print(outcome.succeeded ? "created at \(outcome.revision)" : "exists: \(outcome.results)")
+/// ```
+public struct RastTransactionResult: Hashable, Sendable {
+    /// `true` if all conditions held and `then` ran, `false` if `else` ran.
+    public let succeeded: Bool
+    /// The store's revision after the transaction, such as `8`.
+    public let revision: UInt64
+    /// One result for each operation that ran, such as `[.put(revision: 8)]`.
+    public let results: [RastOperationResult]
+}
+
+extension RastClient {
+    /// Evaluates the conditions and runs one branch, atomically and at one revision.
+    ///
+    /// If a branch writes, the results may have 64 KiB, because the nodes keep them for retries.
+    ///
+    /// ```swift
+    /// try await client.transaction(
+    ///     if: [.revision("queue/1", .equal, 7)], then: [.delete("queue/1"), .put("taken/1", "job")])
+    /// ```
+    @discardableResult
+    public func transaction(
+        if conditions: [RastCondition] = [], then success: [RastOperation], else failure: [RastOperation] = []
+    ) async throws -> RastTransactionResult {
+        let document: RequestObject = [
+            "if": conditions.map(\.object), "then": success.map(\.object), "else": failure.map(\.object),
+        ]
+        var call = ClusterCall(.POST, "/txn")
+        call.body = ByteBuffer(bytes: try RastValue.json(document).bytes)
+        call.isWrite = (success + failure).contains(where: \.isWrite)
+        let outcome = try await transport.send(call).decoded(as: TransactionDocument.self)
+        return RastTransactionResult(
+            succeeded: outcome.succeeded, revision: outcome.revision,
+            results: try outcome.results.map { try $0.result() })
+    }
+}

@@ -1,0 +1,93 @@
+// The asynchronous client of a cluster: its settings and credentials.
+public import NIOCore
+internal import NIOPosix
+internal import RastBlockingClient
+
+/// A client of one cluster. Create one, and share it between all tasks. It needs no shutdown.
+///
+/// It follows the leader, and repeats a failed request on other nodes. A repeated write takes effect once.
+/// Operations throw ``RastError``.
+///
+/// ```swift
+/// let client = try RastClient(endpoints: ["http://10.0.0.1:8001", "http://10.0.0.2:8001"])
+/// try await client.put("greeting", "hello")
+/// print(try await client.get("greeting")?.value.text ?? "absent")
+/// ```
+public struct RastClient: Sendable {
+    let transport: ClusterTransport
+
+    /// Checks the settings, and reads the files of the credentials. The first request connects.
+    ///
+    /// ```swift
+    /// let client = try RastClient(
+    ///     endpoints: ["https://kv.example.com"], credentials: .init(token: "…"), timeout: .seconds(5))
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - endpoints: the URLs of all nodes, or that of a load balancer.
+    ///   - credentials: the token and the certificates.
+    ///   - timeout: the limit of an operation with all retries, 10 ms to 5 minutes. The client leaves a node
+    ///     that is silent for a quarter of it.
+    ///   - maxConcurrentRequests: further requests wait. Open watches and renewals of leases do not count.
+    ///   - usesIdempotencyKeys: a cluster accepts a million such writes in ten minutes. Without them, a write
+    ///     is repeated only if it was certainly not applied.
+    ///   - eventLoopGroup: a group of NIOPosix; by default its shared one.
+    /// - Throws: ``RastError/invalidArgument(_:)``.
+    public init(
+        endpoints: [String], credentials: RastCredentials = RastCredentials(),
+        timeout: Duration = .seconds(10),
+        maxConcurrentRequests: Int = 64, usesIdempotencyKeys: Bool = true,
+        eventLoopGroup: (any EventLoopGroup)? = nil
+    ) throws {
+        // Retries must end well before the nodes forget an idempotency key.
+        guard timeout >= .milliseconds(10), timeout <= .seconds(300) else {
+            throw RastError.invalidArgument("timeout expects 10 ms to 5 minutes, not \(timeout).")
+        }
+        guard maxConcurrentRequests > 0 else {
+            throw RastError.invalidArgument("maxConcurrentRequests expects at least 1.")
+        }
+        let group = eventLoopGroup ?? MultiThreadedEventLoopGroup.singleton
+        guard ClientBootstrap(validatingGroup: group) != nil else {
+            throw RastError.invalidArgument("eventLoopGroup expects a MultiThreadedEventLoopGroup.")
+        }
+        let loaded = try credentials.load()
+        do throws(Endpoint.InvalidURL) {
+            transport = ClusterTransport(
+                try Endpoint.list(endpoints.joined(separator: ","), credentials: loaded),
+                ConnectionPool(on: group, limit: maxConcurrentRequests), timeout: timeout,
+                usesIdempotencyKeys: usesIdempotencyKeys)
+        } catch {
+            throw RastError.invalidArgument("endpoints expects \(error).")
+        }
+    }
+}
+
+/// A client's token and certificates. Files are read again when they change.
+///
+/// ```swift
+/// let credentials = RastCredentials(tokenFile: "/run/secrets/token", caFile: "/etc/app/ca.pem")
+/// ```
+public struct RastCredentials: Sendable {
+    /// A closure, so that printing this value does not show the token.
+    let load: @Sendable () throws -> Credentials
+
+    /// Without `caFile`, the system's authorities are trusted. `token` takes precedence over `tokenFile`.
+    ///
+    /// ```swift
+    /// let mutual = RastCredentials(caFile: "ca.pem", certificateFile: "app.pem", keyFile: "app-key.pem")
+    /// ```
+    public init(
+        token: String? = nil, tokenFile: String? = nil, caFile: String? = nil, certificateFile: String? = nil,
+        keyFile: String? = nil
+    ) {
+        let source =
+            token.map { TokenSource.variable(name: "token", value: $0) } ?? tokenFile.map { .file($0) }
+        load = {
+            do {
+                return try Credentials(token: source, ca: caFile, certificate: certificateFile, key: keyFile)
+            } catch {
+                throw RastError.invalidArgument("\(error).")
+            }
+        }
+    }
+}

@@ -1,0 +1,55 @@
+// The errors of the client.
+
+/// The reason why an operation failed. A cancelled task throws `CancellationError` instead, and its write
+/// may still take effect.
+///
+/// ```swift
+/// do {
+///     try await client.put("owner", "me", if: .absent)
+/// } catch RastError.conditionFailed {
+///     print("the key exists")
+/// } catch RastError.refused(_, code: "forbidden", let detail) {
+///     print(detail)
+/// }
+/// ```
+public enum RastError: Error, Hashable, CustomStringConvertible {
+    /// An argument or a file cannot be used. Nothing was sent.
+    case invalidArgument(String)
+    /// The condition of a write does not hold. Nothing has changed.
+    case conditionFailed
+    /// The cluster refused the request with an error code of the HTTP API, such as `too_large`.
+    case refused(status: Int, code: String, detail: String)
+    /// No node served the request in time. A write was certainly not applied.
+    case unavailable(String)
+    /// The write may have been applied, or may still be, but at most once.
+    case outcomeUnknown(String)
+    /// TLS failed with every node, for example because a certificate is not trusted.
+    case tls(String)
+    /// The cluster no longer has the next events of a watch.
+    case compacted
+    /// The lease has ended, or could not be renewed in time.
+    case leaseLost
+    /// Another client held the lock for longer than this one wanted to wait.
+    case lockHeld
+    /// The lock or the leadership has ended, or is about to end, before the work was done.
+    case lockLost
+    /// The response is not one of rast.
+    case invalidResponse(String)
+
+    /// A sentence for people, such as `The condition does not hold.`
+    public var description: String {
+        switch self {
+        case .invalidArgument(let text): text
+        case .conditionFailed: "The condition does not hold."
+        case .refused(let status, let code, let detail): "\(detail) (\(code.isEmpty ? "\(status)" : code))"
+        case .unavailable(let text): "No node served the request: \(text)"
+        case .outcomeUnknown(let text): "The write may have been applied: \(text)"
+        case .tls(let text): "TLS failed: \(text)"
+        case .compacted: "The next events are no longer in the history: watch from a snapshot."
+        case .leaseLost: "The lease has ended, or could not be renewed in time."
+        case .lockHeld: "Another client holds the lock."
+        case .lockLost: "The lock is lost: its key was deleted, or its lease could not be renewed."
+        case .invalidResponse(let text): "The response is not one of rast: \(text)"
+        }
+    }
+}

@@ -1,0 +1,55 @@
+// Values: bytes with a content type, and their forms as text and as JSON.
+public import FoundationEssentials
+
+/// The value of a key. A string literal is a text value.
+///
+/// ```swift
+/// let values: [RastValue] = ["hello", RastValue(bytes: [0, 255]), try .json(["retries": 3])]
+/// ```
+public struct RastValue: Hashable, Sendable, ExpressibleByStringInterpolation {
+    /// The exact bytes, such as `[104, 105]`.
+    public var bytes: [UInt8]
+    /// The media type that HTTP clients get, such as `application/json`.
+    public var contentType: String
+    /// The bytes as UTF-8, such as `"hi"`. Invalid sequences become U+FFFD.
+    public var text: String { String(decoding: bytes, as: UTF8.self) }
+
+    /// A value of any bytes.
+    ///
+    /// ```swift
+    /// let icon = RastValue(bytes: [0x89, 0x50, 0x4E, 0x47], contentType: "image/png")
+    /// ```
+    public init(bytes: some Sequence<UInt8>, contentType: String = "application/octet-stream") {
+        self.bytes = Array(bytes)
+        self.contentType = contentType
+    }
+
+    /// A text value.
+    ///
+    /// ```swift
+    /// let address: RastValue = "10.0.0.7:\(8080)"
+    /// ```
+    public init(stringLiteral text: String) {
+        self.init(bytes: text.utf8, contentType: "text/plain; charset=utf-8")
+    }
+
+    /// A value in JSON. The default encoder sorts keys, so that conditions can compare such values.
+    ///
+    /// ```swift
+    /// let limits = try RastValue.json(["retries": 3])
+    /// ```
+    public static func json(_ value: some Encodable, encoder: JSONEncoder? = nil) throws -> RastValue {
+        let sorting = JSONEncoder()
+        sorting.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return RastValue(bytes: try (encoder ?? sorting).encode(value), contentType: "application/json")
+    }
+
+    /// Decodes the bytes as JSON, or throws `DecodingError`.
+    ///
+    /// ```swift
+    /// let limits = try await client.get("limits")?.value.decode([String: Int].self)
+    /// ```
+    public func decode<Value: Decodable>(_ type: Value.Type, decoder: JSONDecoder? = nil) throws -> Value {
+        try (decoder ?? JSONDecoder()).decode(type, from: Data(bytes))
+    }
+}

@@ -1,0 +1,124 @@
+// Watches as asynchronous sequences (Interface §3).
+internal import NIOHTTP1
+
+/// An element of a watch. The changes of one transaction have the same revision.
+///
+/// ```swift
+/// var settings: [String: String] = [:]
+/// for try await event in try await client.watch(prefix: "config/", from: .snapshot) {
+///     switch event {
+///     case .snapshot(let entries, _): settings = entries.reduce(into: [:]) { $0[$1.key] = $1.value.text }
+///     case .put(let entry): settings[entry.key] = entry.value.text
+///     case .delete(let key, _), .expire(let key, _): settings[key] = nil
+///     }
+/// }
+/// ```
+public enum RastEvent: Hashable, Sendable {
+    /// All watched keys at one revision. They replace everything that came before.
+    case snapshot([RastEntry], revision: UInt64)
+    /// A key was written.
+    case put(RastEntry)
+    /// A key was deleted.
+    case delete(key: String, revision: UInt64)
+    /// A key's TTL or lease has expired.
+    case expire(key: String, revision: UInt64)
+}
+
+/// The beginning of a watch.
+///
+/// ```swift
+/// let revision = try await client.put("job", "queued")
+/// let changes = try await client.watch(key: "job", from: .after(revision: revision))
+/// ```
+public enum RastWatchStart: Hashable, Sendable {
+    /// The changes after the call of `watch`, however late the iteration begins.
+    case now
+    /// The changes after this revision.
+    case after(revision: UInt64)
+    /// The current keys, and then their changes. If events are no longer in the history, another snapshot
+    /// comes instead of ``RastError/compacted``.
+    case snapshot
+}
+
+/// The changes of some keys, in order. No event is lost or repeated when the watch moves to another node.
+///
+/// It waits for an unreachable cluster without a limit. Leaving the loop closes its connection, and a
+/// cancelled task throws `CancellationError`.
+///
+/// ```swift
+/// let watch = try await client.watch(prefix: "jobs/")
+/// for try await case .put(let job) in watch { print(job.key) }
+/// ```
+public struct RastWatch: AsyncSequence, Sendable {
+    let transport: ClusterTransport
+    let call: ClusterCall
+    /// Nil begins with a snapshot.
+    let revision: UInt64?
+
+    /// Reads the events of a watch over one connection at a time.
+    ///
+    /// ```swift
+    /// var events: RastWatch.AsyncIterator = try await client.watch(key: "job").makeAsyncIterator()
+    /// ```
+    public struct AsyncIterator: AsyncIteratorProtocol {
+        var reader: WatchReader?
+
+        /// Waits for the next event. It returns nil only after it has thrown.
+        ///
+        /// ```swift
+        /// var events = try await client.watch(key: "job").makeAsyncIterator()
+        /// let change = try await events.next()
+        /// ```
+        public nonisolated(nonsending) mutating func next() async throws -> RastEvent? {
+            do {
+                return try await reader?.next()
+            } catch {
+                reader = nil
+                throw error
+            }
+        }
+    }
+
+    /// Each iterator begins at the start of the watch.
+    ///
+    /// ```swift
+    /// var events = try await client.watch(prefix: "jobs/").makeAsyncIterator()
+    /// ```
+    public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(reader: WatchReader(self)) }
+}
+
+extension RastClient {
+    /// Watches one key.
+    ///
+    /// ```swift
+    /// for try await event in try await client.watch(key: "flags/new-ui") { print(event) }
+    /// ```
+    public func watch(key: String, from start: RastWatchStart = .now) async throws -> RastWatch {
+        try await watch("key", key, from: start)
+    }
+
+    /// Watches all keys with a prefix.
+    ///
+    /// ```swift
+    /// for try await event in try await client.watch(prefix: "services/", from: .snapshot) { print(event) }
+    /// ```
+    public func watch(prefix: String, from start: RastWatchStart = .now) async throws -> RastWatch {
+        try await watch("prefix", prefix, from: start)
+    }
+
+    private func watch(_ name: String, _ value: String, from start: RastWatchStart) async throws -> RastWatch
+    {
+        var call = ClusterCall(.GET, "/watch")
+        call.add(name, value)
+        call.headers.add(name: "Accept", value: "application/x-ndjson")
+        call.isStream = true
+        switch start {
+        case .now:
+            let response = try await transport.send(call)
+            guard response.isSuccess else { throw response.error }
+            return RastWatch(transport: transport, call: call, revision: try response.number("Rast-Revision"))
+        case .after(let revision): return RastWatch(transport: transport, call: call, revision: revision)
+        case .snapshot: return RastWatch(transport: transport, call: call, revision: nil)
+        }
+    }
+}

@@ -1,0 +1,122 @@
+// A request to the cluster and its response, independent of the node that serves it.
+internal import FoundationEssentials
+internal import NIOCore
+internal import NIOHTTP1
+internal import RastBlockingClient
+
+struct ClusterCall {
+    var method: HTTPMethod
+    var path: String
+    var query: [String] = []
+    var headers = HTTPHeaders()
+    var body: ByteBuffer?
+    /// Whether a repetition without an idempotency key could take effect twice.
+    var isWrite: Bool
+    /// Whether a successful response has no end.
+    var isStream = false
+    /// Replaces the client's timeout. Such a call does not wait behind other requests.
+    var deadline: CallDeadline?
+
+    init(_ method: HTTPMethod, _ path: String) {
+        self.method = method
+        self.path = path
+        isWrite = method != .GET && method != .HEAD
+    }
+
+    init(_ method: HTTPMethod, key: String) throws {
+        if key.isEmpty { throw RastError.invalidArgument("A key must not be empty.") }
+        self.init(method, "/kv/" + Self.escaped(key))
+    }
+
+    /// Adds a query parameter, unless the value is nil.
+    mutating func add(_ name: String, _ value: (some CustomStringConvertible)?) {
+        if let value { query.append("\(name)=\(Self.escaped(value.description))") }
+    }
+
+    func head(for endpoint: Endpoint) -> HTTPRequestHead {
+        let target = query.isEmpty ? path : "\(path)?\(query.joined(separator: "&"))"
+        var head = HTTPRequestHead(version: .http1_1, method: method, uri: target, headers: headers)
+        head.headers.add(name: "Host", value: endpoint.authority)
+        if method == .PUT || method == .POST {
+            head.headers.add(name: "Content-Length", value: "\(body?.readableBytes ?? 0)")
+        }
+        if let token = endpoint.credentials.authorization() {
+            head.headers.add(name: "Authorization", value: String(decoding: token, as: UTF8.self))
+        }
+        return head
+    }
+
+    /// Slashes and dots are escaped too, because proxies may normalize them.
+    private static func escaped(_ text: String) -> String {
+        var result = ""
+        for byte in text.utf8 {
+            switch Unicode.Scalar(byte) {
+            case "a"..."z", "A"..."Z", "0"..."9", "-", "_": result.unicodeScalars.append(Unicode.Scalar(byte))
+            default: result += (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+            }
+        }
+        return result
+    }
+}
+
+struct CallResponse {
+    struct ProblemDocument: Decodable {
+        var code: String?
+        var detail: String?
+        var outcome: String?
+    }
+
+    let head: HTTPResponseHead
+    let body: Data
+    /// When the attempt began that got this response.
+    let sentAt: CallDeadline
+    /// The connection on which a stream continues.
+    var stream: NodeConnection?
+
+    /// The limit for a body or an event: the largest value, with each byte escaped in JSON.
+    static let bytesMax = 400 << 20
+
+    var status: Int { Int(head.status.code) }
+    var isSuccess: Bool { (200..<300).contains(status) }
+    var problem: ProblemDocument {
+        (try? JSONDecoder().decode(ProblemDocument.self, from: body)) ?? ProblemDocument()
+    }
+
+    var error: RastError {
+        let problem = problem
+        if problem.code == "condition_failed" { return .conditionFailed }
+        if problem.code == "compacted" { return .compacted }
+        return .refused(
+            status: status, code: problem.code ?? "", detail: problem.detail ?? head.status.reasonPhrase)
+    }
+
+    /// The number in a header, which may be an entity tag.
+    func number(_ name: String) throws -> UInt64 {
+        guard let text = head.headers.first(name: name),
+            let number = UInt64(text.split(separator: "\"").last ?? "")
+        else { throw isSuccess ? RastError.invalidResponse("\(name) is not a number.") : error }
+        return number
+    }
+
+    /// The document of a successful response.
+    func decoded<Value: Decodable>(as type: Value.Type) throws -> Value {
+        guard isSuccess else { throw error }
+        return try Self.decode(type, from: body)
+    }
+
+    static func decode<Value: Decodable>(_ type: Value.Type, from bytes: Data) throws -> Value {
+        do {
+            return try JSONDecoder().decode(type, from: bytes)
+        } catch {
+            throw RastError.invalidResponse("\(error)")
+        }
+    }
+}
+
+extension Duration {
+    /// The time as the API expects it, rounded up so that nothing expires early.
+    var parameter: String {
+        let (milliseconds, rest) = attoseconds.quotientAndRemainder(dividingBy: 1_000_000_000_000_000)
+        return "\(milliseconds + (rest > 0 ? 1 : 0))ms"
+    }
+}

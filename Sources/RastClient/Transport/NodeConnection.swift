@@ -1,0 +1,75 @@
+// One HTTP/1.1 connection to a node, for one request at a time.
+internal import Glibc
+internal import NIOCore
+internal import NIOHTTP1
+internal import NIOPosix
+internal import RastBlockingClient
+
+/// A time of the clock that also counts while the machine is suspended, as leases need it.
+typealias CallDeadline = ContinuousClock.Instant
+
+/// It closes when the last reference is released, so neither clients nor watches need a shutdown.
+final class NodeConnection: Sendable {
+    let endpoint: Endpoint
+    private let channel: any Channel
+    private let inbox: NIOLoopBound<ResponseInbox>
+
+    var isOpen: Bool { channel.isActive }
+
+    private init(_ channel: any Channel, to endpoint: Endpoint) throws {
+        self.endpoint = endpoint
+        self.channel = channel
+        inbox = NIOLoopBound(ResponseInbox(), eventLoop: channel.eventLoop)
+        let pipeline = channel.pipeline.syncOperations
+        if endpoint.isSecure {
+            guard let session = endpoint.credentials.session(on: -1, host: endpoint.host) else {
+                throw TLSFailure(description: "no certificate can name this host", isRejection: true)
+            }
+            try pipeline.addHandler(TLSLayer(session))
+        }
+        try pipeline.addHTTPClientHandlers()
+        try pipeline.addHandler(inbox.value)
+    }
+
+    deinit { close() }
+
+    static func open(
+        to endpoint: Endpoint, on group: any EventLoopGroup, until deadline: CallDeadline
+    ) async throws -> NodeConnection {
+        let (connections, result) = AsyncThrowingStream<NodeConnection, any Error>.makeStream()
+        ClientBootstrap(group: group).connectTimeout(TimeAmount(deadline - .now))
+            .connect(host: endpoint.host, port: Int(endpoint.port))
+            .flatMapThrowing { try NodeConnection($0, to: endpoint) }
+            .whenComplete { result.yield(with: $0.mapError(explained)) }
+        // Unlike a future, a stream ends when the task is cancelled.
+        for try await connection in connections { return connection }
+        throw CancellationError()
+    }
+
+    private static func explained(_ error: any Error) -> any Error {
+        guard let attempts = error as? NIOConnectionError else { return error }
+        guard let cause = attempts.connectionErrors.last?.error else {
+            return AttemptFailure(description: "the name is not known")
+        }
+        guard let code = (cause as? IOError)?.errnoCode else { return cause }
+        return AttemptFailure(description: String(cString: strerror(code)))
+    }
+
+    func send(_ head: HTTPRequestHead, body: ByteBuffer?) {
+        channel.eventLoop.execute { [channel] in
+            channel.write(HTTPClientRequestPart.head(head), promise: nil)
+            if let body { channel.write(HTTPClientRequestPart.body(.byteBuffer(body)), promise: nil) }
+            channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)
+        }
+    }
+
+    /// The next parts of the response, or none at the deadline. Cancelling the task closes the connection.
+    func receive(until deadline: CallDeadline) async throws -> [HTTPClientResponsePart] {
+        let parts = channel.eventLoop.flatSubmit { [channel, inbox] in
+            inbox.value.take(from: channel, timeout: TimeAmount(deadline - .now))
+        }
+        return try await withTaskCancellationHandler(operation: { try await parts.get() }, onCancel: close)
+    }
+
+    private func close() { if isOpen { channel.close(promise: nil) } }
+}

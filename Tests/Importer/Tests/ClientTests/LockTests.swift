@@ -1,0 +1,104 @@
+// Leases, locks and elections.
+import Foundation
+import RastClient
+import Testing
+
+@Suite("Leases and locks", .timeLimit(.minutes(2)))
+struct LockTests {
+    @Test("a renewed lease outlives a younger one, and ends with its closure")
+    func renewal() async throws {
+        try await withClient { client in
+            let lease = try await client.withLease(ttl: .seconds(5)) { lease in
+                try await client.put("kept", "", lease: lease)
+                let revision = try await client.put("left", "", lease: client.grantLease(ttl: .seconds(5)))
+                let next = try await client.watch(prefix: "", from: .after(revision: revision)).first { _ in
+                    true
+                }
+                #expect(next == .expire(key: "left", revision: revision + 1))
+                #expect(try await client.get("kept")?.lease == lease)
+                return lease
+            }
+            #expect(try await client.get("kept") == nil)
+            await #expect(throws: RastError.leaseLost) { try await client.keepAlive(lease) }
+            try await client.revoke(lease)
+        }
+    }
+
+    @Test("work is cancelled when renewals get no response")
+    func unreachable() async throws {
+        let isWorking = Recorded<Bool>()
+        let server = try ScriptedServer { _, _ in
+            isWorking.all.isEmpty ? .response(200, #"{"id":"7"}"#) : .sendAndHang("")
+        }
+        await #expect(throws: RastError.leaseLost) {
+            try await client(of: server.url, timeout: .seconds(300)).withLease(ttl: .seconds(1)) { _ in
+                isWorking.add(true)
+                try await untilCancelled()
+                Issue.record("the work was not cancelled")
+            }
+        }
+    }
+
+    @Test("waiting clients get a lock in order, also if one gives up and one loses its lease")
+    func order() async throws {
+        try await withClient { client in
+            let holders = Recorded<(number: Int, token: UInt64)>()
+            try await client.put("lock/a", "held outside the queue")
+            var tasks: [Task<Void, any Error>] = []
+            for number in 0..<4 {
+                tasks.append(
+                    Task { try await client.withLock("a") { holders.add((number, $0.fencingToken)) } })
+                try await eventually { try await client.list(prefix: "lock-queue/a/").count == number + 1 }
+            }
+            await #expect(throws: RastError.lockHeld) { try await client.withLock("a", wait: .zero) { _ in } }
+            tasks[1].cancel()
+            await #expect(throws: CancellationError.self) { try await tasks.remove(at: 1).value }
+            let first = try await client.list(prefix: "lock-queue/a/").min { $0.revision < $1.revision }
+            try await client.revoke(#require(first?.lease))
+            #expect(holders.all.isEmpty)
+            try await client.delete("lock/a")
+            for task in tasks { try await task.value }
+            #expect(holders.all.map(\.number) == [2, 3, 0])
+            #expect(Set(holders.all.map(\.token)).sorted() == holders.all.map(\.token))
+            #expect(try await client.list(prefix: "").isEmpty)
+        }
+    }
+
+    @Test("a deleted key cancels the holder, whose writes are fenced off")
+    func loss() async throws {
+        try await withClient { client in
+            let locks = Recorded<RastLock>()
+            await #expect(throws: RastError.lockLost) {
+                try await client.withLock("a/1") { lock in
+                    locks.add(lock)
+                    try await client.withLock("a", wait: .zero) { _ in }
+                    try await client.transaction(if: [lock.isHeld], then: [.delete(lock.key)])
+                    try await untilCancelled()
+                }
+            }
+            let late = try await client.withLock("a/1") { _ in
+                try await client.transaction(if: locks.all.map(\.isHeld), then: [])
+            }
+            #expect(!late.succeeded)
+            #expect(await failure { try await client.withLock("") { _ in } } == "invalidArgument")
+        }
+    }
+
+    @Test("the next candidate leads when the leader resigns")
+    func election() async throws {
+        try await withClient { client in
+            let first = Task {
+                try await client.withLeadership(of: "e", value: "a") { _ in try await untilCancelled() }
+            }
+            try await eventually { try await client.leader(of: "e") != nil }
+            async let token = client.withLeadership(of: "e", value: "b") { $0.fencingToken }
+            var leaders: [RastEntry?] = []
+            for try await leader in try await client.leaders(of: "e").prefix(3) {
+                leaders.append(leader)
+                first.cancel()
+            }
+            #expect(leaders.map { $0?.value.text } == ["a", nil, "b"])
+            #expect(try await token == leaders[2]?.createdRevision)
+        }
+    }
+}

@@ -48,30 +48,25 @@ public struct Thread: ~Copyable, Sendable {
 public final class Mailbox<Element: Sendable>: @unchecked Sendable {
     // All fields are protected by `lock`.
     private let lock: UnsafeMutablePointer<pthread_mutex_t>
-    private let filled: UnsafeMutablePointer<pthread_cond_t>
+    /// A futex: 1 if the receiver may be asleep. A condition variable would cost it one more system call for
+    /// each wake-up, because glibc takes the lock back as if others waited for it.
+    private let sleeping: UnsafeMutablePointer<UInt32>
     private var elements: [Element] = []
     private var isClosed = false
-    private var isWaiting = false
     private let capacity: Int
 
     /// `capacity`: the maximum number of waiting elements. Further ones are refused.
     public init(capacity: Int = .max) {
         self.capacity = capacity
         lock = .allocate(capacity: 1)
-        filled = .allocate(capacity: 1)
+        sleeping = .allocate(capacity: 1)
+        sleeping.initialize(to: 0)
         pthread_mutex_init(lock, nil)
-        // Deadlines use the monotonic clock.
-        var attributes = pthread_condattr_t()
-        pthread_condattr_init(&attributes)
-        pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
-        pthread_cond_init(filled, &attributes)
-        pthread_condattr_destroy(&attributes)
     }
 
     deinit {
-        pthread_cond_destroy(filled)
         pthread_mutex_destroy(lock)
-        filled.deallocate()
+        sleeping.deallocate()
         lock.deallocate()
     }
 
@@ -79,10 +74,9 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
     @discardableResult
     public func put(_ element: Element) -> Bool {
         pthread_mutex_lock(lock)
-        defer { pthread_mutex_unlock(lock) }
+        defer { unlockAndWake() }
         if isClosed || elements.count >= capacity { return false }
         elements.append(element)
-        if isWaiting { pthread_cond_signal(filled) }
         return true
     }
 
@@ -90,10 +84,9 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
     public func put(all batch: inout [Element]) {
         if batch.isEmpty { return }
         pthread_mutex_lock(lock)
-        defer { pthread_mutex_unlock(lock) }
+        defer { unlockAndWake() }
         if elements.isEmpty { swap(&elements, &batch) } else { elements.append(contentsOf: batch) }
         batch.removeAll(keepingCapacity: true)
-        if isWaiting { pthread_cond_signal(filled) }
     }
 
     /// Moves all elements to `taken`, which must be empty. Sleeps while there are none, at most until
@@ -103,16 +96,11 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
         pthread_mutex_lock(lock)
         defer { pthread_mutex_unlock(lock) }
         while elements.isEmpty && !isClosed {
-            isWaiting = true
-            defer { isWaiting = false }
-            guard let deadline else {
-                pthread_cond_wait(filled, lock)
-                continue
-            }
-            var time = timespec()
-            time.tv_sec = Int(deadline / 1_000_000_000)
-            time.tv_nsec = Int(deadline % 1_000_000_000)
-            if pthread_cond_timedwait(filled, lock, &time) == ETIMEDOUT { break }
+            sleeping.pointee = 1
+            pthread_mutex_unlock(lock)
+            let result = rast_futex_wait(sleeping, 1, deadline ?? .max)
+            pthread_mutex_lock(lock)
+            if result == -ETIMEDOUT { break }
         }
         swap(&elements, &taken)
         return !(taken.isEmpty && isClosed)
@@ -132,8 +120,15 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
     /// Refuses new elements. Waiting ones can still be taken.
     public func close() {
         pthread_mutex_lock(lock)
-        defer { pthread_mutex_unlock(lock) }
         isClosed = true
-        pthread_cond_broadcast(filled)
+        unlockAndWake()
+    }
+
+    /// Unlocks first, so that the receiver does not wake up only to wait for the lock.
+    private func unlockAndWake() {
+        let isSleeping = sleeping.pointee != 0
+        sleeping.pointee = 0
+        pthread_mutex_unlock(lock)
+        if isSleeping { rast_futex_wake(sleeping) }
     }
 }

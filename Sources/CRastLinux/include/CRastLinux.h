@@ -36,6 +36,12 @@ int linux_signalfd(const int *signals, int count);
 /// The number of the next signal from a signalfd, or 0.
 int linux_signalfd_next(int descriptor);
 
+/// Sleeps if `*word` is `value`, until it is woken or the monotonic clock reaches `deadline` nanoseconds
+/// (UINT64_MAX: never). May return early. Returns 0 or the negated errno: -ETIMEDOUT at the deadline.
+int rast_futex_wait(const uint32_t *word, uint32_t value, uint64_t deadline);
+/// Wakes the threads that sleep on `word`.
+void rast_futex_wake(const uint32_t *word);
+
 /// O_DIRECT of open(2): direct I/O without the page cache.
 extern const int linux_direct;
 

@@ -39,6 +39,7 @@ public struct PeerProgress: Hashable, Sendable {
     public internal(set) var lastHeard: Instant
     /// The highest read round that the peer has answered.
     public internal(set) var round: UInt64 = 0
+    var heartbeats = PeerHeartbeats()
     /// Whether the peer's disk is full, as last reported in this term.
     public internal(set) var isFull: Bool?
     var catchUp: CatchUpRound

@@ -22,6 +22,17 @@ struct ReadRounds: Sendable {
     /// The last round that was sent, and the last one that a quorum has answered.
     var sent: UInt64 = 0
     var confirmed: UInt64 = 0
+    /// The time at which the round in progress goes to the peers that it has left out.
+    var deadline: Instant?
+}
+
+/// The facts that decide whether a round for reads includes a peer.
+struct PeerHeartbeats: Hashable, Sendable {
+    /// The round and the commit index of the last heartbeat to the peer; nil if the index must be sent again.
+    var round: UInt64 = 0
+    var commit: LogIndex?
+    /// The peer's answer was among those that confirmed the last round.
+    var isInQuorum = false
 }
 
 /// A follower's pending request for a read index.
@@ -55,11 +66,35 @@ extension Raft {
     /// Starts a round for the reads that arrived since the last one. Reads gather while a round is in
     /// progress.
     mutating func maybeStartRound(into out: inout [RaftOutput]) {
-        guard let leadership, leadership.rounds.inRound < leadership.rounds.waiting.count,
-            leadership.rounds.sent == leadership.rounds.confirmed, commit >= leadership.firstIndex
-        else { return }
-        startRound(into: &out)
+        if let readRoundDeadline, now >= readRoundDeadline { sendRound(toAll: true, into: &out) }
+        guard isReadRoundDue else { return }
+        guard let timeout = settings.readRoundTimeout, isLastQuorumValid else {
+            return startRound(into: &out)
+        }
+        // Regular heartbeats stay due. They reach the other peers, and find the fastest quorum again.
+        openRound()
+        leadership?.rounds.deadline = now + timeout
+        sendRound(toAll: false, into: &out)
+        maybeFinishRound(into: &out)
     }
+
+    private var isReadRoundDue: Bool {
+        guard let leadership else { return false }
+        return leadership.rounds.inRound < leadership.rounds.waiting.count
+            && leadership.rounds.sent == leadership.rounds.confirmed && commit >= leadership.firstIndex
+    }
+
+    /// Whether the members that confirmed the last round are a quorum of the present configuration.
+    private var isLastQuorumValid: Bool {
+        guard let peers = leadership?.peers else { return false }
+        return membership.isQuorum { voter in
+            voter == id || peers.contains { $0.id == voter && $0.heartbeats.isInQuorum }
+        }
+    }
+
+    /// The time by which an iteration must end, so that reads do not wait for a slow peer. See
+    /// ``Settings/readRoundTimeout``.
+    public var readRoundDeadline: Instant? { leadership?.rounds.deadline }
 
     /// Makes the next tick send heartbeats, so that the leader soon knows which members answer.
     ///
@@ -69,10 +104,16 @@ extension Raft {
     public mutating func advanceHeartbeat() { leadership?.nextHeartbeat = now }
 
     /// Sends a heartbeat to all peers, which is a read round too.
-    ///
+    mutating func startRound(into out: inout [RaftOutput]) {
+        openRound()
+        leadership?.nextHeartbeat = now + settings.heartbeat
+        sendRound(toAll: true, into: &out)
+        maybeFinishRound(into: &out)
+    }
+
     /// Pending reads join the round once the leader has committed an entry of its own term. Before that it
     /// does not know the commit index (thesis §6.4, step 1).
-    mutating func startRound(into out: inout [RaftOutput]) {
+    private mutating func openRound() {
         guard var rounds = leadership?.rounds, let firstIndex = leadership?.firstIndex else { return }
         leadership?.rounds.waiting = []
         rounds.sent += 1
@@ -83,14 +124,22 @@ extension Raft {
             }
             rounds.inRound = rounds.waiting.count
         }
-        let round = rounds.sent
         leadership?.rounds = rounds
-        leadership?.nextHeartbeat = now + settings.heartbeat
+    }
+
+    /// Sends the current round to peers that do not have it yet: to all, or to the last quorum.
+    private mutating func sendRound(toAll: Bool, into out: inout [RaftOutput]) {
+        guard let round = leadership?.rounds.sent else { return }
+        if toAll { leadership?.rounds.deadline = nil }
         for at in (leadership?.peers ?? []).indices {
-            guard let peer = leadership?.peers[at] else { continue }
-            send(.heartbeat(commit: min(commit, peer.match), round: round), to: peer.id, into: &out)
+            guard let peer = leadership?.peers[at], peer.heartbeats.round < round else { continue }
+            let known = min(commit, peer.match)
+            // A new commit index is always sent: the peer's own reads and watches may wait for it.
+            guard toAll || peer.heartbeats.isInQuorum || peer.heartbeats.commit != known else { continue }
+            leadership?.peers[at].heartbeats.round = round
+            leadership?.peers[at].heartbeats.commit = known
+            send(.heartbeat(commit: known, round: round), to: peer.id, into: &out)
         }
-        maybeFinishRound(into: &out)
     }
 
     mutating func receiveHeard(
@@ -116,6 +165,12 @@ extension Raft {
         let confirmed = membership.reached(leadership.rounds.confirmed, by: round)
         guard confirmed > leadership.rounds.confirmed else { return }
         self.leadership?.rounds.confirmed = confirmed
+        self.leadership?.rounds.deadline = nil
+        for (at, peer) in leadership.peers.enumerated() {
+            let isInQuorum = peer.round >= confirmed && membership.isVoter(peer.id)
+            if isInQuorum == peer.heartbeats.isInQuorum { continue }
+            self.leadership?.peers[at].heartbeats.isInQuorum = isInQuorum
+        }
         releaseReads(through: confirmed, into: &out)
     }
 
@@ -193,6 +248,10 @@ extension Raft {
         else {
             answer(.readIndexed(requestID: requestID, index: .zero), to: message, exchange, into: &out)
             return
+        }
+        // The read needs the commit index, and the last heartbeat with it may be lost.
+        if let at = leadership.position(of: message.from) {
+            self.leadership?.peers[at].heartbeats.commit = nil
         }
         self.leadership?.rounds.waiting.append(
             ReadRounds.PendingRead(

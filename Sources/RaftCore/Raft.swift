@@ -43,6 +43,9 @@ public struct Raft: Sendable {
         public var transferRetryTime: Interval = .milliseconds(2_000)
         /// The maximum number of pending reads.
         public var readsMax = 100_000
+        /// If set, a round for reads goes only to the quorum that answered the last round first, and after
+        /// this time to the other peers. The caller must then end an iteration at ``Raft/readRoundDeadline``.
+        public var readRoundTimeout: Interval?
         /// The defaults, which suit a local network.
         public init(id: NodeID) { self.id = id }
     }

@@ -30,6 +30,8 @@ public struct Replica: Sendable {
         public var heartbeat = Raft.Settings.defaultHeartbeat
         /// The minimum election timeout. The actual one is random, up to twice as long.
         public var electionTimeout = Raft.Settings.defaultElectionTimeout
+        /// See `Raft.Settings.readRoundTimeout`.
+        public var readRoundTimeout: Interval?
         public var appendBytesMax = 1 << 20
         public var appendsInFlightMax = Raft.Settings.defaultAppendsInFlightMax
         public var cacheBytesMax = 64 << 20
@@ -236,6 +238,7 @@ public struct Replica: Sendable {
         raftSettings.electionTimeout = settings.electionTimeout
         raftSettings.appendsInFlightMax = settings.appendsInFlightMax
         raftSettings.readsMax = settings.readsMax
+        raftSettings.readRoundTimeout = settings.readRoundTimeout
         var random = Random(seed: seed)
         let hardState = recovered.hardState ?? HardState(term: .zero, vote: nil, count: 0)
         raft = Raft(

@@ -59,8 +59,10 @@ extension Cluster {
         let later = invariants.configurations(in: payloads[Int(covered.rawValue)...], after: covered)
         let votingStatus: Raft.VotingStatus =
             durable.hasLostData ? .lostData(until: nil) : durable.isCorrupted ? .corrupted : .healthy
+        var settings = Raft.Settings(id: id)
+        if hasQuorumRounds { settings.readRoundTimeout = .milliseconds(2) }
         return Raft(
-            settings: Raft.Settings(id: id), configurations: [first] + later,
+            settings: settings, configurations: [first] + later,
             incarnation: Incarnation(incarnation),
             hardState: durable.hardState, log: log, commit: max(durable.commit, covered),
             votingStatus: votingStatus,

@@ -58,9 +58,12 @@ struct Cluster {
     private var exchanges: UInt64 = 0
     private var reads: UInt64 = 0
     let seed: UInt64
+    /// Whether rounds for reads go to a quorum first, and after 2 ms to all.
+    let hasQuorumRounds: Bool
 
     /// `spares` are nodes outside the initial membership.
-    init(membership: Membership, spares: [NodeID] = [], seed: UInt64 = 1) {
+    init(membership: Membership, spares: [NodeID] = [], seed: UInt64 = 1, hasQuorumRounds: Bool = false) {
+        self.hasQuorumRounds = hasQuorumRounds
         self.membership = membership
         self.seed = seed
         for id in (membership.all + spares).sorted() {
@@ -68,8 +71,10 @@ struct Cluster {
         }
     }
 
-    init(nodes: UInt64, seed: UInt64 = 1) {
-        self.init(membership: Membership(voters: (1...nodes).map(NodeID.init)), seed: seed)
+    init(nodes: UInt64, seed: UInt64 = 1, hasQuorumRounds: Bool = false) {
+        self.init(
+            membership: Membership(voters: (1...nodes).map(NodeID.init)), seed: seed,
+            hasQuorumRounds: hasQuorumRounds)
     }
 
     subscript(_ id: NodeID) -> Member {

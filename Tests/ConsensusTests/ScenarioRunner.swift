@@ -26,6 +26,7 @@ import RaftCore
 /// - `settle` delivers all messages and completes all disk work, until nothing is pending.
 /// - `message 3→1 term 5: vote last 1.1` forges a message. `forged` disables the invariants of a real
 ///   cluster.
+/// - `nodes N quorum-rounds`: rounds for reads go to a quorum first.
 /// - `limit N`: entries in one append; `offers`: prints `.replicate` too; `fetches N`, `fetched 1→2`.
 /// - `quietly` before a command suppresses its outputs.
 struct ScenarioRunner {
@@ -66,7 +67,8 @@ struct ScenarioRunner {
         _ command: Substring, _ tokens: inout ScenarioTokenizer
     ) throws(ScenarioError) -> Bool {
         switch command {
-        case "nodes": cluster = Cluster(nodes: try tokens.number())
+        case "nodes":
+            cluster = Cluster(nodes: try tokens.number(), hasQuorumRounds: tokens.next(is: "quorum-rounds"))
         case "voters":
             let membership = tokens.membership()
             cluster = Cluster(membership: membership, spares: tokens.next(is: "spares") ? tokens.nodes() : [])

@@ -27,7 +27,7 @@ private struct Swarm {
         let nodes = 3 + seed % 3
         let spares = changesMembers ? (nodes + 1...nodes + 2).map(NodeID.init) : []
         let membership = Membership(voters: (1...nodes).map(NodeID.init))
-        cluster = Cluster(membership: membership, spares: spares, seed: seed)
+        cluster = Cluster(membership: membership, spares: spares, seed: seed, hasQuorumRounds: seed % 5 < 3)
         cluster.invariants.checksDurability = !corruptsDisks
         cluster.appendEntriesMax = 1 + random.next(below: 6)
     }

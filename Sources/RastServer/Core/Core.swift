@@ -103,6 +103,7 @@ struct Core: ~Copyable {
         settings.heldFormat = configuration.heldFormat
         settings.heartbeat = configuration.heartbeat
         settings.electionTimeout = configuration.electionTimeout
+        settings.readRoundTimeout = .milliseconds(2)
         settings.snapshotBytes = configuration.snapshotBytes
         settings.snapshotEntries = UInt64(configuration.snapshotEntries)
         settings.store = configuration.store
@@ -124,6 +125,7 @@ struct Core: ~Copyable {
             replica.hasWaiting ? 10_000_000 : min(50_000_000, configuration.heartbeat.nanoseconds / 2)
         var moment = now + pause
         if let next = peers.timers.next { moment = min(moment, next) }
+        if let next = replica.raft.readRoundDeadline { moment = min(moment, next.nanoseconds) }
         if let next = journal.wakeAt { moment = min(moment, next.nanoseconds) }
         if let transfer { moment = min(moment, transfer.deadline.nanoseconds) }
         return moment

@@ -14,10 +14,11 @@ extension SimulatedCluster {
         try endIteration(node)
     }
 
-    /// Every 10 ms while clients wait, otherwise every half heartbeat: as the server's loop does.
+    /// As the server's loop: after 2 ms in a read round, 10 ms while clients wait, or half a heartbeat.
     private func tickLater(_ node: SimulatedNode) {
-        guard after(10 * Self.millisecond) < node.nextTick else { return }
-        let rest = (node.process?.hasWaiting == true ? 10 : 50) * Self.millisecond
+        guard after(2 * Self.millisecond) < node.nextTick else { return }
+        let isInRound = node.process?.hasReadRoundDeadline == true
+        let rest = (isInRound ? 2 : node.process?.hasWaiting == true ? 10 : 50) * Self.millisecond
         guard after(rest) < node.nextTick else { return }
         node.nextTick = after(rest)
         queue.add(.tick(node.index), at: node.nextTick)

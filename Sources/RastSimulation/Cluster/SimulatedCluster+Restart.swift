@@ -171,6 +171,7 @@ extension SimulatedCluster {
         // Soon, to get a snapshot whose configuration has only this node.
         if !isGrown { settings.snapshotEntries = node.random.draw(2...30) }
         settings.chunkBytes = 1 << Int(node.random.draw(11...15))
+        settings.readRoundTimeout = .milliseconds(2)
         settings.snapshotBytesPerSecond = 8 << 20
         settings.checkpointInterval = Self.checkpointInterval
         settings.store = limits ?? Self.drawLimits(&node.random)

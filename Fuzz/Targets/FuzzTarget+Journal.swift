@@ -186,11 +186,12 @@ private struct Layout {
         let after = input.below(4) == 3 ? number(&input) : sequence
         let durable = input.isTrue() ? sequence : number(&input)
         var page: [UInt8] = []
-        SegmentHead(
+        var head = SegmentHead(
             cluster: cluster(&input), node: node(&input), incarnation: Incarnation(number(&input)),
             segment: input.below(32) == 31 ? number(&input) : segment, after: after, durable: durable,
-            base: base(&input)
-        ).encode(into: &page)
+            base: base(&input))
+        if segment % 2 == 0 { (head.format, head.isReused) = (.reusedSegments, true) }
+        head.encode(into: &page)
         disk.files[.segment(segment)] = page
         sequence = after
     }

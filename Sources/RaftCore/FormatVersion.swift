@@ -26,6 +26,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     @inlinable public static var restrictedRevoke: Self { Self(2) }
     /// Past revisions, previous values, counters, and the commands of etcd's API.
     @inlinable public static var pastRevisions: Self { Self(3) }
+    /// A log segment may contain batches from an earlier use of its file.
+    @inlinable public static var reusedSegments: Self { Self(3) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(3) }
 }

@@ -155,7 +155,11 @@ struct DirectoryContents {
         if let cluster, cluster != head.cluster {
             throw .cluster(found: head.cluster, expected: cluster, file)
         }
-        guard head.segment == number else { throw .inconsistent(segment: number, offset: 0) }
+        guard head.segment == number else {
+            // `rast log` may have opened the file just before the running node renamed and reused it.
+            if try Self.read(storage, file, count: pageBytes) == nil { return nil }
+            throw .inconsistent(segment: number, offset: 0)
+        }
         cluster = head.cluster
         format = max(format, head.format)
         incarnation = max(incarnation, head.incarnation)

@@ -7,7 +7,7 @@ public import RastWire
 public enum File: Hashable, Sendable {
     /// `log/<number>.ndjson`: a segment of the log.
     case segment(UInt64)
-    /// `log/<number>.spare`: the next segment. It is filled with zeros ahead of use, and renamed when needed.
+    /// `log/<number>.spare`: a future segment, renamed when needed. It has zeros, or is a former segment.
     case spare(UInt64)
     /// `vote`: two slots with term, vote and incarnation.
     case vote
@@ -84,6 +84,7 @@ public enum DiskAction: Sendable {
     /// Writes `bytes` zeros at the offset, and syncs them. Creates the file if it does not exist. At offset
     /// 0, truncates an existing file to this length.
     case prepare(File, offset: UInt64, bytes: UInt64)
+    /// Fails for a segment whose content has another name too, because it is renamed to be overwritten.
     case rename(File, to: File)
     case remove(File)
     /// Keeps a corrupted file for analysis: as a copy if ``File/isUsableIfCorrupted``, otherwise by moving
@@ -95,12 +96,13 @@ public enum DiskAction: Sendable {
     /// Whether the node can continue after this failure.
     ///
     /// The disk may have no space for a spare, or for a chunk of a snapshot. Files that are no longer needed
-    /// may stay.
+    /// may stay, and need not be reused.
     public func mayFail(by failure: DiskFailure) -> Bool {
         switch self {
         case .prepare, .write(.incoming, _, _, _): failure.reason == .full
         case .remove(.segment), .remove(.snapshot), .remove(.snapshotDraft), .remove(.incoming), .keep:
             true
+        case .rename(.segment, to: .spare), .remove(.spare): true
         case .write, .rename, .remove, .syncFolder: false
         }
     }

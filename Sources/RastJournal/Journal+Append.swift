@@ -46,6 +46,7 @@ extension Journal {
             if now >= since + settings.idleBeforeEmptyBatch { writeEmptyBatch(into: &operations) }
         }
         if shutdown == .none { prepareNext(now: now, into: &operations) }
+        reviewPool(now: now, into: &operations)
     }
 
     /// The latest time for the next call of `iterationEnded`.
@@ -53,6 +54,7 @@ extension Journal {
         guard isStarted, failure == nil, shutdown == .none else { return nil }
         if let idleSince = batches.idleSince { return idleSince + settings.idleBeforeEmptyBatch }
         if case .at(let time) = space.preparation { return time }
+        if case .until(let time) = files.pool.demand, !files.pool.spares.isEmpty { return time }
         return nil
     }
 
@@ -109,7 +111,8 @@ extension Journal {
         let most = BatchHead.bytesMax + bytes
         let needed = UInt64(most + paddingBytes(after: most))
         if let active = files.active, active.end + needed > active.bytes {
-            if files.spare == nil { files.spare = Spare(number: active.number + 1) }
+            chooseSpare()
+            files.pool.demand = .renewed
             activateSpare(
                 after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, mustFit: needed,
                 into: &operations)
@@ -167,8 +170,14 @@ extension Journal {
             guard !space.isReserved, files.spare?.isInFlight == false else { return }
             return prepareSpare(upTo: settings.firstSegmentBytes, into: &operations)
         }
-        let spare = files.spare ?? Spare(number: active.number + 1)
-        files.spare = spare
+        chooseSpare()
+        guard let spare = files.spare else { return }
+        if spare.isReused {
+            // The next segment has its space. It keeps its size: large batches leave many small files, and
+            // extending those would cost as many zeros as new ones.
+            space.failure = nil
+            return
+        }
         guard !space.isReserved, !spare.isInFlight, spare.prepared < settings.segmentBytes else { return }
         // The spare is late if its prepared share is less than the filled share of the active segment.
         let isLate =

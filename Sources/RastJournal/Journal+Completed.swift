@@ -81,6 +81,7 @@ extension Journal {
             completions.append(.notReceived(failure))
         case .cleanedUp(let file), .removed(let file):
             if failure.reason != .absent { completions.append(.notRemoved(file, failure)) }
+        case .retired(let file): notRetired(file)
         case .kept(let file): cleanup.filesNotKept.append(file)
         case .intermediate, .started, .batch, .stored, .storedIdentity, .storedCorruption, .clearedCorruption,
             .persisted, .syncedCleanup:
@@ -108,7 +109,7 @@ extension Journal {
 
     private mutating func reach(_ milestone: Milestone, into completions: inout [JournalCompletion]) {
         switch milestone {
-        case .intermediate, .prepared, .removed, .kept:
+        case .intermediate, .prepared, .removed, .retired, .kept:
             break
         case .started:
             isStarted = true

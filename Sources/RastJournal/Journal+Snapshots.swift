@@ -94,7 +94,7 @@ extension Journal {
         for index in files.segments.indices { files.segments[index].highest = .zero }
         base = id.index
         end = id
-        if let active = files.active, files.spare == nil { files.spare = Spare(number: active.number + 1) }
+        chooseSpare()
         activateSpare(
             after: batches.sequence, durable: batches.sequence, base: id, bytes: 0, into: &operations)
         enqueue(.syncFolder(.log), reaching: .persisted(write), to: &operations)
@@ -114,6 +114,9 @@ extension Journal {
 
     enum CleanupStep: Sendable {
         case remove(File)
+        /// Reuses or removes the segment with this number, whose file has this size.
+        case retire(UInt64, bytes: UInt64)
+        case addToPool(Spare)
         case sync(Folder)
         /// All steps before it are done. The log does not contain entries up to this one any more.
         case compacted(LogIndex)
@@ -128,6 +131,8 @@ extension Journal {
         var bytes: UInt64
         /// The highest index in the segment, including replaced entries; 0 if it has no valid entry.
         var highest = LogIndex.zero
+        /// The size of the file, if it may be reused: this process wrote it, and has found no corruption.
+        var reusableBytes: UInt64?
     }
 
     /// Removes files that a snapshot covers: older snapshots, and the first segments.
@@ -169,7 +174,9 @@ extension Journal {
             if files.segments[index + 1].base <= snapshot.index { count = index + 1 }
         }
         for segment in files.segments.prefix(count) {
-            cleanup.steps.append(.remove(.segment(segment.number)))
+            cleanup.steps.append(
+                segment.reusableBytes.map { .retire(segment.number, bytes: $0) }
+                    ?? .remove(.segment(segment.number)))
         }
         guard count > 0 else { return }
         files.segments.removeFirst(count)
@@ -183,12 +190,14 @@ extension Journal {
         while case .remove(let file) = cleanup.steps.first, cleanup.filesNotKept.contains(file) {
             cleanup.steps.removeFirst()
         }
-        guard isStarted, failure == nil, shutdown == .none, !cleanup.isInFlight, !cleanup.steps.isEmpty else {
-            return
-        }
+        guard isStarted, failure == nil, shutdown == .none, !cleanup.isInFlight else { return }
+        guard let step = cleanup.steps.isEmpty ? shrinkPool() : cleanup.steps.removeFirst() else { return }
         var through: LogIndex?
-        switch cleanup.steps.removeFirst() {
+        switch step {
         case .remove(let file): enqueue(.remove(file), reaching: .cleanedUp(file), to: &operations)
+        case .retire(let number, let bytes): retire(number, bytes: bytes, into: &operations)
+        case .addToPool(let spare):
+            guard addToPool(spare, into: &operations) else { return continueCleanup(into: &operations) }
         case .sync(let folder):
             if case .compacted(let index) = cleanup.steps.first {
                 through = index

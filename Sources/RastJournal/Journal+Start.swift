@@ -33,7 +33,9 @@ extension Journal {
         if mustStoreIdentity, let cluster { writeIdentity(cluster, .intermediate, into: &operations) }
         // Move other corrupted files only after the corruption is recorded.
         keepCorrupted(plan.corrupted.filter { $0.folder != .root }, into: &operations)
-        for number in plan.staleSpares { enqueue(.remove(.spare(number)), to: &operations) }
+        for number in plan.staleSpares {
+            enqueue(.remove(.spare(number)), reaching: .removed(.spare(number)), to: &operations)
+        }
         files.spare = Spare(number: plan.segment)
         if cluster == nil || plan.keepsLog {
             prepareSpare(upTo: settings.firstSegmentBytes, into: &operations)
@@ -100,6 +102,7 @@ extension Journal {
             durable: durable,
             base: base)
         head.format = format
+        head.isReused = files.spare?.isReused == true
         var page: [UInt8] = []
         page.reserveCapacity(pageBytes)
         head.encode(into: &page)
@@ -109,7 +112,10 @@ extension Journal {
         enqueue(.rename(.spare(number), to: .segment(number)), to: &operations)
         enqueue(.syncFolder(.log), to: &operations)
         files.active = ActiveSegment(number: number, bytes: size, end: end)
-        files.segments.append(SegmentSummary(number: number, base: base.index, bytes: end))
+        files.segments.append(
+            SegmentSummary(
+                number: number, base: base.index, bytes: end,
+                reusableBytes: size <= settings.segmentBytes ? size : nil))
         files.spare = nil
         batches.recordedDurable = max(batches.recordedDurable, durable)
     }

@@ -39,6 +39,7 @@ extension Journal {
     public mutating func store(corruption: Corruption, into operations: inout [DiskOperation]) {
         precondition(plan == nil, "a journal is started first")
         guard failure == nil else { return }
+        for index in files.segments.indices { files.segments[index].reusableBytes = nil }
         writeCorruption(corruption, .storedCorruption, into: &operations)
     }
 

@@ -63,6 +63,7 @@ public struct Journal: Sendable {
         /// keeps a log whose snapshot is lost.
         var active: ActiveSegment?
         var spare: Spare?
+        var pool = SparePool()
     }
 
     struct ActiveSegment: Sendable {
@@ -75,9 +76,11 @@ public struct Journal: Sendable {
     /// The file that becomes the next segment.
     struct Spare: Sendable {
         let number: UInt64
-        /// The number of bytes that are written with zeros, or are being written.
+        /// The number of bytes that were written before, or are being written with zeros.
         var prepared: UInt64 = 0
         var isInFlight = false
+        /// The file was a segment, and still contains its batches.
+        var isReused = false
     }
 
     /// The values for the header of the next batch, and those that earlier headers have recorded.
@@ -168,9 +171,11 @@ extension Journal {
         case cleanedUp(File)
         /// A file that was not needed any more is removed, outside of the cleanup.
         case removed(File)
+        /// A segment that was not needed any more has the name of a spare.
+        case retired(File)
         /// A corrupted file has its new name.
         case kept(File)
-        /// A step of the cleanup has synced a folder. With an index, all files up to that entry are removed.
+        /// A step of the cleanup is durable. With an index, all files up to that entry are removed.
         case syncedCleanup(through: LogIndex?)
         /// The spare with this number is prepared up to the end of the operation, which began at `from`.
         case prepared(UInt64, from: UInt64)

@@ -71,6 +71,25 @@ struct LogReader<Source: Storage> {
         return pages
     }
 
+    /// The size of the batches from `offset` on whose header names this segment, complete or not. In a reused
+    /// file, other pages may be from an earlier use.
+    mutating func announcedBytes(from offset: UInt64, segment: UInt64) throws(RecoveryError) -> UInt64 {
+        var sum: UInt64 = 0
+        var offset = offset
+        while offset < end {
+            let start = try load(offset, count: pageBytes)
+            guard let found = try? BatchHead.read(bytes.span, at: start), found.head.segment == segment,
+                let total = found.total
+            else {
+                offset += UInt64(pageBytes)
+                continue
+            }
+            sum += min(UInt64(total), end - offset)
+            offset += UInt64(total)
+        }
+        return sum
+    }
+
     private static func isZero(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {
         var all: UInt8 = 0
         for index in range { all |= bytes[index] }

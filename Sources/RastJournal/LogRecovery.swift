@@ -125,7 +125,11 @@ struct LogRecovery {
                 return endLog(.batch, segment: number, offset: offset)
             }
         }
-        if limit == nil { tornBytes = try reader.writtenPages(from: offset) * UInt64(pageBytes) }
+        guard limit == nil else { return }
+        tornBytes =
+            head.isReused
+            ? try reader.announcedBytes(from: offset, segment: number)
+            : try reader.writtenPages(from: offset) * UInt64(pageBytes)
     }
 
     private func isNext(_ batch: Batch, in number: UInt64) -> Bool {

@@ -25,6 +25,9 @@ public struct SegmentHead: Hashable, Sendable {
 
     /// That of `rast.json` when the segment began. It keeps older versions out if that file is lost.
     public var format = FormatVersion.first
+    /// The file was another segment before, so old batches may follow the new ones instead of zeros. Written
+    /// as `"reused":true` after `base`, from format 3 on.
+    public var isReused = false
 
     public init(
         cluster: ClusterID, node: NodeID, incarnation: Incarnation, segment: UInt64, after: UInt64,
@@ -63,7 +66,9 @@ public struct SegmentHead: Hashable, Sendable {
         out.append(decimal: base.term.rawValue)
         out.append(0x2C)
         out.append(decimal: base.index.rawValue)
-        out.append(literal: "]}}")
+        out.append(literal: "]")
+        if isReused { out.append(literal: ",\"reused\":true") }
+        out.append(literal: "}}")
         out.seal(digits: digits)
         out.append(0x0A)
         out.pad(from: start)
@@ -86,6 +91,7 @@ public struct SegmentHead: Hashable, Sendable {
         guard durable >= after, (base.term == .zero) == (base.index == .zero) else {
             throw page.reader.error(.order)
         }
+        if format >= .reusedSegments { isReused = page.reader.accept(",\"reused\":true", in: bytes) }
         try page.end("}}", in: bytes)
     }
 }

@@ -89,17 +89,22 @@ private enum Act: String, CaseIterable {
 struct SnapshotCrashTests {
     @Test(
         "recovery finds a state that was written, with all reported entries",
-        arguments: [(1, false), (3, true)])
-    func once(inFlight: Int, workerFirst: Bool) throws {
+        arguments: [(1, false, false), (3, true, false), (3, false, true)])
+    func once(inFlight: Int, workerFirst: Bool, reuses: Bool) throws {
         var random = SplitMix64(seed: 21)
         var recoveries = 0
         var settings = smallSettings()
         settings.segmentBytes = 32 << 10
         settings.batchesInFlightMax = inFlight
         var member = try Member.started(settings: settings)
+        if reuses { member.store(format: .reusedSegments) }
         var removed = 0
+        var hasReused = false
         try CrashEnumeration.run(&member, Act.acts, workerFirst: workerFirst) { member, act in
-            if case .remove(.segment) = member.next(workerFirst: workerFirst)?.action { removed += 1 }
+            let action = member.next(workerFirst: workerFirst)?.action
+            if case .remove(.segment) = action { removed += 1 }
+            if case .rename(.segment, _) = action { removed += 1 }
+            if member.isReusing { hasReused = true }
             for (disk, survival) in CrashEnumeration.disks(
                 member, workerFirst: workerFirst, subsets: CrashEnumeration.subsets / 4, &random)
             {
@@ -109,7 +114,7 @@ struct SnapshotCrashTests {
             }
         }
         print("crashes with snapshots enumerated: \(recoveries) recoveries, \(removed) files removed")
-        #expect(recoveries > 3_000 && removed > 8)
+        #expect(recoveries > 3_000 && removed > 8 && hasReused == reuses)
     }
 
     @Test("recovery also succeeds after a second crash, at any operation of the next start")

@@ -37,6 +37,19 @@ struct SealedPageTests {
         expectDetected(page) { (bytes) throws(WireError) in try SegmentHead(bytes, at: 0) }
     }
 
+    @Test("a header names a reused file, but not before format 3")
+    func reusedSegment() throws {
+        var head = head
+        (head.isReused, head.format) = (true, .reusedSegments)
+        var page: [UInt8] = []
+        head.encode(into: &page)
+        #expect(String(decoding: page.prefix { $0 != 0x0A }, as: UTF8.self).hasSuffix("],\"reused\":true}}"))
+        #expect(try SegmentHead(page.span, at: 0) == head)
+        (page, head.format) = ([], .memberRecords)
+        head.encode(into: &page)
+        #expect(throws: WireError.self) { try SegmentHead(page.span, at: 0) }
+    }
+
     @Test("a header whose base has an index without a term, or a term without an index, is refused")
     func impossibleBase() {
         for base in [EntryID(term: .zero, index: LogIndex(3)), EntryID(term: Term(3), index: .zero)] {

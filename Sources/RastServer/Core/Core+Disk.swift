@@ -116,9 +116,10 @@ extension Core {
         diskSpace.usage = usage
         // Where the system does not say what is free, the disk is full once a write finds no space.
         guard let free = usage.freeBytes else { return }
-        // The reserve is for the snapshot that is being written, among others. Corrupted files are removed
-        // for it.
-        let left = free + usage.draftBytes + usage.keptBytes
+        // The reserve is for the snapshot that is being written, among others. Segments that wait for reuse
+        // are removed for it, and then corrupted files.
+        let left = free + usage.draftBytes + usage.keptBytes + journal.reusableBytes
+        if free + usage.draftBytes < diskReserve + journal.settings.segmentBytes { journal.releaseReusable() }
         if left - usage.keptBytes < diskReserve, usage.keptBytes > 0 { reader.removeKept() }
         // A full disk counts as full until there is a little more, so that the state does not alternate.
         let reserve = journal.isSpaceReserved ? diskReserve + diskReserve / 16 : diskReserve

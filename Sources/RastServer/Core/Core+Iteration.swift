@@ -111,6 +111,8 @@ extension Core {
         case .load(let after, let through, let peer): load(after: after, through: through, for: peer)
         case .takeSnapshot(let metadata, let store): worker.take(metadata, of: store)
         case .snapshotted(let ticket, let snapshot):
+            // Operators request snapshots to free disk space.
+            journal.releaseReusable()
             reply(
                 .snapshotStored(index: snapshot.id.index.rawValue, bytes: snapshot.bytes),
                 to: SlotToken(rawValue: ticket.rawValue))

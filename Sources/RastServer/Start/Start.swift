@@ -177,6 +177,9 @@ extension Node {
         // Everything in segments is written in whole pages.
         settings.segmentBytes = UInt64(configuration.segmentBytes - configuration.segmentBytes % pageBytes)
         settings.firstSegmentBytes = min(settings.firstSegmentBytes, settings.segmentBytes)
+        // Enough for the log between two snapshots, with padding and the unused ends of segments.
+        settings.reusableBytesMax = max(
+            2 * UInt64(min(configuration.snapshotBytes, 1 << 30)), settings.segmentBytes)
         return settings
     }
 

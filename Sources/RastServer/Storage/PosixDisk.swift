@@ -68,6 +68,7 @@ package final class PosixDisk {
     }
 
     private func rename(_ file: File, to: File) throws(DiskFailure) {
+        if case .segment = file { try checkUnshared(file) }
         let result = rename(file, as: to)
         if result < 0 { throw failure("rename \(path)/\(file) to \(path)/\(to)", -result) }
         forget(to)
@@ -75,6 +76,16 @@ package final class PosixDisk {
             guard let moved = open.remove(open.token(at: slot)) else { continue }
             remember(to, moved.intoDescriptor())
             return
+        }
+    }
+
+    /// Refuses a file with a hard link, or behind a symbolic one: its content may be somebody's copy.
+    private func checkUnshared(_ file: File) throws(DiskFailure) {
+        let (folder, name) = file.location
+        var status = stat()
+        try check(fstatat(directory.raw(of: folder), name, &status, AT_SYMLINK_NOFOLLOW), "look at", file)
+        guard status.st_nlink == 1, status.st_mode & S_IFMT == S_IFREG else {
+            throw failure("reuse \(path)/\(file)", EMLINK)
         }
     }
 

@@ -72,6 +72,9 @@ extension SimulatedCluster {
             guard node.random.happens(profile.full) else { return nil }
             counts.count(.diskFull)
             return Self.failure(.full)
+        case .rename(.segment, to: .spare):
+            // The file has a hard link.
+            return node.random.happens(50_000) ? Self.failure(.failed) : nil
         case .rename, .remove, .keep, .syncFolder: return nil
         }
     }
@@ -127,7 +130,11 @@ extension SimulatedCluster {
             for index in first...max(first, node.durable.log.count) where index <= node.durable.log.count {
                 try table.becameDurable(node.durable.log[index - 1], at: index, on: node.index)
             }
-        case .rename(_, let other): node.noteRenamed(to: other)
+        case .rename(_, let other):
+            node.noteRenamed(to: other)
+            guard case .segment = other else { return }
+            let bytes = node.disk.bytes(of: other)
+            if (try? SegmentHead(bytes.span, at: 0))?.isReused == true { counts.count(.segmentReused) }
         case .syncFolder(let folder): try recordDurableNames(in: folder, node)
         case .write, .prepare, .remove, .keep: return
         }

@@ -212,6 +212,8 @@ extension SimulatedCluster {
         settings.segmentBytes = 64 << 10
         settings.firstSegmentBytes = 16 << 10
         settings.prepareBytes = 16 << 10
+        settings.reusableBytesMax = 512 << 10
+        settings.reuseTime = .milliseconds(plan.seed >> 7 & 1 == 0 ? 10_000 : 300)
         settings.batchBytesMax = plan.seed >> 4 & 1 == 0 ? 512 : 32 << 10
         settings.batchesInFlightMax = plan.seed >> 5 & 3 == 3 ? 3 : 1
         let newest = try openSnapshot(node, from: disk)

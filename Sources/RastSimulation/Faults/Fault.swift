@@ -53,10 +53,12 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case snapshotTaken, snapshotInstalled
     /// A client received the stored reply of its idempotency key.
     case writeReplayed
+    /// A log segment began in the file of an earlier one.
+    case segmentReused
 
     /// The kinds that can be injected.
     public static let injected = allCases.filter {
-        $0 != .snapshotTaken && $0 != .snapshotInstalled && $0 != .writeReplayed
+        $0 != .snapshotTaken && $0 != .snapshotInstalled && $0 != .writeReplayed && $0 != .segmentReused
     }
 }
 

@@ -51,6 +51,7 @@ extension SimulatedCluster {
         case .messageDropped, .messageDuplicated, .messageDelayed, .messageReordered, .messageCorrupted,
             .laneLost, .crashedInOperation, .sectorLost, .sectorTorn, .nameLost, .syncFailed, .syncSlow,
             .readFailed, .diskFull, .clientMessageLost, .snapshotTaken, .writeReplayed, .crashedInSnapshot,
+            .segmentReused,
             .snapshotInstalled, .membersChanged, .memberMoved, .versionChanged:
             return
         }
@@ -334,7 +335,8 @@ extension SimulatedDisk {
             while offset < segment.bytes.count {
                 let bytes = segment.bytes.span
                 guard let found = try? BatchHead.read(bytes, at: offset), let total = found.total,
-                    (try? found.verify(bytes)) != nil, found.head.sequence <= limit
+                    (try? found.verify(bytes)) != nil, found.head.sequence <= limit,
+                    found.head.segment == segment.number
                 else { break }
                 durable = max(durable, found.head.durable)
                 batches.append((segment.file, offset, total, found.head.sequence))

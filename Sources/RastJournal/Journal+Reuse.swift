@@ -8,6 +8,8 @@ extension Journal {
         /// In ascending order, and all after the current spare.
         var spares: [Spare] = []
         var demand = SpareDemand.none
+        /// The log reached the number of the last spare during its renaming, and filled it with zeros.
+        var wasOvertaken = false
     }
 
     /// Whether the log grows so fast that waiting spares are worth their disk space.
@@ -61,7 +63,9 @@ extension Journal {
         guard wantsSpares, reusableBytes + bytes <= settings.reusableBytesMax else {
             return enqueue(.remove(file), reaching: .cleanedUp(file), to: &operations)
         }
-        let spare = Spare(number: lastFileNumber + 1, prepared: bytes, isReused: true)
+        // If each batch fills a segment, the next number is always taken before the renaming ends.
+        let next = lastFileNumber + (files.pool.wasOvertaken ? 2 : 1)
+        let spare = Spare(number: next, prepared: bytes, isReused: true)
         enqueue(.rename(file, to: .spare(spare.number)), reaching: .retired(file), to: &operations)
         // No crash may bring the old name back once the content has changed.
         enqueue(.syncFolder(.log), reaching: .syncedCleanup(through: nil), to: &operations)
@@ -75,16 +79,12 @@ extension Journal {
 
     /// Erases the header of a renamed segment. If the disk loses the next one, recovery then reports a
     /// corrupted header, which the leader repairs, and not a misnamed file, which prevents the start.
-    ///
-    /// - Returns: false if the log has reached this number meanwhile, and fills the file with zeros.
-    mutating func addToPool(_ spare: Spare, into operations: inout [DiskOperation]) -> Bool {
-        guard spare.number > lastFileNumber else { return false }
+    mutating func addToPool(_ spare: Spare, into operations: inout [DiskOperation]) {
+        files.pool.wasOvertaken = spare.number <= lastFileNumber
+        if files.pool.wasOvertaken { return }
         let zeros = ByteSlice([UInt8](repeating: 0, count: pageBytes))
-        enqueue(
-            .write(.spare(spare.number), offset: 0, [zeros], isSynced: true),
-            reaching: .syncedCleanup(through: nil), to: &operations)
+        enqueue(.write(.spare(spare.number), offset: 0, [zeros], isSynced: true), to: &operations)
         files.pool.spares.append(spare)
-        return true
     }
 
     /// A step that removes a waiting spare, if they are not wanted. It must begin at once, because the log

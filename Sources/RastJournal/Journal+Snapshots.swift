@@ -197,7 +197,9 @@ extension Journal {
         case .remove(let file): enqueue(.remove(file), reaching: .cleanedUp(file), to: &operations)
         case .retire(let number, let bytes): retire(number, bytes: bytes, into: &operations)
         case .addToPool(let spare):
-            guard addToPool(spare, into: &operations) else { return continueCleanup(into: &operations) }
+            addToPool(spare, into: &operations)
+            // With two steps for each segment, the cleanup could fall behind the log.
+            return continueCleanup(into: &operations)
         case .sync(let folder):
             if case .compacted(let index) = cleanup.steps.first {
                 through = index

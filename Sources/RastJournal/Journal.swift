@@ -175,7 +175,7 @@ extension Journal {
         case retired(File)
         /// A corrupted file has its new name.
         case kept(File)
-        /// A step of the cleanup is durable. With an index, all files up to that entry are removed.
+        /// A step of the cleanup has synced a folder. With an index, all files up to that entry are removed.
         case syncedCleanup(through: LogIndex?)
         /// The spare with this number is prepared up to the end of the operation, which began at `from`.
         case prepared(UInt64, from: UInt64)

@@ -214,6 +214,19 @@ struct ReuseTests {
         member.check(try recover(member.disk).recovery, "overtaken")
     }
 
+    @Test("the cleanup keeps up, and files are reused, if each batch fills a segment")
+    func largeBatches() throws {
+        var member = try filled()
+        try member.beginRetiring()
+        for _ in 0..<4 {
+            member.append(1, commandBytes: 54_000)
+            member.endIteration()
+            for _ in member.queue.indices { member.carryOutNext() }
+        }
+        #expect(member.isReusing && !member.disk.exists(.segment(4)))
+        member.check(try recover(member.disk).recovery, "large batches")
+    }
+
     @Test("a disk without space for zeros is not full once a reused spare follows")
     func spaceAgain() throws {
         var settings = smallSettings()

@@ -7,7 +7,7 @@ struct ChangeBatcher {
     private let leases: LeaseMirror
     /// Receives the description of a key that is left out. Without it, an oversized key is an error.
     private let skip: ((String) -> Void)?
-    private var changes: [[UInt8]: KeyChange] = [:]
+    private var changes: [[UInt8]: ImportedKey] = [:]
     private var bytes = 0
     private var position: ImportPosition?
 
@@ -22,7 +22,7 @@ struct ChangeBatcher {
     }
 
     /// Adds changes that stay in one transaction, if they fit into one.
-    mutating func add(_ group: [KeyChange], reaching new: ImportPosition) throws(ImportError) {
+    mutating func add(_ group: [ImportedKey], reaching new: ImportPosition) throws(ImportError) {
         let size = group.reduce(0) { $0 + $1.size }
         // The key of a lock needs a revision of its own, and must not cancel its earlier deletion.
         let isQueued = group.contains(where: \.isQueued)
@@ -42,7 +42,7 @@ struct ChangeBatcher {
     }
 
     /// Halves the changes until they fit, because the limits depend on the options of the target.
-    private func write(_ part: ArraySlice<KeyChange>, reaching new: ImportPosition) throws(ImportError) {
+    private func write(_ part: ArraySlice<ImportedKey>, reaching new: ImportPosition) throws(ImportError) {
         if part.count <= Self.changesMax {
             do throws(ImportError) {
                 return try target.commit(Array(part), reaching: new)
@@ -56,7 +56,7 @@ struct ChangeBatcher {
         try write(part.dropFirst(part.count / 2), reaching: new)
     }
 
-    private func leaveOut(_ change: KeyChange, reaching new: ImportPosition) throws(ImportError) {
+    private func leaveOut(_ change: ImportedKey, reaching new: ImportPosition) throws(ImportError) {
         // A key that is too long to delete does not exist.
         guard let value = change.value else { return try write([], reaching: new) }
         let valueBytes = value.count(where: { $0 != UInt8(ascii: "=") }) * 3 / 4
@@ -70,6 +70,6 @@ struct ChangeBatcher {
         }
         skip(problem)
         // An older value must not pass for the current one.
-        try write([KeyChange(change.key, value: nil)], reaching: new)
+        try write([ImportedKey(change.key, value: nil)], reaching: new)
     }
 }

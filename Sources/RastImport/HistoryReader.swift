@@ -9,7 +9,7 @@ final class HistoryReader: BodySink {
     private let applied: Int64
     private let goal: Int64
     private var line: [UInt8] = []
-    private var revisions: [[KeyChange]] = []
+    private var revisions: [[ImportedKey]] = []
     private var bytesRead = 0
     private var failure: ImportError?
 
@@ -21,7 +21,7 @@ final class HistoryReader: BodySink {
     /// The changes of one or more revisions after `applied`. They may end before or after `goal`.
     static func read(
         _ source: GatewayClient, after applied: Int64, to goal: Int64
-    ) throws(ImportError) -> [[KeyChange]] {
+    ) throws(ImportError) -> [[ImportedKey]] {
         let reader = HistoryReader(applied: applied, goal: goal)
         // Start one revision early: etcd 3.4 silently omits the deletions at the revision of a compaction.
         let watch = jsonObject([
@@ -62,7 +62,7 @@ final class HistoryReader: BodySink {
             throw .unavailable("etcd has ended the watch (\(printable(reason?.bytes ?? []))).")
         }
         for event in result.list("events") {
-            let change = try KeyChange(event["kv"], isDeleted: event["type"]?.string == "DELETE")
+            let change = try ImportedKey(event["kv"], isDeleted: event["type"]?.string == "DELETE")
             if change.modified <= applied { continue }
             if change.modified == last + 1 { revisions.append([]) }
             guard change.modified == last else { throw .outdated("etcd's history has a gap") }

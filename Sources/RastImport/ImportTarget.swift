@@ -59,18 +59,18 @@ final class ImportTarget {
     }
 
     /// Applies changes of distinct keys and records the position, all or nothing.
-    func commit(_ changes: [KeyChange], reaching new: ImportPosition) throws(ImportError) {
+    func commit(_ changes: [ImportedKey], reaching new: ImportPosition) throws(ImportError) {
         let expected = knownRevision + 1
         let value = ImportCheckpoint(source: source, owner: owner, targetRevision: expected, position: new)
             .encoded
-        let response = try transact(changes + [KeyChange(ImportCheckpoint.key, value: value)])
+        let response = try transact(changes + [ImportedKey(ImportCheckpoint.key, value: value)])
         var revision = try response.revision()
         if response["succeeded"]?.boolean != true {
             // An earlier attempt may have been applied without a response.
             let entry = Self.checkpointEntry(in: response)
             guard ImportCheckpoint(entry)?.owner == owner else { throw .superseded }
             guard entry?["value"]?.base64 == value else { throw Self.changed }
-            revision = try KeyChange(entry).modified
+            revision = try ImportedKey(entry).modified
         }
         guard revision == expected else { throw Self.changed }
         (checkpointRevision, knownRevision, position) = (revision, revision, new)
@@ -78,11 +78,11 @@ final class ImportTarget {
 
     /// Removes the checkpoint, so that no import continues.
     func release() throws(ImportError) {
-        let response = try transact([KeyChange(ImportCheckpoint.key, value: nil)])
+        let response = try transact([ImportedKey(ImportCheckpoint.key, value: nil)])
         if Self.checkpointEntry(in: response) != nil { throw .superseded }
     }
 
-    private func transact(_ changes: [KeyChange]) throws(ImportError) -> JSONValue {
+    private func transact(_ changes: [ImportedKey]) throws(ImportError) -> JSONValue {
         let condition = jsonObject([
             "key": Self.key, "target": jsonString("MOD"), "mod_revision": integerString(checkpointRevision),
         ])
@@ -136,9 +136,10 @@ final class ImportTarget {
                     "min_mod_revision": integerString(first), "max_mod_revision": integerString(last),
                 ])
             guard let entry = written.list("kvs").first else { continue }
-            let key = printable(try KeyChange(entry).key, charactersMax: 100)
+            let key = printable(try ImportedKey(entry).key, charactersMax: 100)
             throw .failed(
-                "another client has written \"\(key)\" to rast, so the import stops. If the clients have moved, "
+                "another client has written \"\(key)\" to rast, so the import stops. "
+                    + "If the clients have moved, "
                     + "run `rast delete \(printable(ImportCheckpoint.key))`. Otherwise \(Self.replaceAdvice)")
         }
     }

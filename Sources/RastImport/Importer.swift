@@ -1,5 +1,6 @@
 // Copies the keys and leases of etcd into rast, and follows their changes.
 internal import Glibc
+internal import RastBlockingClient
 
 /// The progress of an import.
 public enum ImportEvent {
@@ -74,6 +75,11 @@ public final class Importer {
         if latest > revision {
             report(.notice("etcd is still changing: its revisions after \(revision) are not copied."))
         }
+        // Older releases of etcd can lose a lease in a restart, and then keep its keys forever.
+        for key in leases.orphanedKeys {
+            let name = printable(key, charactersMax: 100)
+            report(.notice("\"\(name)\" will expire in rast: etcd no longer has its lease."))
+        }
         return (revision, leases.count)
     }
 
@@ -123,8 +129,8 @@ public final class Importer {
         var (batch, position) = (emptyBatch, target.position)
         var (keys, bytes, changes) = (Int64(0), UInt64(0), 0)
         // The keys of locks are written last, in their order of creation. The position stays before them.
-        var queued: [KeyChange] = []
-        func write(_ change: KeyChange) throws(ImportError) {
+        var queued: [ImportedKey] = []
+        func write(_ change: ImportedKey) throws(ImportError) {
             if queued.isEmpty { position = .copying(revision: revision, next: change.key) }
             try batch.add([change], reaching: position)
             changes += 1
@@ -132,14 +138,14 @@ public final class Importer {
         var old = try present.next()
         while let new = try wanted.next() {
             while let surplus = old, surplus.key.lexicographicallyPrecedes(new.key) {
-                try write(KeyChange(surplus.key, value: nil))
+                try write(ImportedKey(surplus.key, value: nil))
                 old = try present.next()
             }
             let same = old?.key == new.key ? old : nil
             if same != nil { old = try present.next() }
             if new.isQueued {
                 queued.append(new)
-                if same != nil { try batch.add([KeyChange(new.key, value: nil)], reaching: position) }
+                if same != nil { try batch.add([ImportedKey(new.key, value: nil)], reaching: position) }
             } else if same?.value != new.value || same?.lease != new.lease {
                 try write(new)
             }
@@ -147,7 +153,7 @@ public final class Importer {
             report(.copying(keys: keys, of: wanted.total, bytes: bytes))
         }
         while let surplus = old {
-            try write(KeyChange(surplus.key, value: nil))
+            try write(ImportedKey(surplus.key, value: nil))
             old = try present.next()
         }
         for change in queued.sorted(by: { $0.created < $1.created }) { try write(change) }

@@ -7,7 +7,7 @@ struct KeyPager {
     private let revision: Int64
     /// The start of the next page; nil after the last one.
     private var start: [UInt8]?
-    private var page: ArraySlice<KeyChange> = []
+    private var page: ArraySlice<ImportedKey> = []
     /// The API limits a page by keys only, so this number adapts to the size of the values.
     private var limit: Int64 = 16
     /// The number of keys in the range. Known after the first key.
@@ -23,7 +23,7 @@ struct KeyPager {
         self.revision = revision
     }
 
-    mutating func next() throws(ImportError) -> KeyChange? {
+    mutating func next() throws(ImportError) -> ImportedKey? {
         while page.isEmpty, let start {
             do throws(ImportError) {
                 try readPage(from: start)
@@ -47,7 +47,7 @@ struct KeyPager {
         var following = first
         page = []
         for entry in response.list("kvs") {
-            let change = try KeyChange(entry)
+            let change = try ImportedKey(entry)
             guard !change.key.lexicographicallyPrecedes(following) else { throw .malformed("kvs") }
             following = change.key + [0]
             if change.key != ImportCheckpoint.key { page.append(change) }

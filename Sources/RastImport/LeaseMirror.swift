@@ -8,6 +8,8 @@ final class LeaseMirror {
     private let renewer: LeaseRenewer
     /// The leases whose TTL was compared with the source.
     private var checked: Set<Int64> = []
+    /// The keys in the target whose lease had ended in the source at the last ``synchronize()``.
+    private(set) var orphanedKeys: [[UInt8]] = []
 
     /// The API raises shorter TTLs to this one.
     private static let ttlMin: Int64 = 2
@@ -51,11 +53,13 @@ final class LeaseMirror {
     func synchronize() throws(ImportError) {
         let living = try Self.leases(of: source)
         for id in living { try provide(id) }
+        orphanedKeys = []
         // A member's list may be stale, but the leader answers for a single lease.
         for id in renewer.ids where !living.contains(id) {
             guard try sourceTTL(of: id) == nil else { continue }
             // Only the history deletes keys, so that the order of changes is kept.
             let lease = try target.call("lease/timetolive", ["ID": integerString(id), "keys": jsonTrue])
+            orphanedKeys += lease.list("keys").compactMap(\.base64)
             if lease.list("keys").isEmpty { try revoke(id) }
         }
     }

@@ -38,7 +38,8 @@ struct ImportCommand: ParsableCommand {
             if !finish { try importer.follow() }
             let (revision, leases) = try importer.finish()
             printLine(
-                "Finished at etcd's revision \(revision) (leases: \(leases)). Start the clients with rast's URLs."
+                "Finished at etcd's revision \(revision) (leases: \(leases)). "
+                    + "Start the clients with rast's URLs."
             )
         } catch {
             progress.clear()

@@ -24,7 +24,7 @@ final class ImportProgress {
             line("Up to date with etcd's revision \(revision) (leases: \(leases)).")
             if shownRevision == nil {
                 line(
-                    "Following changes. To switch over, stop etcd's clients and run this command with --finish."
+                    "Following changes. To switch over, stop etcd's clients and run it again with --finish."
                 )
             }
             shownRevision = revision

@@ -3,7 +3,7 @@ internal import RastBlockingClient
 internal import RastJSON
 
 /// The state that a key has in one cluster, or must get in the other.
-struct KeyChange {
+struct ImportedKey {
     let key: [UInt8]
     /// In base64, because the import only compares and forwards it. Nil deletes the key.
     private(set) var value: [UInt8]?

@@ -77,6 +77,9 @@ let package = Package(
         target("RastAPI", ["RastHTTP", "RastJSON", "RastKeyValue"], settings: deterministic),
         target("RastAccess", ["RastJSON", "RastHTTP", "RastKeyValue", "RastAPI"], settings: deterministic),
         target(
+            "RastEtcdAPI", ["RastJSON", "RastHTTP", "RastKeyValue", "RastAPI", "RastAccess"],
+            settings: deterministic),
+        target(
             "RastSimulation",
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
@@ -93,7 +96,7 @@ let package = Package(
             [
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastSnapshot", "RastWire", "RaftCore",
-                "RastKeyValue", "RastAccess", "RastTLS", "CRastAssets", "CRastLinux",
+                "RastKeyValue", "RastAccess", "RastEtcdAPI", "RastTLS", "CRastAssets", "CRastLinux",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
@@ -128,6 +131,7 @@ let package = Package(
             "Replica", ["RastReplica", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastJSON"]),
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),
+        tests("EtcdAPI", ["RastEtcdAPI", "RastAPI", "RastKeyValue"]),
         tests("Network", ["RastNetwork", "CRastLinux"]),
         tests("TLS", ["RastTLS"]),
         tests("Client", ["RastBlockingClient", "RastTLS"]),
@@ -157,7 +161,8 @@ let package = Package(
         .target(
             name: "FuzzTargets",
             dependencies: [
-                "RastAPI", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue", "RastReplica",
+                "RastEtcdAPI", "RastAPI", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue",
+                "RastReplica",
                 "RastSnapshot", "RastWire",
                 "RastAccess",
             ],

@@ -43,6 +43,7 @@ tags:
   - { name: leases, description: 'Leases, which delete their keys when they expire.' }
   - { name: node, description: 'Health, state and documents of one node. They are available without a leader.' }
   - { name: cluster, description: 'Leadership, snapshots and backups.' }
+  - { name: etcd, description: 'The v3 JSON API of etcd, for its clients. Errors have its form.' }
   - { name: peers, description: Requests between the nodes of a cluster. Clients must not use them. }
 
 paths:
@@ -65,6 +66,7 @@ paths:
         - $ref: '#/components/parameters/MaxStaleness'
         - $ref: '#/components/parameters/Wait'
         - $ref: '#/components/parameters/After'
+        - $ref: '#/components/parameters/At'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
         - $ref: '#/components/parameters/IfMatch'
@@ -126,6 +128,7 @@ paths:
         - $ref: '#/components/parameters/MaxStaleness'
         - $ref: '#/components/parameters/Wait'
         - $ref: '#/components/parameters/After'
+        - $ref: '#/components/parameters/At'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
         - $ref: '#/components/parameters/IfMatch'
@@ -147,6 +150,7 @@ paths:
         `application/x-www-form-urlencoded`, the stored type is `application/octet-stream`. The write is on the disks of
         a majority before it is acknowledged.
       parameters:
+        - $ref: '#/components/parameters/Previous'
         - $ref: '#/components/parameters/TTL'
         - $ref: '#/components/parameters/Lease'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -207,12 +211,47 @@ paths:
         '504': { $ref: '#/components/responses/WriteTimeout' }
         '507': { $ref: '#/components/responses/DiskFull' }
         default: { $ref: '#/components/responses/Problem' }
+    post:
+      tags: [keys]
+      operationId: addToKey
+      summary: Add to a counter
+      description: |
+        A counter is a value in decimal digits. An absent key counts as 0, and only then gets `ttl` or `lease`. Other
+        values get `409` `not_a_number`, and sums beyond 64 bits `409` `counter_overflow`. Without `add`, the response is
+        `405`.
+      parameters:
+        - { name: add, in: query, required: true, schema: { type: integer, format: int64 }, example: 5 }
+        - $ref: '#/components/parameters/Previous'
+        - $ref: '#/components/parameters/TTL'
+        - $ref: '#/components/parameters/Lease'
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
+        - $ref: '#/components/parameters/IfMatch'
+        - $ref: '#/components/parameters/IfNoneMatch'
+      responses:
+        '200':
+          description: The counter has the new number.
+          headers: *writtenHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Written' }
+              example: { key: visits, value: 10, revision: 6, createdRevision: 5, version: 2 }
+        '201':
+          description: The counter was created.
+          headers: *writtenHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Written' }
+              example: { key: visits, value: 5, revision: 5, createdRevision: 5, version: 1 }
+        default: { $ref: '#/components/responses/Problem' }
     delete:
       tags: [keys]
       operationId: deleteKey
       summary: Delete a key
       description: Deleting an absent key is not an error. Then `deleted` is 0, and the revision does not change.
       parameters:
+        - $ref: '#/components/parameters/Previous'
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -265,12 +304,14 @@ paths:
         - $ref: '#/components/parameters/Keys'
         - $ref: '#/components/parameters/Delimiter'
         - $ref: '#/components/parameters/Reverse'
+        - { name: count, in: query, description: 'Returns only `revision` and `count`, the number of keys in the range. Not with `limit`, `cursor` or `delimiter`.', schema: { type: boolean, default: false } }
         - $ref: '#/components/parameters/Cursor'
         - $ref: '#/components/parameters/Consistency'
         - $ref: '#/components/parameters/MinRevision'
         - $ref: '#/components/parameters/MaxStaleness'
         - $ref: '#/components/parameters/Wait'
         - $ref: '#/components/parameters/After'
+        - $ref: '#/components/parameters/At'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
         - name: If-None-Match
@@ -351,6 +392,7 @@ paths:
         Other ranges, which may have all keys, need `all=true`. Then `prefix` and `start` may be empty, but `end` may
         not. A request that would delete more than 10,000 keys is refused with `422`.
       parameters:
+        - $ref: '#/components/parameters/Previous'
         - $ref: '#/components/parameters/Prefix'
         - $ref: '#/components/parameters/Start'
         - $ref: '#/components/parameters/End'
@@ -737,6 +779,7 @@ paths:
         An `EventSource` never reconnects after an error status. So if `Accept` names `text/event-stream`, the errors
         `429`, `503` and `504` are a `200` with a stream that ends after `retry: 1000` and a comment with the error.
       parameters: &watchParameters
+        - $ref: '#/components/parameters/Previous'
         - { name: prefix, in: query, description: Watches the keys with this prefix. The default is all keys. Not together with `key`., schema: { type: string }, example: app/ }
         - { name: key, in: query, description: Watches only this key. Not together with `prefix`., schema: { type: string, minLength: 1, maxLength: 1024 } }
         - name: since
@@ -1237,6 +1280,46 @@ paths:
               example: { type: 'about:blank', title: Insufficient Storage, status: 507, detail: "The snapshot could not be written; this node's log says why.", code: disk_full }
         default: { $ref: '#/components/responses/Problem' }
 
+  /version:
+    get:
+      security: []
+      tags: [etcd]
+      operationId: etcdVersion
+      summary: The release of etcd whose answers are matched
+      responses:
+        '200':
+          description: rast's own version is in `/status`.
+          content: { application/json: { schema: { type: object }, example: { etcdserver: '3.4.23', etcdcluster: '3.4.0' } } }
+    head: *headOfText
+  /health:
+    get:
+      security: []
+      tags: [etcd]
+      operationId: etcdHealth
+      summary: The result of /readyz in etcd's form
+      responses:
+        '200':
+          description: The node is ready. Otherwise the status is `503`.
+          content: { application/json: { schema: { type: object }, example: { health: 'true' } } }
+    head: *headOfText
+  /v3/{call}:
+    post:
+      tags: [etcd]
+      operationId: etcdCall
+      summary: Call a procedure of etcd
+      description: Also below `/v3beta` and `/v3alpha`. `docs/guide/etcd-api.md` lists the procedures and the differences.
+      parameters:
+        - { name: call, in: path, required: true, description: Its slashes are not encoded., schema: { type: string }, example: kv/range }
+      requestBody:
+        content: { application/json: { schema: { type: object }, example: { key: YQ==, count_only: true } } }
+      responses:
+        '200':
+          description: The response, or for watches and observers a stream of them. Errors have `error`, `message` and a gRPC `code`.
+          content:
+            application/json:
+              schema: { type: object }
+              example: { header: { cluster_id: '7', member_id: '1', revision: '6', raft_term: '1' }, count: '1' }
+
 components:
   securitySchemes:
     bearer: { type: http, scheme: bearer, description: 'A token of `rast token create`, for nodes with `--tokens`.' }
@@ -1384,6 +1467,18 @@ components:
       description: >-
         Waits for a change after this revision of the store. The default is the current one. Only with `wait`.
       schema: { type: integer, minimum: 0, maximum: 9007199254740991 }
+    At:
+      name: at
+      in: query
+      description: >-
+        Reads the state at this revision of the store. One before the history gets `410` `compacted`, and one after the
+        store's `400` `future_revision`. Not with `wait`.
+      schema: { $ref: '#/components/schemas/Revision' }
+    Previous:
+      name: previous
+      in: query
+      description: Adds the member `previous`, with the entries that are replaced or deleted.
+      schema: { type: boolean, default: false }
     Cursor:
       name: cursor
       in: query
@@ -1624,6 +1719,7 @@ components:
       additionalProperties: false
       properties:
         key: { type: string, minLength: 1, maxLength: 1024 }
+        keyBase64: &keyBase64 { type: string, description: 'The exact key, if a client of etcd has written one that is not UTF-8.' }
         value: { type: string, description: 'The value, as plain text if it is UTF-8, and in base64 otherwise.' }
         encoding: { type: string, enum: [utf-8, base64] }
         contentType: { type: string, maxLength: 255 }
@@ -1639,8 +1735,8 @@ components:
       additionalProperties: false
       properties:
         id: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
-        ttl: { type: number, minimum: 1, maximum: 86400, description: The time in seconds after which the lease expires without a keepalive. }
-        remaining: { type: integer, minimum: 0, maximum: 86400, description: 'The remaining seconds, rounded up.' }
+        ttl: { type: number, minimum: 1, description: The time in seconds after which the lease expires without a keepalive. }
+        remaining: { type: integer, minimum: 0, description: 'The remaining seconds, rounded up.' }
         keys: { type: array, maxItems: 10000, items: { type: string } }
         hiddenKeys: { type: integer, minimum: 1, description: The number of further keys outside the grants of the token. }
     EventID:
@@ -1665,6 +1761,8 @@ components:
         version: { type: integer, minimum: 1 }
         lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
         ttl: { description: The remaining seconds when the event is sent., type: integer, minimum: 0 }
+        keyBase64: *keyBase64
+        previous: { $ref: '#/components/schemas/Entry' }
         oldest: { description: '`lagging`: the oldest valid `since`.', $ref: '#/components/schemas/Revision' }
     Written:
       type: object
@@ -1675,6 +1773,8 @@ components:
         revision: { $ref: '#/components/schemas/Revision' }
         createdRevision: { $ref: '#/components/schemas/Revision' }
         version: { type: integer, minimum: 1 }
+        value: { type: integer, description: The new number of a counter. }
+        previous: &previous { oneOf: [{ $ref: '#/components/schemas/Entry' }, { type: 'null' }] }
     DeletedKeys:
       type: object
       required: [deleted, revision]
@@ -1682,6 +1782,7 @@ components:
       properties:
         deleted: { type: integer, minimum: 0, maximum: 10000 }
         revision: { $ref: '#/components/schemas/Revision' }
+        previous: &previousEntries { type: array, items: { $ref: '#/components/schemas/Entry' } }
     Bytes:
       oneOf:
         - { type: string }
@@ -1701,12 +1802,17 @@ components:
             le: *number
     Comparison:
       type: object
-      required: [key]
-      minProperties: 2
-      maxProperties: 2
+      description: One property of one key, or of each key of a range. An empty range counts as one absent key.
+      anyOf:
+        - { required: [key], maxProperties: 2 }
+        - { not: { required: [key] }, minProperties: 2 }
+      oneOf: [{ required: [exists] }, { required: [revision] }, { required: [createdRevision] }, { required: [version] }, { required: [value] }, { required: [lease] }]
       additionalProperties: false
       properties:
         key: &keyText { type: string, minLength: 1, maxLength: 1024 }
+        prefix: { $ref: '#/components/schemas/Bytes' }
+        start: { $ref: '#/components/schemas/Bytes' }
+        end: { $ref: '#/components/schemas/Bytes' }
         exists: { type: boolean }
         revision: { $ref: '#/components/schemas/NumberBounds' }
         createdRevision: { $ref: '#/components/schemas/NumberBounds' }
@@ -1745,7 +1851,8 @@ components:
             value: { type: string }
             base64: { type: string, contentEncoding: base64 }
             contentType: { type: string, maxLength: 255 }
-            ttl:
+            previous: { type: boolean }
+            ttl: &stepTTL
               description: >-
                 A duration as in `PUT /kv/{key}`, or a number of seconds. Fractions of a millisecond are dropped. Not
                 together with `lease`.
@@ -1754,6 +1861,17 @@ components:
                 - { type: number, minimum: 1, maximum: 315360000 }
             lease: { $ref: '#/components/schemas/LeaseID' }
           not: { required: [ttl, lease] }
+        add:
+          type: object
+          required: [key]
+          additionalProperties: false
+          properties:
+            key: *keyText
+            by: { type: integer, format: int64, default: 1 }
+            ttl: *stepTTL
+            lease: { $ref: '#/components/schemas/LeaseID' }
+          not: { required: [ttl, lease] }
+        count: { type: object, additionalProperties: false, properties: { prefix: *bytes, start: *bytes, end: *bytes } }
         get: { type: object, required: [key], additionalProperties: false, properties: { key: *keyText } }
         list:
           type: object
@@ -1764,11 +1882,12 @@ components:
             limit: { type: integer, minimum: 1, maximum: 10000, default: 1000 }
         delete:
           oneOf:
-            - { type: object, required: [key], additionalProperties: false, properties: { key: *keyText } }
+            - { type: object, required: [key], additionalProperties: false, properties: { key: *keyText, previous: { type: boolean } } }
             - type: object
               required: [prefix]
               additionalProperties: false
               properties:
+                previous: { type: boolean }
                 prefix:
                   description: Must not be empty. `DELETE /kv?prefix=&all=true` deletes all keys.
                   oneOf:
@@ -1797,6 +1916,8 @@ components:
             additionalProperties: false
             properties:
               put: { $ref: '#/components/schemas/Written' }
+              add: { $ref: '#/components/schemas/Written' }
+              count: { type: object, required: [count], properties: { count: { $ref: '#/components/schemas/Count' } } }
               get: { oneOf: [{ $ref: '#/components/schemas/Entry' }, { type: 'null' }] }
               list:
                 type: object
@@ -1806,7 +1927,7 @@ components:
                   count: { type: integer, minimum: 0 }
                   entries: { type: array, items: { $ref: '#/components/schemas/Entry' } }
                   more: { type: boolean }
-              delete: { type: object, required: [deleted], additionalProperties: false, properties: { deleted: { type: integer, minimum: 0 } } }
+              delete: { type: object, required: [deleted], additionalProperties: false, properties: { deleted: { type: integer, minimum: 0 }, previous: *previousEntries } }
     Deleted:
       type: object
       required: [key, deleted, revision]
@@ -1814,6 +1935,7 @@ components:
       properties:
         key: { type: string }
         deleted: { type: integer, enum: [0, 1] }
+        previous: *previous
         revision: { $ref: '#/components/schemas/Revision' }
     Member:
       type: object
@@ -1844,7 +1966,8 @@ components:
       properties: { members: { type: array, items: { $ref: '#/components/schemas/Member' } } }
     Page:
       type: object
-      required: [revision, count, entries, prefixes]
+      description: With the parameter `count`, it has neither entries nor prefixes.
+      required: [revision, count]
       additionalProperties: false
       properties:
         revision: { $ref: '#/components/schemas/Revision' }
@@ -1968,6 +2091,7 @@ components:
             - unknown_parameter
             - duplicate_key
             - answer_too_large
+            - future_revision
             - tls_required
             - unauthorized
             - forbidden
@@ -1988,7 +2112,8 @@ components:
             - too_stale
             - format_not_active
             - change_in_progress
-            - quorum_at_risk
+            - not_a_number
+            - counter_overflow
             - wrong_cluster
             # 410, 411, 412, 413, 414 and 431, 415, 417, 422, 429
             - compacted
@@ -2022,7 +2147,7 @@ components:
         blockers: { type: array, items: { type: integer }, description: The members that prevent a change of the members. }
         command: { type: string, description: The safe alternative to a refused change of the members. }
         lastLeader: { type: integer, description: '`no_leader`: the last known leader.' }
-        oldest: { type: integer, description: '`compacted`: the oldest valid `since`.' }
+        oldest: { type: integer, description: '`compacted`: the oldest valid `since` or `at`.' }
         count:
           type: integer
           minimum: 10001

@@ -38,10 +38,12 @@ let package = Package(
             ]),
         target("RastAPI", ["RastHTTP", "RastJSON", "RastKeyValue"]),
         target("RastAccess", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue"]),
+        target("RastEtcdAPI", ["RastAPI", "RastAccess", "RastHTTP", "RastJSON", "RastKeyValue"]),
         .target(
             name: "FuzzTargets",
             dependencies: [
-                "RastAPI", "RastAccess", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue",
+                "RastEtcdAPI", "RastAPI", "RastAccess", "RaftCore", "RastHTTP", "RastJSON", "RastJournal",
+                "RastKeyValue",
                 "RastReplica", "RastSnapshot",
                 "RastWire",
             ],

@@ -27,6 +27,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case proposals
     /// Tokens, the proofs of peers, and audit records.
     case access
+    /// Requests of etcd's API, and the commands that they become.
+    case etcd
 
     public func feed(_ bytes: [UInt8]) throws(Contradiction) {
         switch self {
@@ -41,6 +43,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
         case .member: try feedMember(bytes)
         case .proposals: try feedProposals(bytes)
         case .access: try feedAccess(bytes)
+        case .etcd: try feedEtcd(bytes)
         }
     }
 }

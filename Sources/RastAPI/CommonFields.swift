@@ -36,6 +36,8 @@ public struct ResponseOptions: Sendable, Equatable {
     public var keepAlive: Bool
     /// The request is one of an `EventSource`, which gives up for good after an error status.
     public var isForEventSource = false
+    /// Errors have the form of etcd's.
+    public var isForEtcd = false
 
     public init(isHead: Bool = false, isVersion10: Bool = false, keepAlive: Bool = true) {
         self.isHead = isHead

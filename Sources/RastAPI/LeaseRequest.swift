@@ -17,7 +17,7 @@ public struct LeaseRequest: Sendable, Equatable {
         self = try reader.leaseRequest(body)
     }
 
-    fileprivate init(id: UInt64?, ttlMilliseconds: UInt64) {
+    public init(id: UInt64?, ttlMilliseconds: UInt64) {
         self.id = id
         self.ttlMilliseconds = ttlMilliseconds
     }

@@ -37,6 +37,9 @@ public final class ListRequest: Sendable {
     /// The maximum number of items. A stream has no default limit.
     public var limit: Int { parameters.limit ?? (isStream ? .max : ListRequest.limitDefault) }
 
+    /// Whether only the number of keys is requested.
+    public var isCount: Bool { parameters.isCount }
+
     /// The whole range.
     public var range: KeyRange { range(after: nil) ?? KeyRange(end: []) }
 
@@ -58,7 +61,7 @@ public final class ListRequest: Sendable {
             if parameters.isReverse {
                 range.lower(to: prefix)
             } else {
-                // Keys are UTF-8, so a key's prefix always has a next one.
+                // A delimiter is UTF-8, so such a prefix always has a next one.
                 guard let next = KeyRange(prefix: prefix).end else { return nil }
                 if range.start.lexicographicallyPrecedes(next) { range.start = next }
             }
@@ -78,6 +81,11 @@ struct ListParameters: Sendable, Equatable {
     /// Keys are folded at its first occurrence after the prefix. If it is empty, they are not folded.
     var delimiter: [UInt8] = []
     var consistency = ReadConsistency.linearizable
+    var isCount = false
+    /// See ``KeyOptions``.
+    var revision: Revision?
+    var hasPrevious = false
+    var amount: Int64?
     /// For a watch: whether a prefix was given, the watched key, and the last known event.
     var hasPrefix = false
     var watchedKey: [UInt8]?
@@ -113,6 +121,8 @@ struct ListParameters: Sendable, Equatable {
         checksum.mix(byte: isReverse ? 1 : 0)
         checksum.mix(byte: consistency == .local ? 1 : 0)
         checksum.mix(delimiter)
+        // The revision is left out, so that further pages can be read at the revision of the first one.
+        if isCount { checksum.mix(byte: 1) }
     }
 }
 
@@ -123,7 +133,7 @@ enum ListPosition: Sendable, Equatable {
 }
 
 extension KeyRange {
-    fileprivate mutating func lower(to bound: [UInt8]?) {
+    mutating func lower(to bound: [UInt8]?) {
         guard let bound else { return }
         if let end, !bound.lexicographicallyPrecedes(end) { return }
         end = bound

@@ -9,6 +9,8 @@ extension Transaction.OperationPosition {
             switch kind {
             case .put: "put"
             case .get: "get"
+            case .add: "add"
+            case .count: "count"
             case .list: "list"
             case .delete, .deleteAll: "delete"
             }
@@ -21,17 +23,17 @@ extension Transaction.OperationPosition {
     /// The pointer to the keys that are written.
     var keysPointer: String {
         switch kind {
-        case .put, .delete: text + "/key"
+        case .put, .delete, .add: text + "/key"
         case .deleteAll: text + "/prefix"
-        case .get, .list: text
+        case .get, .list, .count: text
         }
     }
 }
 
 extension Refusal {
     /// The same error, with its position in the request.
-    func at(_ position: String?) -> Refusal {
-        guard let position, let first = detail.first else { return self }
+    func at(_ position: String?, if isTransaction: Bool) -> Refusal {
+        guard isTransaction, let position, let first = detail.first else { return self }
         return Refusal(status, code, "At \(position): \(first.lowercased())\(detail.dropFirst())")
     }
 }

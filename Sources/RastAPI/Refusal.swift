@@ -31,6 +31,9 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case tooStale = "too_stale"
     case wrongCluster = "wrong_cluster"
     case compacted
+    case futureRevision = "future_revision"
+    case notANumber = "not_a_number"
+    case counterOverflow = "counter_overflow"
     case lengthRequired = "length_required"
     case conditionFailed = "condition_failed"
     case tooLarge = "too_large"
@@ -126,7 +129,7 @@ public struct Refusal: Error, Equatable, Sendable {
     public static let diskFull = Refusal(507, .diskFull, "The disk is full; nothing was applied.")
 
     /// A range delete or a transaction would change too many keys.
-    static func tooManyKeys(_ count: Int) -> Refusal {
+    public static func tooManyKeys(_ count: Int) -> Refusal {
         let most = Transaction.changesMax
         return Refusal(
             422, .tooManyKeys,

@@ -22,7 +22,7 @@ extension Request {
         guard head.method != .other else {
             throw Refusal(501, .noMethod, "This server does not know the method.", allowing: route)
         }
-        guard route.takes(head.method) else {
+        if !route.takes(head.method), !Request.isAddition(route, head, in: bytes) {
             throw Refusal(
                 405, .methodNotAllowed, "\(route.name) takes \(route.allow).", allowing: route)
         }
@@ -44,6 +44,9 @@ extension Request {
             guard let route = Route.find(bytes.extracting(head.path)) else {
                 throw Refusal(404, .noRoute, "There is nothing at this path; keys are at /kv/{key}.")
             }
+            if case .etcd = route, EtcdCall.find(bytes.extracting(head.path)) == nil {
+                throw Refusal(404, .noRoute, "etcd's v3 API has no such path; rast's keys are at /kv/{key}.")
+            }
             return route
         }
     }
@@ -51,7 +54,7 @@ extension Request {
     private static func action(_ route: Route, _ method: Method) -> RequestAction {
         switch route {
         case .key:
-            method == .put ? .put : method == .delete ? .delete : .read
+            method == .put || method == .post ? .put : method == .delete ? .delete : .read
         case .livez, .healthz: .live
         case .readyz: .ready(isVerbose: false)
         case .peer(let call): .peer(call)
@@ -70,6 +73,7 @@ extension Request {
         case .lease: method == .delete ? .revoke : .lease
         case .keepalive: .keepAlive
         case .watch: .watch
+        case .etcd, .etcdLogin, .version, .health: .etcd
         case .status, .server: .status
         }
     }
@@ -83,7 +87,7 @@ extension Request {
             try readKey(head, in: bytes, scratch: &scratch)
             try readConditions(head, in: bytes)
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
-            if action == .put {
+            if head.method == .put {
                 try readContentFields(head, in: bytes)
             } else if let types = head[.accept], types.count >= 9 {
                 // (The common */* is shorter than text/html.)
@@ -113,6 +117,7 @@ extension Request {
             // Every node serves watches itself.
             mayRedirect = false
             bodyBytesMax = min(bodyBytesMax, Request.objectBytesMax)
+        case .etcd: return readEtcd(head, in: bytes, limits: limits)
         case .snapshot: bodyBytesMax = 0
         case .metrics, .openapi, .dashboard: coding = ContentCoding(acceptedBy: head, in: bytes)
         case .live, .ready, .status, .token, .options: break
@@ -123,9 +128,21 @@ extension Request {
         } else if action == .watch {
             try readWatch(head, in: bytes)
         } else if head.query != nil {
-            var none = ListParameters()
-            _ = try readQuery(head, in: bytes, list: &none)
+            var parameters = ListParameters()
+            _ = try readQuery(head, in: bytes, list: &parameters)
+            if let options = KeyOptions(parameters) { details = .key(options) }
         }
+    }
+
+    /// etcd ignores the query and the other fields, and its clients follow no redirect.
+    private mutating func readEtcd(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>, limits: RequestLimits
+    ) {
+        etcdCall = EtcdCall.find(bytes.extracting(head.path))
+        mayRedirect = false
+        timeoutMilliseconds = Request.etcdTimeoutMilliseconds
+        // Base64 adds a third.
+        bodyBytesMax = max(Request.transactionBytesMax, limits.valueBytesMax / 2 * 3)
     }
 
     private mutating func readKey(
@@ -198,6 +215,10 @@ extension Request {
             details = .listing(ListRequest(parameters, isStream: false, position: nil))
             return
         }
+        guard !parameters.isCount || cursor == nil && parameters.limit == nil && parameters.delimiter.isEmpty
+        else {
+            throw Refusal.badRequest("count is of the whole range: leave out limit, cursor and delimiter.")
+        }
         var position: ListPosition?
         if let cursor {
             position = Cursor.position(cursor.span, of: parameters)
@@ -208,7 +229,7 @@ extension Request {
         }
         let accept = Accept(head)
         let isStream =
-            action == .list
+            action == .list && !parameters.isCount
             && accept.quality(of: "application/x-ndjson", in: bytes)
                 > accept.quality(of: "application/json", in: bytes)
         if action == .list || action == .leases { coding = ContentCoding(acceptedBy: head, in: bytes) }
@@ -219,7 +240,7 @@ extension Request {
     private mutating func readLease(_ head: borrowing RequestHead, in bytes: Span<UInt8>) {
         var end = head.path.lowerBound + 8
         while end < head.path.upperBound, bytes[end] != UInt8(ascii: "/") { end += 1 }
-        expiryBits = Lease.id(decimal: bytes.extracting(head.path.lowerBound + 8..<end)) ?? 0
+        expiryBits = Lease.storedID(decimal: bytes.extracting(head.path.lowerBound + 8..<end)) ?? 0
     }
 
     private mutating func readMember(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
@@ -238,7 +259,7 @@ extension Request {
         // A change of the members ignores it, since it is harmless to repeat.
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers: break
         case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .transfer,
-            .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .token, .options, .peer:
+            .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .token, .options, .peer, .etcd:
             throw Refusal.badRequest("Idempotency-Key is only for writes.")
         }
         var key = field

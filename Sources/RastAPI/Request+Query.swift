@@ -9,6 +9,7 @@ private enum QueryParameter: UInt8, CaseIterable {
     case ttl, lease, wait, after, minRevision, maxStaleness, force
     case prefix, start, end, limit, keys, delimiter, reverse, cursor, all
     case key, since, initial
+    case at, previous, add, count
 
     var text: StaticString {
         switch self {
@@ -36,6 +37,10 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .key: "key"
         case .since: "since"
         case .initial: "initial"
+        case .at: "at"
+        case .previous: "previous"
+        case .add: "add"
+        case .count: "count"
         }
     }
 
@@ -48,21 +53,22 @@ private enum QueryParameter: UInt8, CaseIterable {
                 .leases, .lease, .grant, .revoke, .keepAlive, .changeMembers:
                 true
             case .live, .ready, .status, .metrics, .openapi, .dashboard, .snapshot, .watch, .token, .options,
-                .peer:
+                .peer, .etcd:
                 false
             }
         case .force: action == .changeMembers
         case .consistency, .minRevision, .maxStaleness:
             action == .read || action == .list || action == .backup
         case .format: action == .read
-        case .wait, .after: action == .read || action == .list
-        case .ttl, .lease: action == .put
+        case .previous: action == .put || action == .delete || action == .deleteRange || action == .watch
+        case .wait, .after, .at: action == .read || action == .list
+        case .ttl, .lease, .add: action == .put
         case .verbose: if case .ready = action { true } else { false }
         case .prefix where action == .watch: true
         case .key, .since, .initial: action == .watch
         case .prefix, .start, .end: action == .list || action == .deleteRange
         case .limit, .cursor: action == .list || action == .leases
-        case .keys, .delimiter, .reverse: action == .list
+        case .keys, .delimiter, .reverse, .count: action == .list
         case .all: action == .deleteRange
         }
     }
@@ -74,7 +80,7 @@ private enum QueryParameter: UInt8, CaseIterable {
             .force:
             true
         case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
-            .since, .initial:
+            .since, .initial, .at, .previous, .add, .count:
             false
         }
     }
@@ -85,7 +91,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .prefix, .start, .end, .delimiter, .cursor, .key: true
         case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .wait, .after, .minRevision,
             .maxStaleness, .force,
-            .limit, .keys, .reverse, .all, .since, .initial:
+            .limit, .keys, .reverse, .all, .since, .initial, .at, .previous, .add, .count:
             false
         }
     }
@@ -118,7 +124,8 @@ extension Request {
             let value = try decodedValue(parameter, of: name, in: bytes)
             switch name {
             case .cursor: cursor = value
-            case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial:
+            case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial,
+                .at, .previous, .add, .count:
                 try read(name, value, into: &list)
             case .wait:
                 guard let time = milliseconds(value.span), time <= WaitRequest.millisecondsMax else {
@@ -135,15 +142,23 @@ extension Request {
                 try read(name, value.span)
             }
         }
-        if stalenessMax != nil, consistency != .local {
-            throw Refusal.badRequest("max-staleness goes with consistency=local.")
-        }
+        try checkCombination(list, waits: wait != nil, head.method)
         if let wait {
             details = .wait(WaitRequest(milliseconds: wait, after: after))
         } else if after != nil {
             throw Refusal.badRequest("after goes with wait, as in wait=30s&after=7.")
         }
         return cursor
+    }
+
+    private func checkCombination(_ list: ListParameters, waits: Bool, _ method: Method) throws(Refusal) {
+        if stalenessMax != nil, consistency != .local {
+            throw Refusal.badRequest("max-staleness goes with consistency=local.")
+        }
+        if waits, list.revision != nil { throw Refusal.badRequest("at or wait is given, not both.") }
+        if list.amount != nil, method != .post {
+            throw Refusal(400, .unknownParameter, "add goes with POST.")
+        }
     }
 
     private func find(_ parameter: Parameter, in bytes: Span<UInt8>) -> QueryParameter? {
@@ -226,7 +241,7 @@ extension Request {
             }
             try setExpiry(id)
         case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .wait, .after, .key,
-            .since, .initial:
+            .since, .initial, .at, .previous, .add, .count:
             break
         }
     }
@@ -254,6 +269,14 @@ extension Request {
                     "since is a revision, or an id that a watch has sent, as 11 or 11.0.")
             }
             list.since = id
+        case .at:
+            list.revision = Revision(tag: value.span)
+            if list.revision == nil { throw Refusal.badRequest("at is a revision, a number from 1.") }
+        case .add:
+            list.amount = counterValue(value.span)
+            if list.amount == nil { throw Refusal.badRequest("add is an integer of 64 bits, as in add=-5.") }
+        case .previous: list.hasPrevious = try flag(value.span, of: name)
+        case .count: list.isCount = try flag(value.span, of: name)
         case .start: list.start = value
         case .end: list.end = value
         case .all:

@@ -24,6 +24,7 @@ public struct RequestLimits: Sendable {
 public enum RequestAction: Sendable, Equatable {
     /// GET or HEAD of one key.
     case read
+    /// A put is also the addition to a counter.
     case put, delete
     /// `/txn`: conditions and operations, applied atomically.
     case transaction
@@ -55,6 +56,8 @@ public enum RequestAction: Sendable, Equatable {
     case watch
     /// `/backup`: the whole store as a file.
     case backup
+    /// A request of etcd's API. Its body says what it needs.
+    case etcd
     /// OPTIONS: the methods of a route.
     case options(Route)
     case peer(PeerCall)
@@ -84,6 +87,8 @@ public struct Request: Sendable {
     public internal(set) var consistency = ReadConsistency.linearizable
     /// Whether a change of the members may put the quorum at risk.
     public internal(set) var isForced = false
+    /// The procedure of a request below `/v3`.
+    public internal(set) var etcdCall: EtcdCall?
     /// A lease's or a member's id, or milliseconds if the highest bit is set. It is one word, because
     /// requests are copied.
     var expiryBits: UInt64 = 0
@@ -119,10 +124,12 @@ public struct Request: Sendable {
         case listing(ListRequest)
         case watch(WatchRequest)
         case wait(WaitRequest)
+        case key(KeyOptions)
     }
 
     /// The parameters of a list or a range delete.
     public var listing: ListRequest? { if case .listing(let listing) = details { listing } else { nil } }
+    public var keyOptions: KeyOptions? { if case .key(let options) = details { options } else { nil } }
     /// The parameters of a watch.
     public var watch: WatchRequest? { if case .watch(let watch) = details { watch } else { nil } }
     /// The parameters of a read that waits for a change.
@@ -130,7 +137,7 @@ public struct Request: Sendable {
         switch details {
         case .wait(let wait): wait
         case .listing(let listing): listing.wait
-        case .nothing, .watch: nil
+        case .nothing, .watch, .key: nil
         }
     }
     /// Whether the response is a JSON object (`format=json`).
@@ -153,6 +160,8 @@ public struct Request: Sendable {
     public static let transactionBytesMax = 4 << 20
     /// 5 s.
     public static let timeoutMillisecondsDefault: UInt64 = 5_000
+    /// 3 s. Patroni gives each of three nodes 3.3 s.
+    static let etcdTimeoutMilliseconds: UInt64 = 3_000
     /// 60 s.
     public static let timeoutMillisecondsMax: UInt64 = 60_000
 

@@ -68,6 +68,7 @@ public struct RequestCounts: Sendable {
         case 505: 26
         case 507: 27
         case 202: 28
+        case 500: 29
         default: 0
         }
     }
@@ -102,6 +103,9 @@ extension Route {
         case .server: 23
         case .token: 24
         case .replace: 25
+        case .etcd, .etcdLogin: 26
+        case .version: 27
+        case .health: 28
         }
     }
 }

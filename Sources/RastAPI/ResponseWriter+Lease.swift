@@ -44,7 +44,7 @@ extension ResponseWriter {
         body.append(literal: ",\"keys\":[")
         for (index, key) in keys.enumerated() {
             if index > 0 { body.append(UInt8(ascii: ",")) }
-            body.append(jsonString: key.span)
+            body.append(keyText: key.span)
         }
         body.append(UInt8(ascii: "]"))
         if hiddenKeys > 0 { body.append(text: ",\"hiddenKeys\":\(hiddenKeys)") }
@@ -63,7 +63,7 @@ extension ResponseWriter {
         _ listing: ListRequest, of store: borrowing Store, remainingMilliseconds: (UInt64) -> UInt64
     ) -> [UInt8] {
         var after: UInt64 = 0
-        if case .key(let id) = listing.position { after = Lease.id(decimal: id.span) ?? 0 }
+        if case .key(let id) = listing.position { after = Lease.storedID(decimal: id.span) ?? 0 }
         var count = 0
         var next: UInt64?
         var leases: [UInt8] = []

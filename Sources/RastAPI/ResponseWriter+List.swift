@@ -18,6 +18,15 @@ extension ResponseWriter {
         if !options.isHead { page.append(to: &out) }
     }
 
+    /// `200` with the number of keys in the range of a list.
+    public func appendCount(
+        _ listing: ListRequest, of store: borrowing Store, staleness: Staleness?, to out: inout [UInt8]
+    ) {
+        let body = Array(
+            "{\"revision\":\(store.revision),\"count\":\(store.count(in: listing.range))}\n".utf8)
+        append(.page(listing.tag(at: store.revision), staleness), body.span, to: &out)
+    }
+
     /// The body of one page of a list, for ``append(_:_:isGzip:to:)``; nil if it would be larger than
     /// `bytesMax`.
     public func pageBody(_ listing: ListRequest, of store: borrowing Store, bytesMax: Int) -> [UInt8]? {
@@ -117,7 +126,7 @@ private struct ListPage {
             isTooLarge = entriesEnd + prefixesEnd > bytesMax
             if isTooLarge { return false }
             if prefixesEnd > 0 { prefixes.append(UInt8(ascii: ",")) }
-            prefixes.append(jsonString: prefix.span)
+            prefixes.append(keyText: prefix.span)
         }
         if count > 0, entries.count + prefixes.count > ListRequest.pageBytesMax {
             entries.removeLast(entries.count - entriesEnd)
@@ -153,7 +162,7 @@ extension ListWalk {
             case .entry(let record): lines.append(record: record, hasValue: hasValues, now: now)
             case .prefix(let prefix):
                 lines.append(literal: "{\"prefix\":")
-                lines.append(jsonString: prefix.span)
+                lines.append(keyText: prefix.span)
                 lines.append(UInt8(ascii: "}"))
             }
             lines.append(UInt8(ascii: "\n"))

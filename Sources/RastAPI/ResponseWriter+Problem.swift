@@ -193,6 +193,7 @@ extension ResponseWriter {
         _ refusal: Refusal, storeRevision: Revision?, fields: Span<UInt8> = Span(), members: Span<UInt8>,
         to out: inout [UInt8]
     ) {
+        if options.isForEtcd { return append(forEtcd: refusal, to: &out) }
         if options.isForEventSource, refusal.isTemporary {
             appendRetry(after: refusal, to: &out)
             return
@@ -232,6 +233,27 @@ extension [UInt8] {
 
     /// Appends the text as a JSON string.
     mutating func append(jsonText text: String) { append(jsonString: Array(text.utf8).span) }
+
+    /// Appends a key as a JSON string. Only etcd's clients can write bytes that are not UTF-8. They are
+    /// replaced.
+    ///
+    /// - Returns: whether the string is exact.
+    @discardableResult
+    mutating func append(keyText key: Span<UInt8>) -> Bool {
+        if append(jsonString: key, countMax: .max) { return true }
+        var bytes: [UInt8] = []
+        bytes.append(bytes: key)
+        append(jsonText: String(decoding: bytes, as: UTF8.self))
+        return false
+    }
+
+    /// Appends the value of the member `key`. If that is not exact, `keyBase64` follows.
+    mutating func append(keyOf record: Record) {
+        if record.withKey({ append(keyText: $0) }) { return }
+        append(literal: ",\"keyBase64\":\"")
+        record.withKey { append(base64: $0) }
+        append(UInt8(ascii: "\""))
+    }
 
     /// Appends an array of numbers.
     mutating func append(ids: [UInt64]) {

@@ -132,6 +132,14 @@ extension ResponseWriter {
         end(body.span, to: &out)
     }
 
+    /// `410` or `400`: the keys cannot be read at the requested revision.
+    public func appendUnreadable(
+        _ failure: OperationFailure, of store: borrowing Store, to out: inout [UInt8]
+    ) {
+        let members = Array(",\"oldest\":\(store.oldestReadable)".utf8)
+        append(Refusal(failure), storeRevision: store.revision, members: members.span, to: &out)
+    }
+
     /// `404`: the key is absent.
     private func appendAbsent(storeRevision: Revision, staleness: Staleness?, to out: inout [UInt8]) {
         begin(
@@ -170,7 +178,7 @@ extension [UInt8] {
     /// Appends a key as a JSON object, as for `format=json`, with or without its value.
     mutating func append(record: Record, hasValue: Bool = true, now: ClusterTime) {
         append(literal: "{\"key\":")
-        record.withKey { append(jsonString: $0) }
+        append(keyOf: record)
         if hasValue { append(valueOf: record) }
         append(contentTypeOf: record)
         append(literal: ",\"revision\":")

@@ -7,13 +7,13 @@ extension ResponseWriter {
     /// `200` and the head of a watch. Events follow in chunks, without an end.
     public func appendWatchHead(_ form: WatchFormat, storeRevision: Revision, to out: inout [UInt8]) {
         switch form {
-        case .events:
+        case .events, .eventsWithPrevious:
             beginStream(
                 """
                 HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: text/event-stream\r\n\
                 Vary: Accept\r\nX-Accel-Buffering: no\r\n
                 """, to: &out)
-        case .lines:
+        case .lines, .linesWithPrevious:
             beginStream(
                 """
                 HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/x-ndjson\r\n\
@@ -80,6 +80,11 @@ extension WatchFormat {
         let id = isLast ? .end(of: event.revision) : event.id
         append(
             kind, id, event.revision, event.record, hasValue: event.kind == .put, now: now, to: &out)
+        if hasPrevious, let previous = event.previous {
+            out.append(literal: ",\"previous\":")
+            out.append(record: previous, now: now)
+        }
+        end(to: &out)
     }
 
     /// Appends a current key as the put that wrote it.
@@ -87,6 +92,7 @@ extension WatchFormat {
     /// Its id is 0. A client that continues after it has not received all current keys, and gets them again.
     public func append(current record: Record, now: ClusterTime, to out: inout [UInt8]) {
         append("put", .end(of: Revision(0)), record.revision, record, hasValue: true, now: now, to: &out)
+        end(to: &out)
     }
 
     private func append(
@@ -96,14 +102,13 @@ extension WatchFormat {
         begin(kind, id, hasID: true, to: &out)
         out.appendStart(of: kind, id, revision)
         out.append(literal: ",\"key\":")
-        record.withKey { out.append(jsonString: $0) }
+        out.append(keyOf: record)
         if hasValue { out.append(restOf: record, now: now) }
-        end(to: &out)
     }
 
     /// Appends the time after which a client reconnects, where the format has it. An event must follow.
     public func appendRetry(to out: inout [UInt8]) {
-        if self == .events { out.append(literal: "retry: 1000\n") }
+        if isEventStream { out.append(literal: "retry: 1000\n") }
     }
 
     /// Appends a `progress` event: the client has received everything up to `id`.
@@ -127,7 +132,7 @@ extension WatchFormat {
     }
 
     private func begin(_ kind: StaticString, _ id: EventID, hasID: Bool, to out: inout [UInt8]) {
-        guard self == .events else { return }
+        guard isEventStream else { return }
         if hasID {
             out.append(literal: "id: ")
             id.append(to: &out)
@@ -139,7 +144,7 @@ extension WatchFormat {
     }
 
     private func end(to out: inout [UInt8]) {
-        out.append(literal: self == .events ? "}\n\n" : "}\n")
+        out.append(literal: isEventStream ? "}\n\n" : "}\n")
     }
 }
 

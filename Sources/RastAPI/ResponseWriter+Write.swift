@@ -17,6 +17,8 @@ extension ResponseWriter {
         _ reply: Reply, key: Span<UInt8>, route: Route = .key, storeRevision revision: Revision,
         isKeyed: Bool = false, to out: inout [UInt8]
     ) {
+        let hasKey = !key.isEmpty
+        var isTransaction: Bool { !hasKey && route != .list }
         switch reply {
         case .written(let created, let revision, let createdRevision, let version):
             appendWritten(
@@ -31,20 +33,26 @@ extension ResponseWriter {
             }
         case .conditionFailed(let current):
             appendConditionFailed(current: current, storeRevision: revision, to: &out)
-        case .transacted(let transaction): append(transaction, to: &out)
+        case .transacted(let transaction) where isTransaction: append(transaction, to: &out)
+        case .transacted(let transaction): append(single: transaction, key: key, to: &out)
+        case .failed(let failure, let position):
+            append(Refusal(failure).at(position?.text, if: isTransaction), storeRevision: revision, to: &out)
         case .tooManyKeys(let count, let position):
-            appendTooMany(.tooManyKeys(count).at(position?.keysPointer), count: count, revision, to: &out)
+            appendTooMany(
+                .tooManyKeys(count).at(position?.keysPointer, if: isTransaction), count: count, revision,
+                to: &out)
         case .leaseFull(let position):
             appendTooMany(
-                .leaseFull.at(position?.leasePointer), count: Lease.keysMax + 1, revision, to: &out)
+                .leaseFull.at(position?.leasePointer, if: isTransaction), count: Lease.keysMax + 1, revision,
+                to: &out)
         case .answerTooLarge(let position):
             let refusal: Refusal = isKeyed ? .answerTooLargeToKeep : .answerTooLarge
-            append(refusal.at(position.text), storeRevision: revision, to: &out)
+            append(refusal.at(position.text, if: isTransaction), storeRevision: revision, to: &out)
         case .granted(let lease, let ttl): appendGranted(lease, ttlMilliseconds: ttl, revision, to: &out)
         case .leaseExists: append(.leaseExists, storeRevision: revision, to: &out)
         case .leaseNotFound(let position):
             let refusal: Refusal = route == .lease ? .leaseAbsent : .noSuchLease
-            append(refusal.at(position?.leasePointer), storeRevision: revision, to: &out)
+            append(refusal.at(position?.leasePointer, if: isTransaction), storeRevision: revision, to: &out)
         case .revoked(let lease, let count, let revision):
             appendRevoked(lease, deleted: count, revision, to: &out)
         case .replayed(let reply, let then):

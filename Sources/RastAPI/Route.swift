@@ -16,6 +16,8 @@ public enum Route: Sendable, Equatable {
     case key, list, transaction, watch, leases, lease, keepalive
     case livez, healthz, readyz, status, metrics, openapi, dashboard, token
     case members, member, promote, demote, replace, leader, snapshot, backup
+    /// The paths of etcd's API. Its clients call those of `etcdLogin` before they have a token.
+    case etcd, etcdLogin, version, health
     case peer(PeerCall)
     /// `OPTIONS *`.
     case server
@@ -46,8 +48,19 @@ public enum Route: Sendable, Equatable {
         case .leader: "/cluster/leader"
         case .snapshot: "/cluster/snapshot"
         case .backup: "/backup"
+        case .etcd, .etcdLogin: "/v3/{call}"
+        case .version: "/version"
+        case .health: "/health"
         case .peer: "/raft/{call}"
         case .server: "*"
+        }
+    }
+
+    /// Whether its errors have etcd's form.
+    public var isEtcd: Bool {
+        switch self {
+        case .etcd, .etcdLogin, .version, .health: true
+        default: false
         }
     }
 
@@ -58,10 +71,10 @@ public enum Route: Sendable, Equatable {
         case .list, .lease: "GET, HEAD, DELETE, OPTIONS"
         case .leases, .members: "GET, HEAD, POST, OPTIONS"
         case .transaction, .keepalive, .leader, .snapshot, .peer: "POST, OPTIONS"
-        case .promote, .demote, .replace: "POST, OPTIONS"
+        case .promote, .demote, .replace, .etcd, .etcdLogin: "POST, OPTIONS"
         case .member: "DELETE, OPTIONS"
         case .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup,
-            .token:
+            .token, .version, .health:
             "GET, HEAD, OPTIONS"
         case .server: "GET, HEAD, PUT, POST, DELETE, OPTIONS"
         }
@@ -78,10 +91,12 @@ public enum Route: Sendable, Equatable {
         case .key: return method != .post
         case .list, .lease: return method != .post && method != .put
         case .leases, .members: return method != .put && method != .delete
-        case .transaction, .keepalive, .promote, .demote, .replace, .leader, .snapshot, .peer:
+        case .transaction, .keepalive, .promote, .demote, .replace, .leader, .snapshot, .peer, .etcd,
+            .etcdLogin:
             return method == .post
         case .member: return method == .delete
-        case .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup, .token:
+        case .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup, .token,
+            .version, .health:
             return method == .get || method == .head
         case .server: return false
         }
@@ -95,6 +110,10 @@ extension Route {
         guard path.count > 1 else { return .dashboard }
         if path.begins(with: "/kv/") { return .key }
         if path.begins(with: "/raft/") { return peer(path.extracting(6..<path.count)) }
+        if path.count > 2, path[1] == UInt8(ascii: "v"), path[2] &- 0x30 < 10 {
+            let call = EtcdCall.find(path)
+            return call == .members || call == .authenticate ? .etcdLogin : .etcd
+        }
         if path.begins(with: "/cluster/") { return cluster(path.extracting(8..<path.count)) }
         if path.begins(with: "/leases/") { return lease(path.extracting(8..<path.count)) }
         if path.equals("/kv") { return .list }
@@ -107,6 +126,8 @@ extension Route {
         if path.equals("/watch") { return .watch }
         if path.equals("/leases") { return .leases }
         if path.equals("/backup") { return .backup }
+        if path.equals("/version") { return .version }
+        if path.equals("/health") { return .health }
         if path.equals("/token") { return .token }
         if path.equals("/openapi.yaml") { return .openapi }
         return nil

@@ -3,9 +3,9 @@ internal import RastJSON
 internal import RastKeyValue
 
 extension TransactionReader {
-    /// The names in a condition. All except the first are properties of the key that can be compared.
+    /// The names in a condition. The first and the last three name the keys.
     private static let names: [StaticString] = [
-        "key", "exists", "revision", "createdRevision", "version", "value", "lease",
+        "key", "exists", "revision", "createdRevision", "version", "value", "lease", "prefix", "start", "end",
     ]
     private static let numbers: [Comparison.Property] = [.revision, .createdRevision, .version]
     private static let relations: [Comparison.Relation] = [.eq, .ne, .gt, .ge, .lt, .le]
@@ -15,30 +15,40 @@ extension TransactionReader {
     mutating func comparison(_ body: Span<UInt8>) throws(Refusal) -> Comparison {
         var seen = SeenNames()
         var key: [UInt8]?
+        var range: KeyRange?
         var subject: Comparison.Subject?
         while let name = try nextName(body, of: Self.names, &seen) {
-            guard name == 0 || subject == nil else {
+            guard name == 0 || name > 6 || subject == nil else {
                 throw bad("a condition has one comparison; this is its second")
             }
             switch name {
             case 0: key = try self.key(body)
-            case 1:
-                guard case .boolean(let exists) = try next(body) else {
-                    throw bad("true or false was expected")
-                }
-                subject = .exists(exists)
+            case 1: subject = .exists(try boolean(body))
             case 2, 3, 4: subject = .number(Self.numbers[name - 2], try numberBounds(body))
             case 5: subject = .value(try valueBounds(body))
-            default: subject = .number(.lease, try leaseBounds(body))
+            case 6: subject = .number(.lease, try leaseBounds(body))
+            default: range = try narrow(range ?? .all, by: name - 7, body)
             }
             endMember()
         }
-        guard let key else { throw bad("the key is missing") }
+        guard (key == nil) != (range == nil) else {
+            throw bad(key == nil ? "the key is missing" : "a key or a range is given, not both")
+        }
         guard let subject else {
             throw bad(
                 "the comparison is missing: exists, revision, createdRevision, version, value or lease")
         }
-        return Comparison(key: key, subject)
+        return key.map { Comparison(key: $0, subject) } ?? Comparison(range: range ?? .all, subject)
+    }
+
+    /// Parses `prefix` (0), `start` (1) or `end` (2), and returns the part of the range within it.
+    mutating func narrow(_ range: KeyRange, by bound: Int, _ body: Span<UInt8>) throws(Refusal) -> KeyRange {
+        let bytes = try blob(body)
+        var part =
+            bound == 0 ? KeyRange(prefix: bytes) : bound == 1 ? KeyRange(start: bytes) : KeyRange(end: bytes)
+        if part.start.lexicographicallyPrecedes(range.start) { part.start = range.start }
+        part.lower(to: range.end)
+        return part
     }
 
     private mutating func numberBounds(_ body: Span<UInt8>) throws(Refusal) -> [Comparison.Bound<UInt64>] {

@@ -1,4 +1,4 @@
-// Parses the operations of a transaction: put, get, list, delete (Interface §2, POST /txn).
+// Parses the operations of a transaction (Interface §2, POST /txn).
 internal import RastJSON
 internal import RastKeyValue
 
@@ -7,17 +7,19 @@ extension TransactionReader {
     mutating func step(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
         var seen = SeenNames()
         var step: Transaction.Step?
-        while let name = try nextName(body, of: ["put", "get", "list", "delete"], &seen) {
+        while let name = try nextName(body, of: ["put", "get", "list", "delete", "add", "count"], &seen) {
             guard step == nil else { throw bad("an operation has one name; this is its second") }
             switch name {
             case 0: step = try put(body)
             case 1: step = try get(body)
             case 2: step = try list(body)
-            default: step = try delete(body)
+            case 3: step = try delete(body)
+            case 4: step = try add(body)
+            default: step = try count(body)
             }
             endMember()
         }
-        guard let step else { throw bad("an operation was expected: put, get, list or delete") }
+        guard let step else { throw bad("an operation was expected: put, get, list, delete, add or count") }
         return step
     }
 
@@ -27,9 +29,10 @@ extension TransactionReader {
         var value: [UInt8]?
         var contentType: [UInt8] = []
         var lifetime = Lifetime.unbounded
+        var hasPrevious = false
         try expectObject(body, "{\"key\":\"a\",\"value\":\"x\"}")
         while let name = try nextName(
-            body, of: ["key", "value", "base64", "contentType", "ttl", "lease"], &seen)
+            body, of: ["key", "value", "base64", "contentType", "ttl", "lease", "previous"], &seen)
         {
             switch name {
             case 0: key = try self.key(body)
@@ -38,6 +41,7 @@ extension TransactionReader {
                 value = name == 1 ? try text(body) : try base64(body)
                 try checkValue(value?.count ?? 0)
             case 3: contentType = try self.contentType(body)
+            case 6: hasPrevious = try boolean(body)
             default:
                 if lifetime != .unbounded { throw bad("ttl or lease is given, not both") }
                 lifetime = try self.lifetime(body, isLease: name == 5)
@@ -46,7 +50,43 @@ extension TransactionReader {
         }
         guard let key else { throw bad("the key is missing") }
         guard let value else { throw bad("value or base64 is missing") }
-        return .put(key: key, value: value, contentType: contentType, lifetime: lifetime)
+        let step = Transaction.Step.put(key: key, value: value, contentType: contentType, lifetime: lifetime)
+        return hasPrevious ? .withPrevious(step) : step
+    }
+
+    private mutating func add(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
+        var seen = SeenNames()
+        var key: [UInt8]?
+        var amount: Int64 = 1
+        var lifetime = Lifetime.unbounded
+        try expectObject(body, "{\"key\":\"a\",\"by\":5}")
+        while let name = try nextName(body, of: ["key", "by", "ttl", "lease"], &seen) {
+            switch name {
+            case 0: key = try self.key(body)
+            case 1:
+                guard case .number(let digits) = try next(body),
+                    let number = counterValue(body.extracting(digits))
+                else { throw bad("an integer of 64 bits was expected") }
+                amount = number
+            default:
+                if lifetime != .unbounded { throw bad("ttl or lease is given, not both") }
+                lifetime = try self.lifetime(body, isLease: name == 3)
+            }
+            endMember()
+        }
+        guard let key else { throw bad("the key is missing") }
+        return .add(key: key, amount: amount, lifetime: lifetime)
+    }
+
+    private mutating func count(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
+        var seen = SeenNames()
+        var range = KeyRange.all
+        try expectObject(body, "{\"prefix\":\"a/\"}")
+        while let name = try nextName(body, of: ["prefix", "start", "end"], &seen) {
+            range = try narrow(range, by: name, body)
+            endMember()
+        }
+        return .count(range)
     }
 
     /// Parses a value that is given as a string.
@@ -135,9 +175,12 @@ extension TransactionReader {
         var seen = SeenNames()
         var step: Transaction.Step?
         try expectObject(body, "{\"key\":\"a\"}")
-        while let name = try nextName(body, of: ["key", "prefix"], &seen) {
-            guard step == nil else { throw bad("key or prefix is given, not both") }
-            if name == 0 {
+        var hasPrevious = false
+        while let name = try nextName(body, of: ["key", "prefix", "previous"], &seen) {
+            guard step == nil || name == 2 else { throw bad("key or prefix is given, not both") }
+            if name == 2 {
+                hasPrevious = try boolean(body)
+            } else if name == 0 {
                 step = .delete(key: try key(body))
             } else {
                 let prefix = try blob(body)
@@ -151,7 +194,7 @@ extension TransactionReader {
             endMember()
         }
         guard let step else { throw bad("key or prefix is missing") }
-        return step
+        return hasPrevious ? .withPrevious(step) : step
     }
 
     /// Parses bytes: a string, or an object with base64.

@@ -71,11 +71,12 @@ struct TransactionReader {
     private mutating func check(_ steps: [Transaction.Step], _ branch: StaticString) throws(Refusal) {
         guard let index = Transaction.conflict(in: steps) else { return }
         path = [.name(branch), .index(index)]
-        switch steps[index] {
+        switch steps[index].kind {
         case .put: path += [.name("put"), .name("key")]
         case .delete: path += [.name("delete"), .name("key")]
         case .deleteAll: path += [.name("delete"), .name("prefix")]
-        case .get, .list: break
+        case .add: path += [.name("add"), .name("key")]
+        case .get, .list, .count: break
         }
         throw bad("an earlier operation writes the same key", .duplicateKey)
     }
@@ -211,6 +212,11 @@ struct TransactionReader {
             throw bad("the key has \(key.count) bytes; at most \(Command.keyBytesMax) are taken", .badKey)
         }
         return key
+    }
+
+    mutating func boolean(_ body: Span<UInt8>) throws(Refusal) -> Bool {
+        guard case .boolean(let flag) = try next(body) else { throw bad("true or false was expected") }
+        return flag
     }
 
     mutating func number(_ body: Span<UInt8>) throws(Refusal) -> UInt64 {

@@ -9,6 +9,11 @@ public enum WatchFormat: Int, CaseIterable, Sendable {
     case events
     /// One JSON object per line.
     case lines
+    /// The same, with the record that each event replaces or removes.
+    case eventsWithPrevious, linesWithPrevious
+
+    public var hasPrevious: Bool { self == .eventsWithPrevious || self == .linesWithPrevious }
+    var isEventStream: Bool { self == .events || self == .eventsWithPrevious }
 }
 
 /// A request for a watch.
@@ -109,6 +114,8 @@ extension Request {
             accept.quality(of: "application/x-ndjson", in: bytes)
             > accept.quality(of: "text/event-stream", in: bytes)
         let keys = parameters.watchedKey.map { WatchedKeys.key($0) } ?? .prefix(parameters.prefix)
-        details = .watch(WatchRequest(keys, start, form: isLines ? .lines : .events))
+        var form: WatchFormat = isLines ? .lines : .events
+        if parameters.hasPrevious { form = isLines ? .linesWithPrevious : .eventsWithPrevious }
+        details = .watch(WatchRequest(keys, start, form: form))
     }
 }

@@ -18,8 +18,8 @@ public enum Audience: Equatable, Sendable {
     public init(of route: Route?, _ method: Method, areMetricsOpen: Bool) {
         switch route {
         case .peer: self = .peers
-        case .livez, .healthz, .readyz: self = .probes
-        case nil, .dashboard, .openapi: self = .visitors
+        case .livez, .healthz, .readyz, .health: self = .probes
+        case nil, .dashboard, .openapi, .version, .etcdLogin: self = .visitors
         case .metrics where areMetricsOpen: self = .visitors
         // A new route needs a token unless it is named above.
         case .some: self = method == .options ? .visitors : .tokenHolders

@@ -51,6 +51,8 @@ public struct AuditRecord: Sendable {
     private var result: String {
         switch status {
         case nil, 504: "unknown"
+        // etcd's API has one status for timeouts and for refusals without a leader.
+        case 503 where path.starts(with: "/v3".utf8): "unknown"
         case 307: "redirected"
         case 401, 403: "denied"
         case let status?: status < 400 ? "ok" : "failed"

@@ -7,7 +7,7 @@ public enum Permission: Equatable, Sendable {
     /// The use of a key or a range.
     public enum KeyUse: String, Sendable {
         case read, write
-        /// A conditional write: its condition counts as a read.
+        /// A write with a condition, or whose response shows a value.
         case readAndWrite = "read and write"
     }
 
@@ -24,13 +24,15 @@ public enum Permission: Equatable, Sendable {
         switch request.action {
         case .read: self = .key(key(), .read)
         case .put, .delete:
-            self = .key(key(), request.precondition == Precondition() ? .write : .readAndWrite)
+            self = .key(
+                key(), request.precondition.isEmpty && !request.isReadingWrite ? .write : .readAndWrite)
         case .list: self.init(request.listing?.watchedKeys, .read)
-        case .deleteRange: self.init(request.listing?.watchedKeys, .write)
+        case .deleteRange:
+            self.init(request.listing?.watchedKeys, request.isReadingWrite ? .readAndWrite : .write)
         case .watch: self.init(request.watch?.keys, .read)
         case .grant, .lease, .keepAlive, .revoke: self = .leases
         case .leases, .members, .changeMembers, .transfer, .snapshot, .backup, .peer: self = .admin
-        case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options:
+        case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options, .etcd:
             self = .anyToken
         }
     }
@@ -45,15 +47,25 @@ public enum Permission: Equatable, Sendable {
 
     /// The rights for the conditions and for both branches.
     public static func all(of transaction: Transaction) -> [Permission] {
-        transaction.comparisons.map { .key($0.key, .read) }
-            + (transaction.then + transaction.otherwise).map { step in
-                switch step {
-                case .get(let key): .key(key, .read)
-                case .put(let key, _, _, _), .delete(let key): .key(key, .write)
-                case .list(let prefix, _): .prefix(prefix, .read)
-                case .deleteAll(let prefix): .prefix(prefix, .write)
-                }
-            }
+        transaction.comparisons.map { comparison in
+            comparison.range.map { .range($0, .read) } ?? .key(comparison.key, .read)
+        } + (transaction.then + transaction.otherwise).flatMap { all(of: $0, writing: .write) }
+    }
+
+    private static func all(of step: Transaction.Step, writing use: KeyUse) -> [Permission] {
+        switch step {
+        case .get(let key): [.key(key, .read)]
+        case .put(let key, _, _, _), .update(let key, _, _), .delete(let key): [.key(key, use)]
+        case .add(let key, _, _): [.key(key, .readAndWrite)]
+        case .list(let prefix, _): [.prefix(prefix, .read)]
+        case .deleteAll(let prefix): [.prefix(prefix, use)]
+        case .deleteRange(let range): [.range(range, use)]
+        case .count(let range): [.range(range, .read)]
+        case .select(let query): [.range(query.range, .read)]
+        case .nested(let transaction): all(of: transaction)
+        case .withPrevious(let step): all(of: step, writing: .readAndWrite)
+        case .conditional(let key, _, let step): [.key(key, .read)] + all(of: step, writing: use)
+        }
     }
 
     /// The end of a sentence about a token that lacks this right.

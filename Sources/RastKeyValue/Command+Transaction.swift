@@ -12,12 +12,8 @@ extension Command {
         range: KeyRange, idempotencyKey: IdempotencyKey? = nil, at: ClusterTime, to out: inout [UInt8]
     ) {
         append(at: at, idempotencyKey, to: &out)
-        out.append(literal: ",\"deleteRange\":{\"start\":")
-        append(bytes: range.start, to: &out)
-        if let end = range.end {
-            out.append(literal: ",\"end\":")
-            append(bytes: end, to: &out)
-        }
+        out.append(literal: ",\"deleteRange\":{")
+        append(range, to: &out)
         out.append(literal: "}}")
     }
 
@@ -33,6 +29,11 @@ extension Command {
     ) {
         append(at: at, idempotencyKey, to: &out)
         out.append(literal: ",\"txn\":{")
+        append(membersOf: transaction, to: &out)
+        out.append(literal: "}}")
+    }
+
+    private static func append(membersOf transaction: Transaction, to out: inout [UInt8]) {
         let start = out.count
         if !transaction.comparisons.isEmpty {
             out.append(literal: "\"if\":[")
@@ -44,7 +45,6 @@ extension Command {
         }
         append("\"then\":[", transaction.then, isFirst: out.count == start, to: &out)
         append("\"else\":[", transaction.otherwise, isFirst: out.count == start, to: &out)
-        out.append(literal: "}}")
     }
 
     private static func append(
@@ -85,13 +85,49 @@ extension Command {
         case .deleteAll(let prefix):
             out.append(literal: "{\"delete\":{\"prefix\":")
             append(bytes: prefix, to: &out)
+        case .add(let key, let amount, let lifetime):
+            out.append(literal: "{\"add\":{\"key\":")
+            append(string: key.span, to: &out)
+            out += ",\"by\":\"\(amount)\"".utf8
+            append(lifetime, to: &out)
+        case .update(let key, let value, let lifetime):
+            out.append(literal: "{\"update\":{\"key\":")
+            append(bytes: key, to: &out)
+            if let value { append(value: value.span, to: &out) }
+            if let lifetime { append(lifetime, to: &out) }
+            if lifetime == nil { out.append(literal: ",\"keepsExpiry\":true") }
+        case .deleteRange(let range), .count(let range):
+            out.append(literal: step.kind == .count ? "{\"count\":{" : "{\"deleteRange\":{")
+            append(range, to: &out)
+        case .select(let query):
+            out.append(literal: "{\"select\":{")
+            append(query, to: &out)
+        case .nested(let transaction):
+            out.append(literal: "{\"txn\":{")
+            append(membersOf: transaction, to: &out)
+        case .conditional(let key, let precondition, let step):
+            out.append(literal: "{\"when\":{\"key\":")
+            append(string: key.span, to: &out)
+            append(precondition, to: &out)
+            out.append(literal: ",\"then\":")
+            append(step, to: &out)
+        case .withPrevious(let step):
+            out.append(literal: "{\"previous\":")
+            append(step, to: &out)
+            return out.append(UInt8(ascii: "}"))
         }
         out.append(literal: "}}")
     }
 
     private static func append(_ comparison: Comparison, to out: inout [UInt8]) {
-        out.append(literal: "{\"key\":")
-        append(string: comparison.key.span, to: &out)
+        if let range = comparison.range {
+            out.append(literal: "{\"range\":{")
+            append(range, to: &out)
+            out.append(UInt8(ascii: "}"))
+        } else {
+            out.append(literal: "{\"key\":")
+            append(string: comparison.key.span, to: &out)
+        }
         switch comparison.subject {
         case .exists(let exists):
             out.append(literal: ",\"exists\":")
@@ -128,13 +164,15 @@ extension Command {
     }
 
     /// A string, or an object with base64 where the bytes are not UTF-8.
+    public static func append(bytes: Span<UInt8>, countMax: Int = .max, to out: inout [UInt8]) {
+        if out.append(jsonString: bytes, countMax: countMax) { return }
+        out.append(literal: "{\"base64\":\"")
+        out.append(base64: bytes)
+        out.append(literal: "\"}")
+    }
+
+    /// Texts with many escapes are Base64 too, so that an entry is not much larger than its request.
     static func append(bytes: [UInt8], to out: inout [UInt8]) {
-        if isUTF8(bytes.span) {
-            append(string: bytes.span, to: &out)
-        } else {
-            out.append(literal: "{\"base64\":\"")
-            out.append(base64: bytes.span)
-            out.append(literal: "\"}")
-        }
+        append(bytes: bytes.span, countMax: 64 + bytes.count + bytes.count / 3, to: &out)
     }
 }

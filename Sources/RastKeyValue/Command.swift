@@ -15,11 +15,12 @@ internal import RastJSON
 /// {"at":123456,"expire":["7","9"]}
 /// {"at":123456,"once":{"key":"K","request":"32 hex"},"put":{"key":"a","value":"x","ttl":60000}}
 /// {"at":123456,"settings":{"historyEvents":100000,"historyBytes":67108864}}
+/// {"at":123456,"compact":7}
 /// {"at":123456,"none":true}
 /// {"at":123456,"members":{…}}
 /// ```
 /// `at` is the leader's cluster time. A tag list is `"*"` or an array of revisions. `members` is the
-/// cluster's membership: consensus reads it, and the store ignores it.
+/// cluster's membership: consensus reads it, and the store only its format.
 ///
 /// A command whose meaning changes gets a new name, in a new format (rules 20, 29).
 public enum Command {
@@ -27,8 +28,11 @@ public enum Command {
     /// each new kind there too.
     public enum Kind: CaseIterable, Sendable {
         case none, members, put, delete, deleteRange, transaction, grant, revoke, revokeWithin, expire,
-            settings
+            settings, compact
     }
+
+    /// From the first membership of this format on, events keep the records that they replace.
+    static let previousRecordsFormat: UInt64 = 3
 
     /// The maximum length of a key in bytes.
     public static let keyBytesMax = 1_024
@@ -115,7 +119,7 @@ extension Command {
 
     static func append(string text: Span<UInt8>, to out: inout [UInt8]) { out.append(jsonString: text) }
 
-    private static func append(_ precondition: borrowing Precondition, to out: inout [UInt8]) {
+    static func append(_ precondition: borrowing Precondition, to out: inout [UInt8]) {
         append(",\"ifMatch\":", precondition.ifMatch, to: &out)
         append(",\"ifNoneMatch\":", precondition.ifNoneMatch, to: &out)
     }

@@ -10,7 +10,7 @@ extension CommandReader {
             if name.equals("id", in: bytes), id == nil {
                 id = try leaseID(bytes)
             } else if name.equals("ttl", in: bytes), time == nil {
-                time = try ttl(bytes, Lease.ttlMilliseconds)
+                time = try ttl(bytes, Lease.longTTLMilliseconds)
             } else {
                 throw MalformedCommand()
             }
@@ -74,14 +74,13 @@ extension CommandReader {
         return IdempotencyKey(key: key, request: request)
     }
 
-    /// A lease's id: 1 to 2^63−1.
     mutating func leaseID(_ bytes: Span<UInt8>) throws(MalformedCommand) -> UInt64 {
         guard case .string(let text) = try next(bytes) else { throw MalformedCommand() }
         return try leaseID(text, bytes)
     }
 
     func leaseID(_ text: JSONString, _ bytes: Span<UInt8>) throws(MalformedCommand) -> UInt64 {
-        guard !text.isEscaped, let id = Lease.id(decimal: bytes.extracting(text.range)) else {
+        guard !text.isEscaped, let id = Lease.storedID(decimal: bytes.extracting(text.range)) else {
             throw MalformedCommand()
         }
         return id
@@ -99,14 +98,19 @@ extension CommandReader {
 extension Lease {
     /// Parses an id: 1 to 2^63−1 in decimal digits, without leading zeros.
     public static func id(decimal text: Span<UInt8>) -> UInt64? {
-        guard (1...19).contains(text.count), text[0] != UInt8(ascii: "0") else { return nil }
+        storedID(decimal: text).flatMap { $0 <= idMax ? $0 : nil }
+    }
+
+    /// Parses any valid id.
+    public static func storedID(decimal text: Span<UInt8>) -> UInt64? {
+        guard (1...20).contains(text.count), text[0] != UInt8(ascii: "0") else { return nil }
         var id: UInt64 = 0
         for index in text.indices {
             let digit = UInt64(text[index] &- UInt8(ascii: "0"))
-            guard digit <= 9, id <= (idMax - digit) / 10 else { return nil }
+            guard digit <= 9, id <= (.max - digit) / 10 else { return nil }
             id = id * 10 + digit
         }
-        return id
+        return isValid(id: id) ? id : nil
     }
 }
 

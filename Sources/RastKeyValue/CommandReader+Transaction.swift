@@ -60,7 +60,7 @@ extension CommandReader {
 
     // MARK: Operations
 
-    private mutating func readStep(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedTransaction.Step {
+    mutating func readStep(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedTransaction.Step {
         guard let name = try nextName(bytes) else { throw MalformedCommand() }
         let step: ParsedTransaction.Step
         if name.equals("put", in: bytes) {
@@ -95,7 +95,7 @@ extension CommandReader {
             }
             return selector.key.map { .delete(key: $0) } ?? .deleteAll(prefix: selector.prefix ?? [])
         }
-        throw MalformedCommand()
+        return try readOperation(name, bytes)
     }
 
     private func putStep(
@@ -156,8 +156,14 @@ extension CommandReader {
 
     private mutating func readComparison(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Comparison {
         var key: [UInt8]?
+        var range: KeyRange?
         var subject: Comparison.Subject?
         while let name = try nextName(bytes) {
+            if name.equals("range", in: bytes), key == nil {
+                range = try readRange(bytes)
+                key = range?.start
+                continue
+            }
             if name.equals("key", in: bytes), key == nil {
                 guard case .string(let text) = try next(bytes) else { throw MalformedCommand() }
                 key = try self.key(text, bytes)
@@ -176,13 +182,17 @@ extension CommandReader {
                 let bounds = try readBounds(bytes) { reader, bytes throws(MalformedCommand) in
                     number == .lease ? try reader.lease(bytes) : try reader.number(bytes)
                 }
-                guard number != .lease || bounds.allSatisfy({ $0.relation == .eq || $0.relation == .ne })
+                guard
+                    number != .lease || range != nil
+                        || bounds.allSatisfy({
+                            ($0.relation == .eq || $0.relation == .ne) && $0.operand <= Lease.idMax
+                        })
                 else { throw MalformedCommand() }
                 subject = .number(number, bounds)
             }
         }
         guard let key, let subject else { throw MalformedCommand() }
-        return Comparison(key: key, subject)
+        return range.map { Comparison(range: $0, subject) } ?? Comparison(key: key, subject)
     }
 
     private func readNumber(
@@ -221,7 +231,7 @@ extension CommandReader {
         var lease: UInt64 = 0
         for index in text.range {
             let digit = UInt64(bytes[index] &- UInt8(ascii: "0"))
-            guard digit <= 9, lease <= (UInt64(Int64.max) - digit) / 10 else { throw MalformedCommand() }
+            guard digit <= 9, lease <= (.max - digit) / 10 else { throw MalformedCommand() }
             lease = lease * 10 + digit
         }
         return lease
@@ -235,7 +245,7 @@ extension CommandReader {
     }
 
     /// Reads a string, or an object with base64.
-    private mutating func blob(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8] {
+    mutating func blob(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8] {
         try blob(from: try next(bytes), bytes)
     }
 

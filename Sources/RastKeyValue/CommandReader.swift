@@ -18,6 +18,8 @@ enum ParsedOperation {
     /// Ends these leases, which have expired, and deletes all keys whose TTL is over.
     case expire([UInt64])
     case settings(Store.Settings)
+    case members(format: UInt64)
+    case compact(before: Revision)
 }
 
 struct ParsedPut {
@@ -118,6 +120,7 @@ struct CommandReader {
         if name.equals("revokeWithin", in: bytes) { return .revokeWithin }
         if name.equals("expire", in: bytes) { return .expire }
         if name.equals("settings", in: bytes) { return .settings }
+        if name.equals("compact", in: bytes) { return .compact }
         if name.equals("none", in: bytes) { return .none }
         if name.equals("members", in: bytes) { return .members }
         throw MalformedCommand()
@@ -139,9 +142,8 @@ struct CommandReader {
         case .none:
             guard try next(bytes) == .boolean(true) else { throw MalformedCommand() }
             return .none
-        case .members:
-            try skipObject(bytes)
-            return .none
+        case .members: return .members(format: try readFormat(bytes))
+        case .compact: return .compact(before: Revision(try number(bytes)))
         }
     }
 
@@ -192,7 +194,7 @@ struct CommandReader {
         return ParsedDelete(key: key, precondition: precondition)
     }
 
-    private mutating func readCondition(
+    mutating func readCondition(
         _ name: JSONString, into precondition: inout Precondition, _ bytes: Span<UInt8>
     ) throws(MalformedCommand) {
         if name.equals("ifMatch", in: bytes), precondition.ifMatch.isAbsent {
@@ -246,18 +248,22 @@ extension CommandReader {
         }
     }
 
-    /// Skips one object. The scanner limits its depth.
-    private mutating func skipObject(_ bytes: Span<UInt8>) throws(MalformedCommand) {
+    /// Reads the format of a membership, and skips the rest. The scanner limits its depth.
+    private mutating func readFormat(_ bytes: Span<UInt8>) throws(MalformedCommand) -> UInt64 {
+        var format: UInt64 = 1
         try expectObject(bytes)
         var depth = 1
         while depth > 0 {
             switch try next(bytes) {
             case .objectStart, .arrayStart: depth += 1
             case .objectEnd, .arrayEnd: depth -= 1
+            case .name(let name) where depth == 1 && name.equals("format", in: bytes):
+                format = try number(bytes)
             case .name, .string, .number, .boolean, .null: break
             case .end: throw MalformedCommand()
             }
         }
+        return format
     }
 
     mutating func number(_ bytes: Span<UInt8>) throws(MalformedCommand) -> UInt64 {

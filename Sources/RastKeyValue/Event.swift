@@ -42,13 +42,16 @@ public struct Event: Sendable {
 
     /// The record that was put, shared with the store. For a deleted or expired key, it has only the key.
     public let record: Record
+    /// The record that was replaced or removed. Nil for a new key, and up to ``EventHistory/previousFloor``.
+    public internal(set) var previous: Record?
     public let revision: Revision
-    /// The position in the revision, and the kind in the two lowest bits. So an event takes 24 bytes.
+    /// The position in the revision, and the kind in the two lowest bits. So an event takes 32 bytes.
     private let positionAndKind: UInt32
     /// The record's bytes, which count towards the history's limit.
     let bytes: UInt32
 
-    init(_ kind: Kind, _ record: Record, at revision: Revision, place: UInt32) {
+    init(_ kind: Kind, _ record: Record, previous: Record?, at revision: Revision, place: UInt32) {
+        self.previous = previous
         self.record = record
         self.revision = revision
         positionAndKind = place &<< 2 | UInt32(kind.rawValue)

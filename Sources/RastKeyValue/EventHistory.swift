@@ -16,6 +16,11 @@ public struct EventHistory: Sendable {
     public private(set) var count = 0
     /// The bytes of their keys, content types and values.
     public private(set) var bytes = 0
+    /// The events after this revision have their previous records. Nil until format 3 is active.
+    public internal(set) var previousFloor: Revision?
+    /// The bytes of those records. They have the same limit as ``bytes``, but their own: deleting large
+    /// values must not take events from watchers.
+    private(set) var previousBytes = 0
 
     private var fullChunks: [[Event]] = []
     private var openChunk: [Event] = []
@@ -47,22 +52,26 @@ public struct EventHistory: Sendable {
 extension EventHistory {
     /// Adds the put of a record, at the record's revision.
     @inline(__always)
-    mutating func append(_ record: Record) { append(.put, record, at: record.revision) }
+    mutating func append(_ record: Record, previous: Record?) {
+        append(.put, record, previous: previous, at: record.revision)
+    }
 
     /// Adds the deletion or the expiry of a key.
-    mutating func append(_ kind: Event.Kind, key: Span<UInt8>, at revision: Revision) {
+    mutating func append(_ kind: Event.Kind, key: Span<UInt8>, previous: Record?, at revision: Revision) {
         let name = Record(
             key: key, value: Span(), contentType: Span(), revision: revision, createdRevision: revision,
             version: 0)
-        append(kind, name, at: revision)
+        append(kind, name, previous: previous, at: revision)
     }
 
-    mutating func append(_ kind: Event.Kind, _ record: Record, at revision: Revision) {
+    mutating func append(_ kind: Event.Kind, _ record: Record, previous: Record?, at revision: Revision) {
         if revision != last {
             last = revision
             countInLast = 0
         }
-        let event = Event(kind, record, at: revision, place: countInLast)
+        let previous = revision > previousFloor ?? revision ? previous : nil
+        previousBytes &+= previous?.byteCount ?? 0
+        let event = Event(kind, record, previous: previous, at: revision, place: countInLast)
         countInLast &+= 1
         if openChunk.isEmpty { openChunk.reserveCapacity(Self.chunkEvents) }
         openChunk.append(event)
@@ -70,7 +79,7 @@ extension EventHistory {
         bytes &+= Int(event.bytes)
         openChunkBytes &+= Int(event.bytes)
         if openChunk.count >= Self.chunkEvents || openChunkBytes >= Self.chunkBytes { closeChunk() }
-        if count > limits.historyEvents || bytes > limits.historyBytes { trim() }
+        if count > limits.historyEvents || max(bytes, previousBytes) > limits.historyBytes { trim() }
     }
 
     private mutating func closeChunk() {
@@ -80,28 +89,59 @@ extension EventHistory {
     }
 
     /// Drops the oldest revisions, each as a whole, until the limits hold or one revision is left.
-    ///
-    /// The result does not depend on whether this runs after each event of a revision or once after the last.
     mutating func trim() {
-        while count > limits.historyEvents || bytes > limits.historyBytes {
-            let revision = oldestChunk[trimmedCount].revision
-            guard revision < last else { return }
-            while count > 0, oldestChunk[trimmedCount].revision == revision { dropFirst() }
-            floor = revision
+        while count > limits.historyEvents || bytes > limits.historyBytes, floor.next < last {
+            dropOldestRevision()
+        }
+        while previousBytes > limits.historyBytes { dropOldestPrevious() }
+    }
+
+    /// Drops all events before a revision, and the previous records of its own.
+    ///
+    /// - Precondition: `first` is after ``floor`` and ``previousFloor``, and at most ``last``.
+    mutating func compact(before first: Revision) {
+        while floor.next < first { dropOldestRevision() }
+        dropOldestPrevious()
+    }
+
+    private mutating func dropOldestRevision() {
+        floor = floor.next
+        while true {
+            let chunk = oldestChunk
+            while trimmedCount < chunk.count, chunk[trimmedCount].revision == floor {
+                count &-= 1
+                bytes &-= Int(chunk[trimmedCount].bytes)
+                let dropped = chunk[trimmedCount].previous?.byteCount ?? 0
+                previousBytes &-= dropped
+                // A chunk's size does not count previous records, so large ones must not wait for its end.
+                if dropped > Self.chunkBytes / 16 { dropPrevious(inChunk: 0, at: trimmedCount) }
+                trimmedCount &+= 1
+            }
+            guard trimmedCount == chunk.count, !fullChunks.isEmpty else { return }
+            trimmedCount = 0
+            fullChunks.removeFirst()
         }
     }
 
-    private mutating func dropFirst() {
-        count &-= 1
-        bytes &-= Int(oldestChunk[trimmedCount].bytes)
-        trimmedCount += 1
-        guard trimmedCount == oldestChunk.count else { return }
-        trimmedCount = 0
-        if fullChunks.isEmpty {
-            openChunk = []
-            openChunkBytes = 0
+    /// Drops the previous records of the oldest revision that has them.
+    private mutating func dropOldestPrevious() {
+        let start = EventID.end(of: max(previousFloor ?? floor, floor))
+        previousFloor = start.revision.next
+        for at in firstChunk(after: start)...fullChunks.count {
+            let places = Self.place(after: start, in: chunk(at))..<chunk(at).count
+            for place in places {
+                guard chunk(at)[place].revision == previousFloor else { return }
+                previousBytes -= chunk(at)[place].previous?.byteCount ?? 0
+                dropPrevious(inChunk: at, at: place)
+            }
+        }
+    }
+
+    private mutating func dropPrevious(inChunk at: Int, at place: Int) {
+        if at < fullChunks.count {
+            fullChunks[at][place].previous = nil
         } else {
-            fullChunks.removeFirst()
+            openChunk[place].previous = nil
         }
     }
 }
@@ -112,14 +152,9 @@ extension EventHistory {
     /// Calls `body` with the events after a position, in order, until it returns false. O(log n), plus the
     /// events delivered. If ``holds(after:)`` is false, it begins with the oldest event.
     public func forEach<E: Error>(after id: EventID, _ body: (Event) throws(E) -> Bool) throws(E) {
-        // Find the first chunk whose last event is after the position.
-        var (low, high) = (0, fullChunks.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if let end = fullChunks[middle].last, end.id > id { high = middle } else { low = middle + 1 }
-        }
+        let low = firstChunk(after: id)
         for at in low...fullChunks.count {
-            let chunk = at < fullChunks.count ? fullChunks[at] : openChunk
+            let chunk = chunk(at)
             var place = at == 0 ? trimmedCount : 0
             if at == low { place = max(place, Self.place(after: id, in: chunk)) }
             while place < chunk.count {
@@ -127,6 +162,20 @@ extension EventHistory {
                 place += 1
             }
         }
+    }
+
+    private func chunk(_ number: Int) -> [Event] {
+        number < fullChunks.count ? fullChunks[number] : openChunk
+    }
+
+    /// The number of the first chunk whose last event is after the position.
+    private func firstChunk(after id: EventID) -> Int {
+        var (low, high) = (0, fullChunks.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if let end = fullChunks[middle].last, end.id > id { high = middle } else { low = middle + 1 }
+        }
+        return low
     }
 
     private static func place(after id: EventID, in chunk: [Event]) -> Int {
@@ -141,7 +190,7 @@ extension EventHistory {
     /// Stops the process if an invariant is broken. O(n).
     public func checkInvariants() {
         var expected = EventID(floor.next, place: 0)
-        var (count, bytes) = (0, 0)
+        var (count, bytes, previousBytes) = (0, 0, 0)
         forEach(after: .end(of: Revision(0))) { event in
             let isNext = event.id == expected || event.id == EventID(expected.revision.next, place: 0)
             precondition(isNext, "revisions and positions have no gaps")
@@ -149,11 +198,13 @@ extension EventHistory {
             precondition(event.kind != .put || event.record.revision == event.revision)
             expected = EventID(event.revision, place: event.place + 1)
             count += 1
+            previousBytes += event.previous?.byteCount ?? 0
             bytes += Int(event.bytes)
             return true
         }
         precondition(count == self.count && bytes == self.bytes, "count and bytes match the events")
         precondition(count > 0 ? expected.revision == last : last == floor, "last is the last revision")
+        precondition(previousBytes == self.previousBytes && previousBytes <= limits.historyBytes)
         let isOne = last.rawValue == floor.rawValue + 1
         precondition(isOne || count <= limits.historyEvents && bytes <= limits.historyBytes)
     }

@@ -9,8 +9,8 @@ public struct KeyExpiry: Hashable, Sendable {
 
     @usableFromInline init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// The key expires with a lease, whose id is 1 to 2^63−1.
-    @inlinable public init(lease: UInt64) { rawValue = lease & ~KeyExpiry.endBit }
+    /// The key expires with a lease, whose id must be valid.
+    @inlinable public init(lease: UInt64) { rawValue = lease }
 
     /// The key expires at this cluster time.
     @inlinable public init(end: ClusterTime) { rawValue = end.milliseconds | KeyExpiry.endBit }
@@ -18,11 +18,14 @@ public struct KeyExpiry: Hashable, Sendable {
     @usableFromInline static let endBit: UInt64 = 1 << 63
 
     /// The lease's id; 0 for none.
-    @inlinable public var lease: UInt64 { rawValue & KeyExpiry.endBit == 0 ? rawValue : 0 }
+    @inlinable public var lease: UInt64 { isEnd ? 0 : rawValue }
+
+    /// A time has at most 54 bits.
+    @inlinable var isEnd: Bool { rawValue >> 54 == 1 << 9 }
 
     /// The cluster time at which the key expires; nil for none.
     @inlinable public var end: ClusterTime? {
-        rawValue & KeyExpiry.endBit == 0 ? nil : ClusterTime(milliseconds: rawValue & ~KeyExpiry.endBit)
+        isEnd ? ClusterTime(milliseconds: rawValue & ~KeyExpiry.endBit) : nil
     }
 }
 

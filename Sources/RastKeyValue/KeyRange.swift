@@ -13,6 +13,9 @@ public struct KeyRange: Hashable, Sendable {
     /// Every key.
     public static var all: KeyRange { KeyRange() }
 
+    /// One key.
+    public init(key: [UInt8]) { self.init(start: key, end: key + [0]) }
+
     /// The keys with this prefix.
     public init(prefix: [UInt8]) {
         var end = prefix

@@ -2,7 +2,7 @@
 
 /// A lease in the store. Only the leader knows its deadline.
 public struct Lease: Hashable, Sendable {
-    /// 1 to 2^63−1.
+    /// See ``isValid(id:)``.
     public let id: UInt64
     /// How long it lives without a keepalive.
     public let ttlMilliseconds: UInt64
@@ -15,6 +15,16 @@ public struct Lease: Hashable, Sendable {
     public static let ttlMilliseconds: ClosedRange<UInt64> = 1_000...86_400_000
     /// The largest id.
     public static let idMax = UInt64(Int64.max)
+    /// The times to live that etcd's clients may request, from format 3 on.
+    public static let longTTLMilliseconds: ClosedRange<UInt64> = 1_000...9_000_000_000_000
+
+    /// Ids are 1 to ``idMax``. From format 3 on, the negative ids of etcd's clients are stored as their bits,
+    /// except for the lowest 2^54, which ``KeyExpiry`` needs for times.
+    public static func isValid(id: UInt64) -> Bool { KeyExpiry(lease: id).lease != 0 }
+
+    public static func needsThirdFormat(_ id: UInt64?, ttlMilliseconds ttl: UInt64) -> Bool {
+        id ?? 0 > idMax || ttl > ttlMilliseconds.upperBound
+    }
 }
 
 /// All leases, and all keys that expire.

@@ -52,7 +52,9 @@ extension Store {
 
 extension EventHistory {
     /// The maximum memory of the events in bytes. It includes values that are still current.
-    public var memoryBytes: Int { Store.Settings(historyEvents: count, historyBytes: bytes).memoryBytes }
+    public var memoryBytes: Int {
+        Store.Settings(historyEvents: count, historyBytes: max(bytes, previousBytes)).memoryBytes
+    }
 }
 
 extension Store.Settings {
@@ -103,15 +105,28 @@ public struct StoreGrowth: Hashable, Sendable {
 
     /// The operations of one branch. `answerBytes` is the size of their results as JSON.
     private init(_ steps: [Transaction.Step], isIdempotent: Bool) {
-        for step in steps {
-            switch step {
-            case .put(let key, let value, let contentType, let lifetime):
-                addPut(keyCount: key.count, byteCount: contentType.count + value.count, lifetime)
-                if isIdempotent { answerBytes += Self.replyBytes + Command.jsonCount(key.span) }
-            case .delete, .deleteAll: answerBytes += Self.replyBytes
-            // The size of the values is unknown before they are read.
-            case .get, .list: answerBytes += IdempotencyKey.answerBytesMax
-            }
+        for step in steps { add(step, isIdempotent: isIdempotent) }
+    }
+
+    private mutating func add(_ step: Transaction.Step, isIdempotent: Bool) {
+        switch step {
+        case .put(let key, let value, let contentType, let lifetime):
+            addPut(keyCount: key.count, byteCount: contentType.count + value.count, lifetime)
+            if isIdempotent { answerBytes += Self.replyBytes + Command.jsonCount(key.span) }
+        case .update(let key, let value, let lifetime):
+            addPut(keyCount: key.count, byteCount: value?.count ?? 0, lifetime ?? .unbounded)
+            answerBytes += Self.replyBytes + 6 * key.count
+        case .add(let key, _, let lifetime):
+            addPut(keyCount: key.count, byteCount: "text/plain\(Int64.min)".utf8.count, lifetime)
+            answerBytes += 2 * (Self.replyBytes + Command.contentTypeBytesMax) + 6 * key.count
+        case .delete, .deleteAll, .deleteRange, .count: answerBytes += Self.replyBytes
+        // The size of the values is unknown before they are read.
+        case .get, .list, .select: answerBytes += IdempotencyKey.answerBytesMax
+        case .withPrevious(let step):
+            add(step, isIdempotent: isIdempotent)
+            answerBytes += IdempotencyKey.answerBytesMax
+        case .conditional(_, _, let step): add(step, isIdempotent: isIdempotent)
+        case .nested(let transaction): bytes += Self(transaction, idempotencyKey: nil).bytes
         }
     }
 

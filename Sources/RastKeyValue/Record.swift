@@ -31,7 +31,7 @@ public struct Record: @unchecked Sendable {
     @inlinable public var contentTypeCount: Int { Int(header.contentTypeCount) }
 
     /// The length of the key, the content type and the value, which follow each other.
-    var byteCount: Int {
+    public var byteCount: Int {
         let header = self.header
         return Int(header.keyCount) + Int(header.contentTypeCount) + Int(header.valueCount)
     }
@@ -88,6 +88,9 @@ public struct Record: @unchecked Sendable {
 
     /// A copy of the value.
     public var value: [UInt8] { copy(from: keyCount + contentTypeCount, count: valueCount) }
+
+    /// A copy of the content type.
+    var contentType: [UInt8] { copy(from: keyCount, count: contentTypeCount) }
 
     private func copy(from offset: Int, count: Int) -> [UInt8] {
         withBytes(from: offset, count: count) { bytes in

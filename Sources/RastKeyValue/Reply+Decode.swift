@@ -94,7 +94,7 @@ extension CommandReader {
         return numbers
     }
 
-    private mutating func boolean(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Bool {
+    mutating func boolean(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Bool {
         guard case .boolean(let value) = try next(bytes) else { throw MalformedCommand() }
         return value
     }
@@ -111,8 +111,11 @@ extension CommandReader {
         let isThen = name.equals("then", in: bytes)
         guard isThen || name.equals("else", in: bytes) else { throw MalformedCommand() }
         let number = try number(bytes)
-        guard number < Transaction.operationsMax, try nextName(bytes) == nil else { throw MalformedCommand() }
-        return Transaction.OperationPosition(isThen: isThen, number: Int(number), .put)
+        var last = try nextName(bytes)
+        let isAdd = last?.equals("add", in: bytes) == true
+        if isAdd, try boolean(bytes) { last = try nextName(bytes) }
+        guard number < Transaction.operationsMax, last == nil else { throw MalformedCommand() }
+        return Transaction.OperationPosition(isThen: isThen, number: Int(number), isAdd ? .add : .put)
     }
 
     private mutating func readTransactionReply(
@@ -150,29 +153,41 @@ extension CommandReader {
                 isMore = try boolean(bytes)
                 continue
             }
+            if name.equals("previous", in: bytes), let write = result {
+                let records = try readRecords(bytes)
+                guard try nextName(bytes) == nil else { throw MalformedCommand() }
+                return .withPrevious(write, records)
+            }
             guard result == nil else { throw MalformedCommand() }
-            if name.equals("put", in: bytes) {
+            if name.equals("put", in: bytes) || name.equals("added", in: bytes) {
                 try expectObject(bytes)
                 guard let record = try readRecord(bytes) else { throw MalformedCommand() }
-                result = .put(record)
+                result = name.equals("put", in: bytes) ? .put(record) : .added(record)
             } else if name.equals("got", in: bytes) {
                 try expectObject(bytes)
                 result = .got(try readRecord(bytes))
             } else if name.equals("deleted", in: bytes) {
                 result = .deleted(Int(try number(bytes)))
-            } else if name.equals("listed", in: bytes), let isMore, try next(bytes) == .arrayStart {
-                var records: [Record] = []
-                while try nextElement(bytes) {
-                    guard let record = try readRecord(bytes) else { throw MalformedCommand() }
-                    records.append(record)
-                }
-                result = .listed(ListedRecords(records), isMore: isMore)
+            } else if name.equals("listed", in: bytes), let isMore {
+                result = .listed(ListedRecords(try readRecords(bytes)), isMore: isMore)
+            } else if name.equals("counted", in: bytes) {
+                result = .counted(Int(try number(bytes)))
             } else {
                 throw MalformedCommand()
             }
         }
         guard let result else { throw MalformedCommand() }
         return result
+    }
+
+    private mutating func readRecords(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [Record] {
+        guard try next(bytes) == .arrayStart else { throw MalformedCommand() }
+        var records: [Record] = []
+        while try nextElement(bytes) {
+            guard let record = try readRecord(bytes) else { throw MalformedCommand() }
+            records.append(record)
+        }
+        return records
     }
 
     /// Reads the rest of a record's object; nil if the object is empty.
@@ -184,7 +199,7 @@ extension CommandReader {
         var expiry = KeyExpiry.none
         while let name = try nextName(bytes) {
             if name.equals("key", in: bytes) {
-                key = try string(bytes)
+                key = try blob(bytes)
             } else if name.equals("value", in: bytes) {
                 value = try string(bytes)
             } else if name.equals("type", in: bytes) {

@@ -40,10 +40,10 @@ extension Reply {
         case .leaseExists: out.append(literal: "{\"leaseExists\":true}")
         case .leaseNotFound(nil): out.append(literal: "{\"leaseNotFound\":true}")
         case .leaseNotFound(let position?):
-            // Only puts can have a lease, so the kind of the operation is not stored.
             out.append(
                 literal: position.isThen ? "{\"leaseNotFound\":{\"then\":" : "{\"leaseNotFound\":{\"else\":")
             out.append(decimal: UInt64(position.number))
+            if position.kind == .add { out.append(literal: ",\"add\":true") }
             out.append(literal: "}}")
         case .revoked(let lease, let deleted, let revision):
             out.append("{\"revoked\":{\"lease\":\"", lease)
@@ -51,7 +51,7 @@ extension Reply {
             out.append(",\"revision\":", revision.rawValue)
             out.append(literal: "}}")
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
-            .none, .malformed:
+            .failed, .none, .malformed:
             preconditionFailure("a reply that is never stored")
         }
     }
@@ -65,30 +65,51 @@ extension TransactionReply {
         out.append(literal: ",\"results\":[")
         for (position, result) in results.enumerated() {
             if position > 0 { out.append(UInt8(ascii: ",")) }
-            switch result {
-            case .put(let record):
-                out.append(literal: "{\"put\":")
-                out.append(kept: record, isComplete: false)
-            case .got(let record?):
-                out.append(literal: "{\"got\":")
-                out.append(kept: record, isComplete: true)
-            case .got(nil): out.append(literal: "{\"got\":{}")
-            case .listed(let records, let isMore):
-                out.append(literal: isMore ? "{\"more\":true,\"listed\":[" : "{\"more\":false,\"listed\":[")
-                for (position, record) in records.enumerated() {
-                    if position > 0 { out.append(UInt8(ascii: ",")) }
-                    out.append(kept: record, isComplete: true)
-                }
-                out.append(UInt8(ascii: "]"))
-            case .deleted(let count): out.append("{\"deleted\":", UInt64(count))
-            }
-            out.append(UInt8(ascii: "}"))
+            result.append(to: &out)
         }
         out.append(literal: "]}}")
     }
 }
 
+extension TransactionReply.Result {
+    fileprivate func append(to out: inout [UInt8]) {
+        switch self {
+        case .put(let record):
+            out.append(literal: "{\"put\":")
+            out.append(kept: record, isComplete: false)
+        case .got(let record?):
+            out.append(literal: "{\"got\":")
+            out.append(kept: record, isComplete: true)
+        case .got(nil): out.append(literal: "{\"got\":{}")
+        case .listed(let records, let isMore):
+            out.append(literal: isMore ? "{\"more\":true,\"listed\":[" : "{\"more\":false,\"listed\":[")
+            out.append(kept: Array(records))
+        case .deleted(let count): out.append("{\"deleted\":", UInt64(count))
+        case .added(let record):
+            out.append(literal: "{\"added\":")
+            out.append(kept: record, isComplete: true)
+        case .counted(let count): out.append("{\"counted\":", UInt64(count))
+        case .withPrevious(let result, let records):
+            result.append(to: &out)
+            out.removeLast()
+            out.append(literal: ",\"previous\":[")
+            out.append(kept: records)
+        case .selected, .nested: preconditionFailure("a result that is never stored")
+        }
+        out.append(UInt8(ascii: "}"))
+    }
+}
+
 extension [UInt8] {
+    /// Appends the elements of an array, and its end.
+    fileprivate mutating func append(kept records: [Record]) {
+        for (position, record) in records.enumerated() {
+            if position > 0 { append(UInt8(ascii: ",")) }
+            append(kept: record, isComplete: true)
+        }
+        append(UInt8(ascii: "]"))
+    }
+
     fileprivate mutating func append(_ name: StaticString, _ number: UInt64) {
         append(literal: name)
         append(decimal: number)
@@ -97,7 +118,7 @@ extension [UInt8] {
     /// Appends a record. Responses to puts have no value, type and expiry, so these are omitted.
     fileprivate mutating func append(kept record: Record, isComplete: Bool) {
         append(literal: "{\"key\":")
-        record.withKey { append(jsonString: $0) }
+        record.withKey { Command.append(bytes: $0, to: &self) }
         if isComplete { record.withValue { Command.append(value: $0, to: &self) } }
         if record.contentTypeCount > 0, isComplete {
             append(literal: ",\"type\":")

@@ -18,6 +18,8 @@ public enum Reply: Equatable, Sendable {
     /// The results of a transaction exceed the maximum size of a response, or of a stored reply if it has an
     /// idempotency key. Nothing changed.
     case answerTooLarge(at: Transaction.OperationPosition)
+    /// An operation of format 3 has failed, and nothing changed.
+    case failed(OperationFailure, at: Transaction.OperationPosition?)
     /// A lease was granted.
     case granted(lease: UInt64, ttlMilliseconds: UInt64)
     /// The requested id belongs to another lease.
@@ -40,16 +42,33 @@ public enum Reply: Equatable, Sendable {
     case malformed
 }
 
+/// The reason why an operation of format 3 fails.
+public enum OperationFailure: Error, Equatable, Sendable {
+    /// The key whose value or expiry is to be kept is absent.
+    case keyNotFound
+    case notANumber, counterOverflow
+    /// The revision is before the history, or after the store's.
+    case compacted, futureRevision
+    /// The ranges of a transaction have too many keys.
+    case tooManyScans
+}
+
 /// The result of a transaction.
 ///
 /// A class, so that other replies stay small. It is immutable.
 public final class TransactionReply: Sendable, Equatable {
     /// The result of one operation.
-    public enum Result: Sendable {
+    public enum Result: Equatable, Sendable {
         case put(Record)
         case got(Record?)
         case listed(ListedRecords, isMore: Bool)
         case deleted(Int)
+        /// The counter's new record.
+        case added(Record)
+        case counted(Int)
+        case selected(RangeSelection)
+        case nested(succeeded: Bool, [Result])
+        indirect case withPrevious(Result, [Record])
     }
 
     /// Whether all comparisons held.
@@ -79,25 +98,14 @@ public final class TransactionReply: Sendable, Equatable {
     }
 }
 
-extension TransactionReply.Result: Equatable {
-    /// Records are compared by their content.
-    public static func == (a: Self, b: Self) -> Bool {
-        switch (a, b) {
-        case (.put(let a), .put(let b)): a.isSame(as: b)
-        case (.got(nil), .got(nil)): true
-        case (.got(let a?), .got(let b?)): a.isSame(as: b)
-        case (.listed(let a, let isMoreA), .listed(let b, let isMoreB)):
-            isMoreA == isMoreB && a.count == b.count && zip(a, b).allSatisfy { $0.isSame(as: $1) }
-        case (.deleted(let a), .deleted(let b)): a == b
-        case (.put, _), (.got, _), (.listed, _), (.deleted, _): false
-        }
-    }
+extension ListedRecords: Equatable {
+    public static func == (a: Self, b: Self) -> Bool { a.count == b.count && a.elementsEqual(b) }
 }
 
-extension Record {
-    fileprivate func isSame(as other: Record) -> Bool {
-        revision == other.revision && createdRevision == other.createdRevision && version == other.version
-            && expiry == other.expiry && key == other.key && value == other.value
-            && withContentType({ type in other.withContentType { compareBytes(type, $0) == 0 } })
+extension Record: Equatable {
+    /// Records are compared by their content.
+    public static func == (a: Self, b: Self) -> Bool {
+        a.revision == b.revision && a.createdRevision == b.createdRevision && a.version == b.version
+            && a.expiry == b.expiry && a.key == b.key && a.value == b.value && a.contentType == b.contentType
     }
 }

@@ -15,6 +15,9 @@ public struct Restoration: ~Copyable {
     public private(set) var count = 0
     /// All records were added. Only events may follow.
     private var isTreeComplete = false
+    /// For each key, the record that its next event replaces: that of an earlier event, or of a `previous`
+    /// row.
+    private var replaced = Tree()
 
     /// Creates a store without keys, with the metadata of a snapshot's header.
     ///
@@ -25,18 +28,24 @@ public struct Restoration: ~Copyable {
     ///   - hash: the state hash.
     ///   - settings: its limits.
     ///   - floor: the revision after which its history begins; nil if there is no history.
+    ///   - previousFloor: see ``EventHistory/previousFloor``.
     ///   - keepsRecords: if false, records are checked, but the store stays empty.
     public init(
         revision: Revision, clusterTime: ClusterTime, appliedIndex: UInt64, hash: UInt64,
-        settings: Store.Settings = .standard, historyAfter floor: Revision? = nil, keepsRecords: Bool = true
+        settings: Store.Settings = .standard, historyAfter floor: Revision? = nil,
+        previousFloor: Revision? = nil, keepsRecords: Bool = true
     ) {
         self.keepsRecords = keepsRecords
         store.history = EventHistory(after: floor ?? revision, limits: settings)
+        store.history.previousFloor = previousFloor
         store.revision = revision
         store.clusterTime = clusterTime
         store.appliedIndex = appliedIndex
         store.stateHash = StateHash(hash)
     }
+
+    /// A row has content that only format 3 can store.
+    public mutating func noteThirdFormat() { store.needsThirdFormat = true }
 
     /// The number of leases so far.
     public var leaseCount: Int { store.leaseCount }
@@ -45,10 +54,11 @@ public struct Restoration: ~Copyable {
     ///
     /// - Returns: false, with nothing changed, if the lease is invalid here.
     public mutating func add(lease id: UInt64, ttlMilliseconds: UInt64) -> Bool {
-        guard (1...Lease.idMax).contains(id), Lease.ttlMilliseconds.contains(ttlMilliseconds),
+        guard Lease.isValid(id: id), Lease.longTTLMilliseconds.contains(ttlMilliseconds),
             count == 0, storedReplyCount == 0, lastLease < id
         else { return false }
         lastLease = id
+        if Lease.needsThirdFormat(id, ttlMilliseconds: ttlMilliseconds) { noteThirdFormat() }
         store.leases.grant(id, ttlMilliseconds: ttlMilliseconds)
         return true
     }
@@ -158,12 +168,11 @@ extension Restoration {
         endRecords()
         guard isNext(revision), Command.isValidKey(key) else { return false }
         guard keepsRecords else {
-            store.history.append(.put, key: key, at: revision)
+            store.history.append(.put, key: key, previous: nil, at: revision)
             return true
         }
         guard let record = store.tree.record(key), record.revision == revision else { return false }
-        store.history.append(record)
-        return true
+        return appendPut(record)
     }
 
     /// Adds the next event: the put of a record that was replaced or removed later.
@@ -176,21 +185,50 @@ extension Restoration {
             Self.areValid(value, contentType, revision, createdRevision, version)
         else { return false }
         guard keepsRecords else {
-            store.history.append(.put, key: key, at: revision)
+            store.history.append(.put, key: key, previous: nil, at: revision)
             return true
         }
-        store.history.append(
+        return appendPut(
             Record(
                 key: key, value: value, contentType: contentType, revision: revision,
                 createdRevision: createdRevision, version: version, expiry: expiry))
+    }
+
+    private mutating func appendPut(_ record: Record) -> Bool {
+        let previous = store.history.previousFloor == nil ? nil : replaced.put(record)
+        guard !hasPrevious(at: record.revision) || previous?.version ?? 0 == record.version - 1 else {
+            return false
+        }
+        store.history.append(record, previous: previous)
         return true
+    }
+
+    private func hasPrevious(at revision: Revision) -> Bool {
+        keepsRecords && revision > store.history.previousFloor ?? revision
+    }
+
+    /// Adds a record from before the history, which the next event replaces or removes.
+    public mutating func addPrevious(
+        key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
+        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry
+    ) -> Bool {
+        guard store.history.previousFloor != nil, revision <= store.history.floor, Command.isValidKey(key),
+            Self.areValid(value, contentType, revision, createdRevision, version)
+        else { return false }
+        guard keepsRecords else { return true }
+        let record = Record(
+            key: key, value: value, contentType: contentType, revision: revision,
+            createdRevision: createdRevision, version: version, expiry: expiry)
+        return replaced.put(record) == nil
     }
 
     /// Adds the next event: the deletion or the expiry of a key.
     public mutating func addRemoval(_ kind: Event.Kind, key: Span<UInt8>, revision: Revision) -> Bool {
         endRecords()
         guard isNext(revision), Command.isValidKey(key), kind != .put else { return false }
-        store.history.append(kind, key: key, at: revision)
+        let previous = replaced.remove(key)
+        guard !hasPrevious(at: revision) || previous != nil else { return false }
+        store.history.append(kind, key: key, previous: previous, at: revision)
         return true
     }
 

@@ -30,24 +30,30 @@ extension Store {
         return apply(idempotencyKey, read.at) { store in
             // The reply is stored on every member.
             store.apply(
-                read.operation, command, read.at, hasResults: true,
-                answerBytesMax: IdempotencyKey.answerBytesMax)
+                read.operation, command, read.at, hasResults: true, limits: .stored)
         }
     }
 
     private mutating func apply(
         _ operation: ParsedOperation, _ command: Span<UInt8>, _ at: ClusterTime, hasResults: Bool,
-        answerBytesMax: Int = Transaction.answerBytesMax
+        limits: TransactionLimits = .logged
     ) -> Reply {
         switch operation {
         case .none:
             advance(to: at)
             return finish(.none, .none)
+        case .members(let format):
+            if format >= Command.previousRecordsFormat, history.previousFloor == nil {
+                history.previousFloor = revision
+            }
+            advance(to: at)
+            return finish(.none, .none)
+        case .compact(let first): return compact(before: first, at)
         case .put(let put): return apply(put, command, at)
         case .delete(let delete): return apply(delete, command, at)
         case .deleteRange(let range): return apply(range, at)
         case .transaction(let branches):
-            return apply(branches, command, at, hasResults: hasResults, answerBytesMax: answerBytesMax)
+            return apply(branches, command, at, hasResults: hasResults, limits: limits)
         case .settings(let settings): return apply(settings, at)
         case .grant(let id, let ttl): return grant(id, ttlMilliseconds: ttl, at)
         case .revoke(let id, let prefixes): return revoke(id, within: prefixes, at)
@@ -129,7 +135,7 @@ extension Store {
             bytes += value.count - (current?.valueCount ?? -key.count)
             stateHash.mix(.put, index: appliedIndex, at: clusterTime)
             stateHash.mix(record)
-            history.append(record)
+            history.append(record, previous: current)
             reply = .written(
                 created: current == nil, revision: revision, createdRevision: record.createdRevision,
                 version: record.version)
@@ -170,7 +176,7 @@ extension Store {
         stateHash.mix(.delete, index: appliedIndex, at: clusterTime)
         stateHash.mix(revision.rawValue)
         stateHash.mix(key)
-        history.append(.delete, key: key, at: revision)
+        history.append(.delete, key: key, previous: current, at: revision)
         return .deleted(count: 1, revision: revision)
     }
 }

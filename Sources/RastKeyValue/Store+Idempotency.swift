@@ -47,7 +47,7 @@ extension Reply {
             .revoked:
             true
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
-            .none, .malformed:
+            .failed, .none, .malformed:
             false
         }
     }

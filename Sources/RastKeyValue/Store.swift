@@ -19,6 +19,10 @@ public struct Store: Sendable {
     /// the effort 1. It does not belong to the state.
     public internal(set) var effort = 0
 
+    /// Whether this copy has had a key or a lease that only format 3 can store. It does not belong to the
+    /// state.
+    public internal(set) var needsThirdFormat = false
+
     /// The latest events.
     public internal(set) var history = EventHistory(after: .empty)
 
@@ -70,6 +74,9 @@ public struct Store: Sendable {
         other.stateHash = StateHash(hash ^ 1)
         return other
     }
+
+    /// The number of keys in a range. It reads no record.
+    public func count(in range: KeyRange) -> Int { tree.count(in: range) }
 
     /// The record of a key, if it exists. O(log n).
     public func record(_ key: Span<UInt8>) -> Record? { tree.record(key) }

@@ -9,7 +9,7 @@ extension Transaction {
     public static func conflict(in steps: [Step]) -> Int? {
         var puts: [(key: [UInt8], index: Int)] = []
         for (index, step) in steps.enumerated() {
-            if case .put(let key, _, _, _) = step { puts.append((key, index)) }
+            if let key = step.putKey { puts.append((key, index)) }
         }
         if puts.isEmpty { return nil }
         puts.sort { one, other in
@@ -23,12 +23,7 @@ extension Transaction {
         }
         let minima = SparseTable(puts.map(\.index))
         for (index, step) in steps.enumerated() {
-            let range: KeyRange
-            switch step {
-            case .delete(let key): range = KeyRange(start: key, end: key + [0])
-            case .deleteAll(let prefix): range = KeyRange(prefix: prefix)
-            case .put, .get, .list: continue
-            }
+            guard let range = step.deletedRange else { continue }
             let low = count(of: puts, before: range.start)
             let high = range.end.map { count(of: puts, before: $0) } ?? puts.count
             // A deletion may cover several puts. The first of them decides.

@@ -10,6 +10,9 @@ extension TransactionReply {
     /// more name.
     static let storedBytesMore = count("{\"transacted\":}")
 
+    /// The usual size of the names and numbers in a result of format 3.
+    fileprivate static let resultBytes = 128
+
     /// The size of an empty list, which will have at most `limit` entries.
     static func listBytes(limit: Int) -> Int {
         count("{\"list\":{\"count\":,\"entries\":[],\"more\":false}},") + digits(UInt64(limit))
@@ -109,6 +112,14 @@ extension TransactionReply.Result {
             return bytes
         case .deleted(let count):
             return Reply.count("{\"delete\":{\"deleted\":}},") + Reply.digits(UInt64(count))
+        case .added(let record): return Reply.count("{\"added\":},") + Reply.bytes(of: record, now: now)
+        case .selected(let selection):
+            // Keys and values are Base64 there.
+            return selection.records.reduce(Reply.resultBytes) {
+                $0 + Reply.resultBytes + ($1.keyCount + (selection.hasValues ? $1.valueCount : 0)) * 4 / 3
+            }
+        // The results and records within these are counted on their own.
+        case .counted, .nested, .withPrevious: return Reply.resultBytes
         }
     }
 }

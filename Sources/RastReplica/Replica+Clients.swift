@@ -50,6 +50,7 @@ extension Replica {
         _ transaction: Transaction, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
         until deadline: Instant
     ) {
+        if transaction.needsThirdFormat, refuses(.pastRevisions, ticket) { return }
         propose(
             StoreGrowth(transaction, idempotencyKey: idempotencyKey), idempotencyKey, for: ticket,
             until: deadline
@@ -72,6 +73,9 @@ extension Replica {
         _ lease: UInt64?, ttlMilliseconds: UInt64, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
         until deadline: Instant
     ) {
+        if Lease.needsThirdFormat(lease, ttlMilliseconds: ttlMilliseconds), refuses(.pastRevisions, ticket) {
+            return
+        }
         propose(.lease(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline) {
             Command.appendGrant(
                 lease, ttlMilliseconds: ttlMilliseconds, idempotencyKey: idempotencyKey, at: $0, to: &$1)
@@ -85,9 +89,8 @@ extension Replica {
         _ lease: UInt64, within prefixes: [[UInt8]]? = nil, idempotencyKey: IdempotencyKey? = nil,
         for ticket: Ticket, until deadline: Instant
     ) {
-        if prefixes != nil, knownLeader != nil, usableFormat < .restrictedRevoke {
-            return effects.append(.failed(ticket, .formatNotActive(.restrictedRevoke)))
-        }
+        if prefixes != nil, refuses(.restrictedRevoke, ticket) { return }
+        if lease > Lease.idMax, refuses(.pastRevisions, ticket) { return }
         guard
             let place = propose(
                 StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline)
@@ -100,6 +103,21 @@ extension Replica {
                 Command.appendRevoke(lease, idempotencyKey: idempotencyKey, at: $0, to: &$1)
             }
         }
+    }
+
+    /// Drops the history before a revision. Answered by `.replied` or `.failed`.
+    public mutating func compact(before revision: Revision, for ticket: Ticket, until deadline: Instant) {
+        if refuses(.pastRevisions, ticket) { return }
+        propose(StoreGrowth(idempotencyKey: nil), nil, for: ticket, until: deadline) {
+            Command.appendCompact(before: revision, at: $0, to: &$1)
+        }
+    }
+
+    /// Fails a request that needs a format which the leader has not activated. Returns whether it does.
+    public mutating func refuses(_ format: FormatVersion, _ ticket: Ticket) -> Bool {
+        guard usableFormat < format, knownLeader != nil else { return false }
+        effects.append(.failed(ticket, .formatNotActive(format)))
+        return true
     }
 
     /// Starts a linearizable read. `.readable` follows when the store may be read for it.

@@ -109,7 +109,7 @@ extension Replica {
         case .none, .malformed:
             finishExpiry(through: index)
         case .written, .deleted, .conditionFailed, .transacted, .tooManyKeys, .answerTooLarge, .leaseExists,
-            .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull, .leaseForbidden:
+            .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull, .leaseForbidden, .failed:
             return
         }
     }

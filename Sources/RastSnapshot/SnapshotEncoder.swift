@@ -109,6 +109,10 @@ public struct SnapshotEncoder: Sendable {
     private mutating func appendEvents(after id: EventID, to chunk: inout ChunkBuilder) {
         var last: EventID?
         store.history.forEach(after: id) { event in
+            // Any later record is that of an earlier event.
+            if let previous = event.previous, previous.revision <= store.history.floor {
+                chunk.append { SnapshotRow.append("{\"previous\":", previous, to: &$0) }
+            }
             chunk.append { SnapshotRow.append(event, of: store, to: &$0) }
             if chunk.isFull { last = event.id }
             return last == nil

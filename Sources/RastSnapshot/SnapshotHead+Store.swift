@@ -18,7 +18,8 @@ extension SnapshotHead {
             history: HistorySummary(
                 events: UInt64(store.history.count), after: store.history.floor.rawValue,
                 eventsMax: UInt64(store.settings.historyEvents),
-                bytesMax: UInt64(store.settings.historyBytes)))
+                bytesMax: UInt64(store.settings.historyBytes),
+                previousAfter: store.history.previousFloor?.rawValue))
     }
 
     /// The limits of the store's history.
@@ -33,6 +34,7 @@ extension Restoration {
         self.init(
             revision: Revision(head.revision), clusterTime: ClusterTime(milliseconds: head.clusterTime),
             appliedIndex: head.last.index.rawValue, hash: head.hash,
-            settings: head.settings, historyAfter: Revision(head.history.after), keepsRecords: keepsRecords)
+            settings: head.settings, historyAfter: Revision(head.history.after),
+            previousFloor: head.history.previousAfter.map(Revision.init), keepsRecords: keepsRecords)
     }
 }

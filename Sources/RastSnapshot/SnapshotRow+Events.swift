@@ -22,7 +22,7 @@ extension SnapshotRow {
         case .delete: out.append(literal: "{\"delete\":")
         case .expire: out.append(literal: "{\"expire\":")
         }
-        event.record.withKey { out.append(jsonString: $0) }
+        event.record.withKey { Command.append(bytes: $0, to: &out) }
         out.append(literal: ",\"revision\":")
         out.append(decimal: event.revision.rawValue)
         out.append(literal: "}\n")
@@ -30,13 +30,22 @@ extension SnapshotRow {
 }
 
 extension SnapshotRowReader {
-    /// Reads the next row as an event.
+    /// Reads the next row as an event, or as the record that an event replaces.
     ///
     /// - Throws: as ``nextKey(_:into:)``.
     mutating func nextEvent(
         _ bytes: Span<UInt8>, into restoration: inout Restoration
     ) throws(WireError) {
         let start = offset
+        if accept("{\"previous\":", bytes) {
+            let isAdded = try rest(bytes, of: try key(bytes)) { key, value, type, numbers in
+                restoration.addPrevious(
+                    key: key, value: value, contentType: type, revision: numbers.revision,
+                    createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry)
+            }
+            guard isAdded else { throw WireError(offset: start, problem: .order) }
+            return
+        }
         let kind: Event.Kind
         if accept("{\"put\":", bytes) {
             kind = .put
@@ -46,7 +55,7 @@ extension SnapshotRowReader {
             try expect("{\"delete\":", bytes)
             kind = .delete
         }
-        let key = try string(bytes)
+        let key = try key(bytes)
         let isAdded: Bool
         if kind == .put, !accept(",\"revision\":", bytes) {
             isAdded = try rest(bytes, of: key) { key, value, type, numbers in

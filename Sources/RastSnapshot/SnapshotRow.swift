@@ -12,7 +12,7 @@ internal import RastKeyValue
 ///
 /// A key has `base64` instead of `value` if that is shorter, or if the value is not UTF-8. Without `type`,
 /// the content type is `application/octet-stream`. Instead of `lease`, a key may have `end`: the cluster time
-/// at which it expires.
+/// at which it expires. From format 3 on, a key that is not UTF-8 is `{"base64":"…"}`.
 enum SnapshotRow {
     /// Appends a key and a newline.
     static func append(_ record: Record, to out: inout [UInt8]) {
@@ -22,7 +22,7 @@ enum SnapshotRow {
     /// Appends a row for a record. The row begins with `name`, and the key follows.
     static func append(_ name: StaticString, _ record: Record, to out: inout [UInt8]) {
         out.append(literal: name)
-        record.withKey { out.append(jsonString: $0) }
+        record.withKey { Command.append(bytes: $0, to: &out) }
         record.withValue { Command.append(value: $0, to: &out) }
         if record.contentTypeCount > 0 {
             record.withContentType { type in

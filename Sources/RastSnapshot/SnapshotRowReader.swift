@@ -21,13 +21,40 @@ struct SnapshotRowReader {
     ) throws(WireError) {
         let start = offset
         try expect("{\"key\":", bytes)
-        let key = try string(bytes)
+        let key = try key(bytes)
+        if key.decoded != nil { restoration.noteThirdFormat() }
         let isAdded = try rest(bytes, of: key) { key, value, type, numbers in
             restoration.add(
                 key: key, value: value, contentType: type, revision: numbers.revision,
                 createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry)
         }
         guard isAdded else { throw WireError(offset: start, problem: .order) }
+    }
+
+    /// A key in a row.
+    struct RowKey {
+        let text: JSONString
+        /// The bytes, if the text is Base64.
+        var decoded: [UInt8]?
+
+        var isEscaped: Bool { text.isEscaped || decoded != nil }
+        var range: Range<Int> { text.range }
+
+        func append(from bytes: Span<UInt8>, to out: inout [UInt8]) {
+            if let decoded { out += decoded } else { text.append(from: bytes, to: &out) }
+        }
+    }
+
+    @inline(__always)
+    mutating func key(_ bytes: Span<UInt8>) throws(WireError) -> RowKey {
+        guard accept("{\"base64\":", bytes) else { return RowKey(text: try string(bytes)) }
+        let text = try string(bytes)
+        var decoded: [UInt8] = []
+        guard text.appendBase64Decoded(from: bytes, to: &decoded), !isUTF8(decoded.span) else {
+            throw WireError(offset: text.range.lowerBound, problem: .syntax)
+        }
+        try expect("}", bytes)
+        return RowKey(text: text, decoded: decoded)
     }
 
     /// The members of a key's row that are not text.
@@ -40,7 +67,7 @@ struct SnapshotRowReader {
 
     /// Reads the rest of a row after its key, and passes key, value and content type to `add`.
     mutating func rest(
-        _ bytes: Span<UInt8>, of key: JSONString,
+        _ bytes: Span<UInt8>, of key: RowKey,
         _ add: (Span<UInt8>, Span<UInt8>, Span<UInt8>, RecordNumbers) -> Bool
     ) throws(WireError) -> Bool {
         let isBase64 = !accept(",\"value\":", bytes)
@@ -79,7 +106,7 @@ struct SnapshotRowReader {
 
     /// Calls `body` with the unescaped string.
     mutating func withUnescaped<R>(
-        _ string: JSONString, _ bytes: Span<UInt8>, _ body: (Span<UInt8>) -> R
+        _ string: RowKey, _ bytes: Span<UInt8>, _ body: (Span<UInt8>) -> R
     ) -> R {
         guard string.isEscaped else { return body(bytes.extracting(string.range)) }
         unescaped.removeAll(keepingCapacity: true)
@@ -207,11 +234,13 @@ extension SnapshotRowReader {
         return value
     }
 
-    /// Reads the id of a lease, from 1 to 2^63−1, and its closing quote.
+    /// Reads the id of a lease and its closing quote.
     private mutating func lease(_ bytes: Span<UInt8>) throws(WireError) -> UInt64 {
         let start = offset
-        let value = try digits(bytes, max: 19)
-        guard value > 0, value < 1 << 63 else { throw WireError(offset: start, problem: .number) }
+        _ = try digits(bytes, max: 20)
+        guard let value = Lease.storedID(decimal: bytes.extracting(start..<offset)) else {
+            throw WireError(offset: start, problem: .number)
+        }
         try expect("\"", bytes)
         return value
     }

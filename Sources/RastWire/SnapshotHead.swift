@@ -43,8 +43,13 @@ public struct SnapshotHead: Hashable, Sendable {
         public let eventsMax: UInt64
         /// The maximum total size of the events.
         public let bytesMax: UInt64
+        /// From format 3 on: the events after this revision have the records that they replace.
+        public let previousAfter: UInt64?
 
-        public init(events: UInt64, after: UInt64, eventsMax: UInt64, bytesMax: UInt64) {
+        public init(
+            events: UInt64, after: UInt64, eventsMax: UInt64, bytesMax: UInt64, previousAfter: UInt64? = nil
+        ) {
+            self.previousAfter = previousAfter
             self.events = events
             self.after = after
             self.eventsMax = eventsMax
@@ -110,6 +115,10 @@ public struct SnapshotHead: Hashable, Sendable {
         out.append(decimal: history.eventsMax)
         out.append(literal: ",\"bytesMax\":")
         out.append(decimal: history.bytesMax)
+        if let revision = history.previousAfter {
+            out.append(literal: ",\"previousAfter\":")
+            out.append(decimal: revision)
+        }
         out.append(literal: "}}}")
         out.seal(digits: digits)
         out.append(0x0A)
@@ -156,7 +165,11 @@ public struct SnapshotHead: Hashable, Sendable {
         let eventsMax = try reader.number(from: 1, in: line)
         try reader.expect(",\"bytesMax\":", in: line)
         let bytesMax = try reader.number(from: 1, in: line)
-        history = HistorySummary(events: events, after: after, eventsMax: eventsMax, bytesMax: bytesMax)
+        let previous =
+            reader.accept(",\"previousAfter\":", in: line) ? try reader.number(from: 1, in: line) : nil
+        guard previous ?? 0 <= revision else { throw reader.error(.order) }
+        history = HistorySummary(
+            events: events, after: after, eventsMax: eventsMax, bytesMax: bytesMax, previousAfter: previous)
         try reader.expect("}}}", in: line)
         guard reader.isAtEnd else { throw reader.error(.syntax) }
     }

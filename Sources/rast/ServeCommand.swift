@@ -127,6 +127,7 @@ struct ServeCommand: ParsableCommand {
             valueName: "n|auto"))
     var ioThreads = "auto"
     @OptionGroup(title: "Members") var members: ServeMemberOptions
+    @OptionGroup(title: "Clients of etcd") var etcd: ServeEtcdOptions
     @OptionGroup(title: "Security") var security: ServeSecurityOptions
     @Option(
         help: ArgumentHelp("The log level: trace, debug, info, notice, warning or error.", valueName: "level")
@@ -217,6 +218,7 @@ struct ServeCommand: ParsableCommand {
         if Int(ioThreads) == nil, ioThreads != "auto" {
             throw UsageError("--io-threads expects auto or a number, not \"\(ioThreads)\".")
         }
+        try etcd.apply(to: &configuration.etcd)
         try members.apply(to: &configuration, hasID: id != nil)
         try configuration.check()
         return configuration

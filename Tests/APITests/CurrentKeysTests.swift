@@ -66,7 +66,7 @@ struct CurrentKeysTests {
         for keys in [
             WatchedKeys.prefix([]), .prefix(Array("k1".utf8)), .key(Array("k1".utf8)), .prefix([0x7A]),
         ] {
-            for form in WatchFormat.allCases {
+            for form in [WatchFormat.events, .lines] {
                 let whole = text(keys, some, form, bytesMax: .max)
                 #expect(text(keys, some, form, bytesMax: bytesMax) == whole)
                 var count = 0

@@ -140,11 +140,11 @@ struct WatchTests {
                 form.append(all[2], isLast: true, now: .zero, to: &out)
             }
             switch form {
-            case .events:
+            case .events, .eventsWithPrevious:
                 #expect(
                     got == "id: 2\nevent: put\ndata: \(put)\n\nid: 3.0\nevent: put\ndata: \(first)\n\n"
                         + "id: 3\nevent: delete\ndata: \(last)\n\n")
-            case .lines: #expect(got == "\(put)\n\(first)\n\(last)\n")
+            case .lines, .linesWithPrevious: #expect(got == "\(put)\n\(first)\n\(last)\n")
             }
         }
         // If another event of the revision follows in a stream, the delete has an id of its own.

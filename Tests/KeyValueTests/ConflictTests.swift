@@ -12,7 +12,7 @@ private func firstConflict(_ steps: [Transaction.Step]) -> Int? {
         switch step {
         case .put(let own, _, _, _), .delete(let own): own == key
         case .deleteAll(let prefix): key.starts(with: prefix)
-        case .get, .list: false
+        default: false
         }
     }
     for (place, step) in steps.enumerated() {

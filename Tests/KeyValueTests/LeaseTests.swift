@@ -90,7 +90,7 @@ struct LeaseTests {
         arguments: [
             #"{"at":1,"grant":{"id":"7"}}"#, #"{"at":1,"grant":{"id":"0","ttl":1000}}"#,
             #"{"at":1,"grant":{"id":"07","ttl":1000}}"#, #"{"at":1,"grant":{"ttl":999}}"#,
-            #"{"at":1,"grant":{"ttl":86400001}}"#,
+            #"{"at":1,"grant":{"ttl":9000000000001}}"#,
             #"{"at":1,"grant":{"id":"9223372036854775808","ttl":1000}}"#,
             #"{"at":1,"grant":{"id":7,"ttl":1000}}"#, #"{"at":1,"revoke":7}"#, #"{"at":1,"revoke":""}"#,
             #"{"at":1,"expire":"7"}"#, #"{"at":1,"expire":[7]}"#, #"{"at":1,"expire":["a"]}"#,

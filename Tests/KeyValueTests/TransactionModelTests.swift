@@ -47,6 +47,7 @@ private struct Model {
                 for key in doomed { next.entries[key] = nil }
                 isChanged = isChanged || !doomed.isEmpty
                 words.append("-\(doomed.count)")
+            default: words.append("not modelled")
             }
         }
         if isChanged { next.revision += 1 }
@@ -105,6 +106,7 @@ private func words(_ reply: Reply) -> String {
         case .put(let record): words.append(word(record))
         case .got(let record): words.append(record.map(word) ?? "nil")
         case .listed(let records, let isMore): words += records.map(word) + ["\(isMore)"]
+        case .added, .counted, .selected, .nested, .withPrevious: words.append("\(result)")
         case .deleted(let count): words.append("-\(count)")
         }
     }

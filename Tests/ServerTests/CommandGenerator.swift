@@ -53,8 +53,9 @@ struct CommandGenerator: RandomNumberGenerator {
         case .none: Command.appendNone(at: at, to: &out)
         case .members:
             let voters = (1...UInt64(1 + below(5))).map { NodeID($0) }
-            MembershipCommand.append(
-                Membership(voters: voters), atMilliseconds: at.milliseconds, to: &out)
+            var members = Membership(voters: voters)
+            if happens(50) { members.roster.format = .pastRevisions }
+            MembershipCommand.append(members, atMilliseconds: at.milliseconds, to: &out)
         case .put:
             let (key, value, type) = (key(), value(), contentType())
             Command.appendPut(
@@ -82,6 +83,9 @@ struct CommandGenerator: RandomNumberGenerator {
                 lease(store), within: prefixes, idempotencyKey: idempotencyKey, at: at, to: &out)
         case .expire:
             Command.appendExpire((0..<below(3)).map { _ in lease(store) }, at: at, to: &out)
+        case .compact:
+            Command.appendCompact(
+                before: Revision(UInt64(below(Int(store.revision.rawValue)))), at: at, to: &out)
         case .settings:
             let limits = Store.Settings(historyEvents: 1 + below(300), historyBytes: 1 + below(200_000))
             Command.append(limits, at: at, to: &out)
@@ -89,7 +93,7 @@ struct CommandGenerator: RandomNumberGenerator {
         switch kind {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin:
             if idempotencyKey != nil { named.append(out) }
-        case .none, .members, .expire, .settings: break
+        case .none, .members, .expire, .settings, .compact: break
         }
         return out
     }
@@ -123,7 +127,7 @@ struct CommandGenerator: RandomNumberGenerator {
             ids.append(lease.id)
             return true
         }
-        return ids.isEmpty || happens(20) ? one(of: [1, 2, 3, Lease.idMax]) : one(of: ids)
+        return ids.isEmpty || happens(20) ? one(of: [1, 2, 3, Lease.idMax, .max]) : one(of: ids)
     }
 
     private mutating func precondition(_ store: Store) -> Precondition {
@@ -165,6 +169,9 @@ struct CommandGenerator: RandomNumberGenerator {
 
     private mutating func step(_ store: Store) -> Transaction.Step {
         switch one(of: Transaction.OperationPosition.Kind.allCases) {
+        case .add: .withPrevious(.add(key: Array("n\(below(3))".utf8), amount: -7, lifetime: lifetime(store)))
+        case .count: .count(KeyRange(prefix: key()))
+        case .put where happens(20): .update(key: key() + [0xFF], value: value(), lifetime: lifetime(store))
         case .put:
             .put(key: key(), value: value(), contentType: contentType(), lifetime: lifetime(store))
         case .get: .get(key: key())

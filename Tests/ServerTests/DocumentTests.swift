@@ -34,7 +34,7 @@ import Testing
         .key, .list, .transaction, .watch, .leases, .lease, .keepalive, .livez, .healthz, .readyz, .status,
         .metrics, .openapi, .dashboard, .members, .member, .promote, .demote, .replace, .leader, .snapshot,
         .backup,
-        .token, .peer(.propose),
+        .token, .peer(.propose), .etcd, .version, .health,
     ]
 
     @Test("every route is documented with its methods, and every documented path is a route")
@@ -45,7 +45,9 @@ import Testing
         for route in Self.routes {
             let documented = paths["\(route.name)"] ?? []
             for (name, method) in Self.methods {
-                #expect(documented.contains(name) == route.takes(method), "\(name) \(route.name)")
+                #expect(
+                    documented.contains(name) == (route.takes(method) || route == .key && method == .post),
+                    "\(name) \(route.name)")
             }
             let path = "\(route.name)".replacing("{call}", with: "propose").replacing("{key}", with: "a")
                 .replacing("{id}", with: "7")

@@ -188,6 +188,13 @@ import Testing
             like: "")
         for _ in 0..<3 { _ = try play.caller.ask("PUT", "/kv/a", [0x61]) }
         try play.ask("watch", at: ["since": "1", "timeout": "1s"], gives: 410, like: "", masked: ["oldest"])
+        for status in [201, 200] {
+            try play.ask("addToKey", at: ["key": "visits", "add": "@"], gives: status, like: "")
+        }
+        for probe in ["etcdVersion", "etcdHealth"] { try play.ask(probe, gives: 200, like: "") }
+        try play.ask(
+            "etcdCall", at: ["call": "@"], with: .example("application/json"), gives: 200, like: "",
+            masked: ["cluster_id", "raft_term"])
         // More than any disk has.
         let full = try TestNode(["--disk-reserve", "1099511627776"])
         let writer = ExamplePlayer(contract: contract, caller: try TestClient(full.port))

@@ -35,8 +35,10 @@ struct StoreTranscript {
         events.append("after \(floor), whole: \(store.history.holds(after: .end(of: floor)))")
         store.history.forEach(after: .end(of: floor)) { event in
             events.append("\(event.revision).\(event.place) \(event.kind) \(Self.text(event.record, now))")
+            if let previous = event.previous { events.append("before: \(Self.text(previous, now))") }
             return true
         }
+        events.append("readable from \(store.oldestReadable)")
         for command in named {
             var copy = store
             answers.append(copy.apply(command.span, index: store.appliedIndex + 1))

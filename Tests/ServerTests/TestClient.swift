@@ -127,6 +127,11 @@ final class TestClient {
     /// Requests a stream, and reads its head, or the complete response if it is no stream.
     func open(_ target: String, _ fields: String = "") throws -> Response {
         try send("GET \(target) HTTP/1.1\r\nHost: localhost\r\n\(fields)\r\n")
+        return try streamHead()
+    }
+
+    /// Reads the head of a stream, or the complete response if it is no stream.
+    func streamHead() throws -> Response {
         let head = try response()
         guard head.has("Transfer-Encoding: chunked") else { return head }
         decoder = BodyDecoder(.chunked, bodyBytesMax: .max)

@@ -59,7 +59,7 @@ final class TestCluster {
 
     /// Ports that were free a moment ago, none twice. They are below the range that the kernel gives to
     /// clients, since other tests have hundreds of these.
-    private static func freePorts(_ count: Int) throws -> [UInt16] {
+    static func freePorts(_ count: Int) throws -> [UInt16] {
         var sockets: [Int32] = []
         defer { for socket in sockets { close(socket) } }
         var ports: [UInt16] = []

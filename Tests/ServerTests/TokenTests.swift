@@ -10,6 +10,8 @@ import Testing
         ("GET /status", "app reader writer"), ("GET /metrics", "app reader writer"),
         ("GET /token", "app reader writer"), ("PUT /kv/app/a 1", "app writer"),
         ("GET /kv/app%2Fa", "app reader"),
+        ("POST /kv/app/n?add=1", "app"), ("PUT /kv/app/a?previous 1", "app"),
+        ("DELETE /kv?prefix=app/x&previous", "app"), (#"POST /txn {"if":[{"prefix":"a","version":1}]}"#, ""),
         ("GET /kv/app", ""), ("HEAD /kv/shared/a", "app"), ("DELETE /kv/shared/a", ""),
         ("GET /kv?prefix=app/", "app reader"), ("GET /kv?prefix=app", ""), ("GET /kv", ""),
         ("GET /kv?start=app/a&end=app0", "app reader"), ("GET /kv?start=app/a", ""),

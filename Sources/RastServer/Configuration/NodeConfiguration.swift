@@ -52,6 +52,7 @@ public struct NodeConfiguration: Sendable {
     public var allowedHosts: [String] = []
     /// Whether clients are redirected to the leader. Otherwise this node forwards their requests.
     public var mayRedirect = true
+    public var etcd = EtcdSettings()
     /// Requests that take at least this long are logged.
     public var slowRequest = Defaults.slowRequest
     public var security: SecuritySettings
@@ -197,6 +198,9 @@ public struct NodeConfiguration: Sendable {
         if let join { try check(join) }
         if let port = security.peerListen?.port, port == 0 || port == listen.port {
             throw UsageError("--peer-listen expects a port of its own, neither 0 nor that of --listen.")
+        }
+        if let port = etcd.listen?.port, [0, listen.port, security.peerListen?.port].contains(port) {
+            throw UsageError("--etcd-listen expects a port of its own, neither 0 nor that of another flag.")
         }
         for peer in peers where peer.id != node { try security.check(peer: "Node \(peer.id)", at: peer.url) }
     }

@@ -57,6 +57,8 @@ extension NodeConfiguration {
         Flag("--io-threads", \.process.ioThreads),
         Flag("--id", \.node),
         Flag("--listen", \.listen),
+        Flag("--etcd-api", \.etcd.isOnNormalPort),
+        Flag("--etcd-listen", \.etcd.listen),
         Flag("--advertise", \.advertise),
         Flag("--peers", \.peers),
         Flag("--advertise-peer", \.advertisePeer),

@@ -69,6 +69,8 @@ extension Core {
         state.lacksDiskSpace = replica.lacksDiskSpace
         state.format = replica.usableFormat
         state.followsFirstRelease = state.format == .first && followsFirstRelease
+        state.term = replica.raft.term.rawValue
+        if state.cluster == 0 { state.cluster = replica.view.cluster?.high ?? 0 }
         state.revision = replica.store.revision
         state.historyFloor = replica.store.history.floor
         // The entries that were just applied may be stamped by another clock, with a later time.

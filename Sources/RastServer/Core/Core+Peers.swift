@@ -92,6 +92,7 @@ extension Core {
         case .client(let ticket):
             // Any other status refuses the message itself: the request was not executed.
             guard status == 200 else { return notForwarded(ticket, wasSent: false) }
+            noteRevision(inForwarded: bytes.span.extracting(range))
             // To copy a small response costs less than another buffer for the link.
             let isSmall = range.count <= 4 << 10
             reply(

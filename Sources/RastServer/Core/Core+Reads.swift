@@ -1,6 +1,7 @@
 // Reads of frontends: each waits until the state has its guarantee, and is answered from the store then.
 internal import RaftCore
 internal import RastAPI
+internal import RastJSON
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
@@ -28,6 +29,9 @@ extension Core {
         }
         switch guarantee {
         case .confirmed(let isLocal): readAgain(query, isLocal: isLocal, for: ticket)
+        case .afterOwnWrites:
+            let guarantee = hasOwnWrites() ? ReadGuarantee.local(atLeast: Revision(0)) : .current
+            read(query, guarantee, for: ticket, until: deadline)
         case .bounded(let revision, let age) where !replica.isFresh(within: age):
             let read = WaitingRead(
                 ticket: ticket, deadline: deadline, query: query, revisionMin: revision, isLocal: true,
@@ -49,6 +53,28 @@ extension Core {
             replica.read(
                 for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline,
                 onFollower: requestsReadIndex)
+        }
+    }
+
+    /// Whether a local read will do for ``ReadGuarantee/afterOwnWrites``. A node that is catching up asks the
+    /// leader, and one without data must not report an empty store.
+    private mutating func hasOwnWrites() -> Bool {
+        guard replica.applied > .zero, replica.store.revision >= peers.forwardedRevision else { return false }
+        if state.isLeader { return replica.raft.log.term(at: replica.applied) == replica.raft.term }
+        return state.otherLeader == nil || replica.isFresh(within: configuration.electionTimeout)
+    }
+
+    /// Notes the revision in the head of the leader's response to a forwarded request.
+    mutating func noteRevision(inForwarded response: Span<UInt8>) {
+        let name: StaticString = "\nRast-Revision: "
+        for offset in 0..<min(response.count, 160)
+        where response[offset] == 0x0A && matches(name, in: response, at: offset) {
+            let start = offset + name.utf8CodeUnitCount
+            var end = start
+            while end < response.count, response[end] != 0x0D { end += 1 }
+            let revision = Revision(unsignedInteger(start..<end, in: response) ?? 0)
+            peers.forwardedRevision = max(peers.forwardedRevision, revision)
+            return
         }
     }
 

@@ -52,12 +52,11 @@ extension Core {
             replica.revoke(
                 lease, within: prefixes, idempotencyKey: idempotencyKey, for: Ticket(request.ticket),
                 until: deadline)
+        case .compact(let revision):
+            replica.compact(before: revision, for: Ticket(request.ticket), until: deadline)
+        case .requireFormat(let format): require(format, for: request.ticket)
         case .offer(let key, let valueBytes):
-            if let failure = refusal(ofValue: valueBytes, for: key) {
-                fail(request.ticket, failure)
-            } else {
-                reply(.accepted, to: request.ticket)
-            }
+            offer(valueBytes, for: key, request.ticket)
         case .read(let query, let guarantee):
             read(query, guarantee, for: request.ticket, until: deadline)
         case .status:
@@ -90,6 +89,17 @@ extension Core {
             key: key.span.extracting(put.key.range), value: value.span.extracting(put.value.range),
             contentType: contentType.span.extracting(put.contentType.range), precondition: put.precondition,
             lifetime: put.lifetime, idempotencyKey: put.idempotencyKey, for: ticket, until: deadline)
+    }
+
+    private mutating func require(_ format: FormatVersion, for ticket: SlotToken) {
+        if replica.refuses(format, Ticket(ticket)) { return }
+        // There is no leader, or a new one. The frontend repeats the request.
+        fail(ticket, unavailability ?? .noLeader(.election))
+    }
+
+    private mutating func offer(_ valueBytes: Int, for key: ByteSlice, _ ticket: SlotToken) {
+        if let failure = refusal(ofValue: valueBytes, for: key) { return fail(ticket, failure) }
+        reply(.accepted, to: ticket)
     }
 
     /// Why a value of this size would be refused now; nil if it would be accepted.

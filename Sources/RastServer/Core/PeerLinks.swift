@@ -3,6 +3,7 @@ internal import Logging
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
+internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
 internal import RastWire
@@ -36,6 +37,8 @@ struct PeerLinks: ~Copyable {
     var now: UInt64 = 0
     /// Forwarded requests whose connection was lost, until the core reports them.
     var lostRequests: [(ticket: RastNetwork.SlotToken, wasSent: Bool)] = []
+    /// The highest revision in leaders' responses to forwarded requests.
+    var forwardedRevision = Revision.empty
     let log: Logger
     private let electionTimeout: UInt64
     /// The address that connections come from, where the node listens at a certain one.

@@ -14,6 +14,10 @@ final class CompressedResponse {
         case complete(CompressibleResponse)
         /// A ``LargeResponse``. If it is a read, it can be refused for lack of memory or time.
         case large(isRead: Bool)
+        /// No bytes yet: the response is made from this store afterwards.
+        case past(RewoundStore)
+        /// The next chunks of a stream of etcd's API.
+        case messages
     }
     let source: any ChunkSource
     let kind: ResponseKind
@@ -36,7 +40,7 @@ final class CompressedResponse {
         switch kind {
         case .backup: 3 << 19
         case .list: CompressedList.chunkBytes
-        case .complete, .large: 0
+        case .complete, .large, .past, .messages: 0
         }
     }
 }

@@ -27,6 +27,8 @@ struct Connection: ~Copyable {
         case polling
         /// Events are sent as they come.
         case watching
+        /// A request of etcd's API reads the store again, once the kernel has its last messages.
+        case following
         /// A list is sent in chunks.
         case streaming(ListStream)
         /// Another thread compresses the response.
@@ -99,7 +101,8 @@ struct Connection: ~Copyable {
     var isStreaming: Bool {
         switch state {
         case .streaming, .compressing: true
-        case .head, .body, .discarding, .waiting, .submitting, .forwarded, .polling, .watching, .closing:
+        case .head, .body, .discarding, .waiting, .submitting, .forwarded, .polling, .watching, .following,
+            .closing:
             false
         }
     }
@@ -111,7 +114,7 @@ struct Connection: ~Copyable {
         case .waiting, .submitting, .forwarded: true
         // The kernel does not take everything, or there are further requests. Peers always have further ones,
         // and repeat them.
-        case .head, .body, .discarding, .polling, .watching, .streaming, .compressing, .closing:
+        case .head, .body, .discarding, .polling, .watching, .following, .streaming, .compressing, .closing:
             load.blockedSince != nil || load.isSending || isRunnable && !isPeer
         }
     }
@@ -178,6 +181,7 @@ struct CurrentRequest {
     var isContinued = false
     /// Its response is one of those that ``LongResponses`` counts.
     var isLong = false
+    var etcd: EtcdExchange?
 
     /// The request is answered.
     mutating func clear() {
@@ -190,6 +194,7 @@ struct CurrentRequest {
         heldAt = 0
         hasPolled = false
         isContinued = false
+        etcd = nil
     }
 
     /// The rest of the client's timeout. The time until a first refusal hardly counts.

@@ -87,7 +87,8 @@ extension Frontend {
                 continue
             }
             switch connections[slot].state {
-            case .watching, .streaming, .compressing: if access.lapse(of: caller) != nil { close(slot) }
+            case .watching, .following, .streaming, .compressing:
+                if access.lapse(of: caller) != nil { close(slot) }
             case .polling, .body:
                 guard let refusal = access.lapse(of: caller) else { continue }
                 leaveWatch(slot)

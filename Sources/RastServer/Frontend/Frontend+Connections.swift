@@ -39,6 +39,7 @@ extension Frontend {
     /// Closes a connection. A reply of the core to it is ignored.
     mutating func close(_ slot: Int) {
         if connections[slot].security?.isUnaudited == true { audit(slot, status: nil) }
+        if let exchange = connections[slot].current.etcd { withdraw(exchange, slot) }
         memory.add(-connections[slot].load.bytesCounted)
         connections[slot].inbound.discard(to: &pool)
         endStream(slot)
@@ -213,7 +214,8 @@ extension Frontend {
         switch connections[slot].state {
         // The deadline is that of the next request, whose client has chosen it.
         case .polling, .forwarded: return
-        case .head, .body, .discarding, .waiting, .submitting, .watching, .streaming, .compressing, .closing:
+        case .head, .body, .discarding, .waiting, .submitting, .watching, .following, .streaming,
+            .compressing, .closing:
             let deadline = now + configuration.idleTime.nanoseconds
             setDeadline(slot, at: max(connections[slot].timer.deadline, deadline))
         }
@@ -282,7 +284,7 @@ extension Frontend {
             setTimer(slot, after: configuration.idleTime)
             endPoll(slot)
         case .watching: expireWatcher(slot)
-        case .streaming, .compressing:
+        case .streaming, .following, .compressing:
             // If the response waits for this node, the client is not to blame.
             if connections[slot].isRunnable || isCompressing(slot) {
                 setTimer(slot, after: configuration.idleTime)

@@ -10,6 +10,7 @@ internal import Synchronization
 extension Frontend {
     /// Answers that there is no result: where else to ask, or what is known of the outcome.
     mutating func fail(_ slot: Int, _ failure: CoreFailure) {
+        if connections[slot].current.etcd?.isStreaming == true { return stopReading(slot) }
         if holds(slot, failure) { return }
         guard let head = connections[slot].head, let request = connections[slot].request else { return }
         let isUnreadable = connections[slot].remainder(head) == .unreadable
@@ -39,6 +40,8 @@ extension Frontend {
 
     /// Answers with a refusal. `closing`: nothing more can be read on the connection.
     mutating func refuse(_ slot: Int, _ refusal: Refusal, closing: Bool = false) {
+        // A stream that has begun can only be cut off.
+        if connections[slot].current.etcd?.isStreaming == true { return stopReading(slot) }
         // A peer would take the refusal for the response to an earlier request, which may be applied.
         guard connections[slot].peerRequests.isEmpty else {
             count(slot, status: refusal.status)
@@ -84,6 +87,11 @@ extension Frontend {
     /// The response is written, perhaps before the request was complete.
     private mutating func endProblem(_ slot: Int, from start: Int, isUnreadable: Bool) {
         count(slot, from: start)
+        if let exchange = connections[slot].current.etcd, exchange.standing != nil {
+            // A further request of this connection would get the reply to the withdrawal.
+            withdraw(exchange, slot)
+            return stopReading(slot)
+        }
         if isUnreadable { return stopReading(slot) }
         flushLater(slot)
         guard let head = connections[slot].head,

@@ -78,7 +78,7 @@ extension Frontend {
             let size = event.record.valueCount + event.record.keyCount + Self.eventBytes
             bytes += size
             // Another thread encodes large events.
-            if !event.isLarge { encodedBytes += size }
+            if !event.isLarge(in: watcher.form ?? .lines) { encodedBytes += size }
             // One event ends a long poll.
             return !watcher.isPoll && bytes < ListStream.chunkBytes
         }

@@ -32,6 +32,7 @@ extension Frontend {
 
     /// The key has changed, or the time is over.
     mutating func endPoll(_ slot: Int) {
+        if let exchange = connections[slot].current.etcd { return endPoll(of: exchange, slot) }
         leaveWatch(slot)
         readAfterPoll(slot)
     }

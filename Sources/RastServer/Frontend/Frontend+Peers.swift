@@ -2,6 +2,7 @@
 // (Interface §9).
 internal import RaftCore
 internal import RastAPI
+internal import RastEtcdAPI
 internal import RastHTTP
 internal import RastNetwork
 internal import RastTLS
@@ -109,6 +110,11 @@ extension Frontend {
     /// Sends the leader's response to the client.
     mutating func passOn(_ response: ByteSlice, _ slot: Int) {
         if holds(slot, refusedBy: response) { return }
+        if let exchange = connections[slot].current.etcd, case .enqueue = exchange.request,
+            Connection.status(of: response.bytes, at: response.range.lowerBound) == 200
+        {
+            return take(.leaderResponse(response), exchange, slot)
+        }
         let start = connections[slot].outbound.bytes.count
         let bytes = response.bytes
         let status = answer(slot).append(

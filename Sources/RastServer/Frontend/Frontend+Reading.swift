@@ -65,6 +65,9 @@ extension Frontend {
         case .watching:
             continueWatch(slot)
             return .wait
+        case .following:
+            continueFollowing(slot)
+            return .wait
         case .streaming(let list): return continueList(list, slot)
         case .compressing(let response):
             compressNext(response, slot)

@@ -45,7 +45,8 @@ extension Frontend {
         guard connections.contains(token), !connections[Int(token.slot)].inbound.isEmpty else { return }
         switch connections[Int(token.slot)].state {
         case .head, .body, .discarding: schedule.answered.append(token)
-        case .waiting, .submitting, .forwarded, .polling, .watching, .streaming, .compressing, .closing:
+        case .waiting, .submitting, .forwarded, .polling, .watching, .following, .streaming, .compressing,
+            .closing:
             return
         }
     }
@@ -56,6 +57,7 @@ extension Frontend {
 
     /// Takes the result that a connection waits for.
     private mutating func take(_ result: CoreResult, _ slot: Int) {
+        if let exchange = connections[slot].current.etcd { return take(result, exchange, slot) }
         switch result {
         case .written(let reply, let revision): respondToWrite(slot, reply, revision)
         case .record(let record, let revision, let staleness):
@@ -73,7 +75,7 @@ extension Frontend {
         case .unknownEvent(let id, let oldest, let revision):
             respond(slot) { $0.appendUnknownEvent(id, oldest: oldest, storeRevision: revision, to: &$1) }
         case .store(let store, let staleness):
-            if !postpones(slot) { list(slot, store, staleness) }
+            if !postpones(slot) { read(from: store, staleness, slot) }
         case .backup(let metadata, let store, let staleness): backUp(slot, metadata, store, staleness)
         case .leases(let store, let times):
             // A keepalive cannot be repeated later: it counts from the moment of its request.
@@ -99,10 +101,12 @@ extension Frontend {
 
     /// The writer of the response to the request under way.
     func answer(_ slot: Int, closing: Bool = false) -> ResponseWriter {
+        let isForEtcd = route(slot)?.isEtcd == true
         // The node that the client has asked adds the rest.
         if connections[slot].origin != nil {
-            return ResponseWriter(
-                .bare, ResponseOptions(isHead: connections[slot].isHead), now: core.clusterTime)
+            var options = ResponseOptions(isHead: connections[slot].isHead)
+            options.isForEtcd = isForEtcd
+            return ResponseWriter(.bare, options, now: core.clusterTime)
         }
         let commonFields = commonFields(slot)
         guard connections[slot].current.hasHead else {
@@ -112,6 +116,7 @@ extension Frontend {
             isHead: connections[slot].current.parser.head.method == .head,
             isVersion10: connections[slot].current.parser.head.isVersion10,
             keepAlive: connections[slot].current.parser.head.keepAlive)
+        options.isForEtcd = isForEtcd
         if case .watch = connections[slot].current.request.route {
             let bytes = connections[slot].inbound.bytes
             options.isForEventSource = ResponseOptions.isEventSource(
@@ -160,8 +165,9 @@ extension Frontend {
 
     private mutating func respondToWrite(_ slot: Int, _ reply: Reply, _ revision: Revision) {
         if case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes {
+            let (key, route) = (connections[slot].decodedKey, connections[slot].current.request.route)
             respondLater(slot, bytes: transaction.answerBytes, isRead: false) {
-                $0.append(transaction, to: &$1)
+                $0.appendReply(reply, key: key.span, route: route, storeRevision: revision, to: &$1)
             }
             return
         }
@@ -178,7 +184,7 @@ extension Frontend {
     }
 
     /// Answers a read of one key.
-    private mutating func respondToRead(
+    mutating func respondToRead(
         _ slot: Int, _ record: Record?, _ revision: Revision, _ staleness: Staleness?
     ) {
         let count = record?.valueCount ?? 0
@@ -248,11 +254,13 @@ extension Frontend {
     }
 
     private mutating func respondReadiness(_ slot: Int, _ checks: [RastAPI.Readiness.Check]) {
-        guard case .ready(let isVerbose) = connections[slot].current.request.action else { return }
         var readiness = RastAPI.Readiness(checks)
         if isStopping || isLeaving {
             readiness.checks.append(
                 RastAPI.Readiness.Check("stopping", isOK: false, detail: "this node is shutting down"))
+        }
+        guard case .ready(let isVerbose) = connections[slot].current.request.action else {
+            return respond(slot) { $0.appendEtcdHealth(readiness.isReady, to: &$1) }
         }
         respond(slot) { $0.append(readiness, isVerbose: isVerbose, to: &$1) }
     }

@@ -102,6 +102,10 @@ extension Frontend {
         }
         // Responses go out in the order of the requests.
         if !connections[slot].peerRequests.isEmpty { return .wait }
+        if core.format < .pastRevisions, needsThirdFormat(slot, body) {
+            request(.requireFormat(.pastRevisions), for: slot)
+            return .next
+        }
         if action == .members || action.isForLeader && !connections[slot].current.request.mayRedirect,
             let leader = forwardingTarget(slot), action != .changeMembers || !core.followsFirstRelease
         {
@@ -113,10 +117,24 @@ extension Frontend {
         return .next
     }
 
+    /// An older leader would not understand such a request, and could not say what it lacks.
+    private func needsThirdFormat(_ slot: Int, _ body: ByteSlice) -> Bool {
+        let request = connections[slot].current.request
+        if request.action == .transaction, !core.isLeader {
+            return (try? authorizedTransaction(slot, body))?.needsThirdFormat == true
+        }
+        return request.isReadingWrite
+    }
+
     private mutating func execute(_ action: RequestAction, _ slot: Int, _ body: ByteSlice) {
         switch action {
         case .read, .list, .backup: read(slot)
         case .watch: openWatch(slot)
+        case .etcd: dispatchEtcd(slot, body)
+        case .put where connections[slot].current.request.isReadingWrite,
+            .delete where connections[slot].current.request.isReadingWrite,
+            .deleteRange where connections[slot].current.request.isReadingWrite:
+            writeAndRead(slot, body)
         case .put: put(slot, body)
         case .delete:
             let precondition = connections[slot].current.request.precondition
@@ -169,6 +187,14 @@ extension Frontend {
             lifetime: connections[slot].current.request.lifetime,
             idempotencyKey: connections[slot].idempotencyKey(body))
         request(.put(put), for: slot)
+    }
+
+    private mutating func writeAndRead(_ slot: Int, _ body: ByteSlice) {
+        let asked = connections[slot].current.request
+        let transaction = asked.transaction(
+            key: connections[slot].decodedKey, value: Array(body.bytes[body.range]),
+            contentType: connections[slot].copy(asked.contentType ?? 0..<0))
+        request(.transact(transaction, connections[slot].idempotencyKey(body)), for: slot)
     }
 
     /// Writes whose body is parsed, or that concern many keys.
@@ -259,7 +285,8 @@ extension Frontend {
         if action == .backup { return .backup }
         if action == .leases { return .leases }
         if action == .lease { return .lease(connections[slot].current.request.lease) }
-        return action == .list ? .store : .record(key: connections[slot].key)
+        guard case .read = action, connections[slot].current.request.keyOptions == nil else { return .store }
+        return .record(key: connections[slot].key)
     }
 
     /// Reads with the guarantee that the client has requested.
@@ -284,7 +311,7 @@ extension Frontend {
     }
 
     /// Reads what only the leader knows.
-    private mutating func readFromLeader(_ query: ReadQuery, _ slot: Int) {
+    mutating func readFromLeader(_ query: ReadQuery, _ slot: Int) {
         request(.read(query, .linearizable(atLeast: Revision(0), requestsReadIndex: false)), for: slot)
     }
 
@@ -334,7 +361,7 @@ extension Frontend {
 
     /// The leader that executes the request on behalf of this node, which does not lead. A request that was
     /// forwarded already goes no further.
-    private func forwardingTarget(_ slot: Int) -> NodeID? {
+    func forwardingTarget(_ slot: Int) -> NodeID? {
         // A leader of an older format would ignore the grants of a revocation. The core explains that.
         if core.format < .restrictedRevoke, connections[slot].current.request.action == .revoke,
             connections[slot].security?.token?.writablePrefixes != nil
@@ -345,7 +372,7 @@ extension Frontend {
     }
 
     /// Has the leader execute a request, once (Interface §5, rule 18).
-    private mutating func forward(_ slot: Int, to leader: NodeID, _ body: ByteSlice) {
+    mutating func forward(_ slot: Int, to leader: NodeID, _ body: ByteSlice) {
         if connections[slot].current.request.action == .transaction, inspectsTransaction(slot) {
             do throws(Refusal) { _ = try authorizedTransaction(slot, body) } catch {
                 return refuse(slot, error)
@@ -359,42 +386,4 @@ extension Frontend {
         setDeadline(slot, after: .milliseconds(milliseconds + Self.forwardingGraceMilliseconds))
     }
     private static let forwardingGraceMilliseconds: UInt64 = 100
-}
-
-extension RequestAction {
-    /// Whether it is served though there are too many connections.
-    var isServedBeyondLimit: Bool {
-        switch self {
-        case .live, .ready, .status, .metrics, .peer, .options(.peer): true
-        case .read, .list, .put, .delete, .openapi, .dashboard, .members, .transfer, .changeMembers,
-            .snapshot, .backup,
-            .watch, .options, .transaction, .deleteRange, .leases, .lease, .grant, .revoke, .keepAlive,
-            .token:
-            false
-        }
-    }
-
-    /// Whether it becomes an entry of the log.
-    fileprivate var isWrite: Bool {
-        switch self {
-        case .put, .delete, .transaction, .deleteRange, .grant, .revoke: true
-        case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .transfer,
-            .changeMembers,
-            .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .token, .options, .peer:
-            false
-        }
-    }
-
-    /// Whether only the leader executes it.
-    fileprivate var isForLeader: Bool {
-        switch self {
-        case .put, .delete, .transaction, .deleteRange, .transfer, .changeMembers, .leases, .lease, .grant,
-            .revoke,
-            .keepAlive:
-            true
-        case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .snapshot,
-            .backup, .watch, .token, .options, .peer:
-            false
-        }
-    }
 }

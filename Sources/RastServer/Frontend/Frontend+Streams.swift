@@ -20,6 +20,9 @@ extension Frontend {
             respond(slot) { $0.appendUnchanged(tag, staleness: staleness, to: &$1) }
             return
         }
+        if listing.isCount {
+            return respond(slot) { $0.appendCount(listing, of: store, staleness: staleness, to: &$1) }
+        }
         guard listing.isStream else {
             respondPage(slot, listing, store, staleness)
             return
@@ -226,7 +229,7 @@ extension Frontend {
         sendIfLarge(slot)
     }
 
-    private mutating func compress(_ response: CompressedResponse, _ slot: Int) {
+    mutating func compress(_ response: CompressedResponse, _ slot: Int) {
         connections[slot].state = .compressing(response)
         streams.count += 1
         updateMemory(slot)
@@ -236,7 +239,7 @@ extension Frontend {
     mutating func compressNext(_ response: CompressedResponse, _ slot: Int) {
         if response.isBusy { return }
         switch response.kind {
-        case .complete, .large: break
+        case .complete, .large, .past, .messages: break
         case .backup, .list:
             guard connections[slot].outbound.isEmpty, hasStreamMemory(for: response.chunkBytes, slot)
             else { return }
@@ -282,6 +285,8 @@ extension Frontend {
             updateMemory(slot)
             respond(slot, bytes ?? [], isRead: isRead)
             makeRunnable(slot)
+        case (.past(let rewound), _): take(rewound, slot)
+        case (.messages, _): send(messages: bytes ?? [], slot)
         case (_, let chunk?):
             connections[slot].appendChunk(chunk)
             sendIfLarge(slot)
@@ -301,7 +306,8 @@ extension Frontend {
             streams.count -= 1
             if case .backup = response.kind { seat.group.endBackup() }
             streams.compression.thread(for: response.kind).release(response.source)
-        case .head, .body, .discarding, .waiting, .submitting, .forwarded, .polling, .watching, .closing:
+        case .head, .body, .discarding, .waiting, .submitting, .forwarded, .polling, .watching, .following,
+            .closing:
             return
         }
         connections[slot].state = .waiting
@@ -327,7 +333,7 @@ extension Frontend {
         if let known = watches.large.known(match.event, isLast: match.isLast, form, at: now, time) {
             return known
         }
-        let bytes = match.event.encodedBytesMax
+        let bytes = match.event.encodedBytesMax(in: form)
         guard hasStreamMemory(for: bytes, slot) else { return nil }
         return watches.large.add(match.event, isLast: match.isLast, form, bytes: bytes, at: now, time)
     }

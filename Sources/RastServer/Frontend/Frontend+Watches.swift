@@ -18,7 +18,7 @@ extension Frontend {
         if isStopping { return refuse(slot, .shuttingDown) }
         guard let start = connections[slot].current.request.watch?.start else { return }
         // From now on: without events that were acknowledged before the request.
-        let current = ReadGuarantee.linearizable(atLeast: Revision(0), requestsReadIndex: true)
+        let current = ReadGuarantee.current
         let local = ReadGuarantee.local(atLeast: Revision(0))
         switch start {
         case .now: request(.read(.watch(after: nil), current), for: slot)
@@ -112,7 +112,7 @@ extension Frontend {
         scratch.removeAll(keepingCapacity: true)
         var cursor = found.cursor
         for (place, match) in found.matches.enumerated() {
-            if match.event.isLarge {
+            if match.event.isLarge(in: form) {
                 if place == 0 { return sendLarge(match, form, slot) }
                 // It follows what is written so far.
                 cursor = found.matches[place - 1].cursor
@@ -188,9 +188,10 @@ extension Frontend {
             watches.skip(to: core.revision)
             return
         }
+        let served = watches.served
         watches.write(batch, at: now, core.clusterTime)
         encodeLargeEvents()
-        for topic in watches.touched { endPolls(topic) }
+        for topic in watches.touched { endPolls(topic, unchangedThrough: served) }
         watches.clearTouched()
     }
 
@@ -266,13 +267,14 @@ extension Frontend {
             endLive(Int(token.slot))
             makeRunnable(Int(token.slot))
         }
-        for topic in topics { endPolls(topic) }
+        for topic in topics { endPolls(topic, unchangedThrough: watches.served) }
     }
 
     /// Ends the live polls of a topic, which may be thousands, in this and later iterations.
-    private mutating func endPolls(_ topic: WatchTopic) {
+    private mutating func endPolls(_ topic: WatchTopic, unchangedThrough revision: Revision) {
         for token in topic.polls where connections.contains(token) {
             connections[Int(token.slot)].watcher?.mode = .changed
+            connections[Int(token.slot)].watcher?.cursor = .end(of: revision)
             makeRunnable(Int(token.slot))
         }
         topic.polls = []

@@ -70,7 +70,9 @@ extension Frontend {
             return false
         }
         for code in [ErrorCode.noLeader, .shuttingDown]
-        where bytes.firstRange(of: Array("\"code\":\"\(code.rawValue)\"".utf8)) != nil {
+        where bytes.firstRange(of: Array("\"code\":\"\(code.rawValue)\"".utf8)) != nil
+            || bytes.firstRange(of: Array("\nRast-Error: \(code.rawValue)\r".utf8)) != nil
+        {
             return holds(
                 slot,
                 .noLeader(NoLeader(reason: .notLeading, reachable: [], missing: [], lastLeader: nil)))
@@ -105,7 +107,7 @@ extension RequestAction {
     fileprivate var isHeld: Bool {
         [
             .read, .list, .put, .delete, .transaction, .deleteRange, .leases, .lease, .grant, .revoke,
-            .keepAlive, .changeMembers,
+            .keepAlive, .changeMembers, .etcd,
         ].contains(self)
     }
 }

@@ -67,12 +67,21 @@ final class LargeEvent {
 }
 
 extension Event {
-    var isLarge: Bool { record.valueCount >= LargeEvent.valueBytesMin }
+    func isLarge(in form: WatchFormat) -> Bool {
+        record.valueCount + (form.hasPrevious ? previous?.valueCount ?? 0 : 0) >= LargeEvent.valueBytesMin
+    }
 
-    /// The most bytes that it takes in a stream. A control character takes six, so a value may grow as much.
-    var encodedBytesMax: Int {
-        let value = record.withValue { jsonStringCount($0) ?? ($0.count + 2) / 3 * 4 }
-        return value + 6 * (record.withKey { $0.count } + record.contentTypeCount) + 1_024
+    /// The most bytes that it takes in a stream.
+    func encodedBytesMax(in form: WatchFormat) -> Int {
+        record.encodedBytesMax + (form.hasPrevious ? previous?.encodedBytesMax ?? 0 : 0)
+    }
+}
+
+extension Record {
+    /// A control character takes six bytes, so a value may grow as much.
+    fileprivate var encodedBytesMax: Int {
+        let value = withValue { jsonStringCount($0) ?? ($0.count + 2) / 3 * 4 }
+        return value + 6 * (keyCount + contentTypeCount) + 1_024
     }
 }
 
@@ -95,7 +104,7 @@ struct LargeEvents {
         _ event: Event, isLast: Bool, _ form: WatchFormat, at now: UInt64, _ time: ClusterTime
     ) -> LargeEvent {
         known(event, isLast: isLast, form, at: now, time)
-            ?? add(event, isLast: isLast, form, bytes: event.encodedBytesMax, at: now, time)
+            ?? add(event, isLast: isLast, form, bytes: event.encodedBytesMax(in: form), at: now, time)
     }
 
     /// The event in this format, if it was needed before.
@@ -179,7 +188,7 @@ final class EncodedEvent: ChunkSource, @unchecked Sendable {
 
     func next() -> [UInt8]? {
         var text: [UInt8] = []
-        text.reserveCapacity(event.encodedBytesMax)
+        text.reserveCapacity(event.encodedBytesMax(in: form))
         form.append(event, isLast: isLast, now: now, to: &text)
         var chunk: [UInt8] = []
         chunk.reserveCapacity(text.count + 24)

@@ -186,7 +186,7 @@ struct Watches {
         for form in WatchFormat.allCases {
             let feed = topic.feeds[form.rawValue]
             if feed.members.isEmpty { continue }
-            if event.isLarge {
+            if event.isLarge(in: form) {
                 bytesHeld += feed.write(large.event(event, isLast: isLast, form, at: now, time))
                 continue
             }

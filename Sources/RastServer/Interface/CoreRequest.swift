@@ -28,6 +28,9 @@ enum CoreOperation: Sendable {
     indirect case grant(LeaseRequest, IdempotencyKey?)
     /// `within`: the prefixes that all keys of the lease must have; nil for any keys.
     indirect case revoke(lease: UInt64, within: [[UInt8]]?, IdempotencyKey?)
+    case compact(before: Revision)
+    /// The request needs a format that the frontend has not seen active. Answered by `.failed`.
+    case requireFormat(FormatVersion)
     /// Whether a value of this size would be accepted now, so that its client may send it. Answered by
     /// `.accepted`, or by `.failed`.
     case offer(key: ByteSlice, valueBytes: Int)
@@ -106,4 +109,9 @@ enum ReadGuarantee: Sendable {
     case bounded(atLeast: Revision, age: Interval)
     /// An earlier reply to the same request had the guarantee, and its response was postponed.
     case confirmed(isLocal: Bool)
+    /// It is this node's own, and has all writes that this node has answered.
+    case afterOwnWrites
+
+    /// Linearizable on any node.
+    static var current: Self { .linearizable(atLeast: Revision(0), requestsReadIndex: true) }
 }

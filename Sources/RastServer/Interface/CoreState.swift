@@ -19,6 +19,9 @@ struct CoreState: Sendable {
     var lacksDiskSpace = false
     /// The newest format that requests may use.
     var format = FormatVersion.first
+    /// A part of the cluster's id, or 0 while it has none, and the current term.
+    var cluster: UInt64 = 0
+    var term: UInt64 = 0
     var revision = Revision.empty
     /// The history has the events after this revision.
     var historyFloor = Revision.empty

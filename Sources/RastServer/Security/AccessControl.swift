@@ -40,7 +40,8 @@ struct AccessControl {
         }
         if case .failure(let error) = caller.clientCertificate { throw .certificateRequired("\(error)") }
         guard audience == .tokenHolders, credentials.tokens != nil else { return }
-        guard let field = head[.authorization], let secret = presentedSecret(in: bytes.extracting(field))
+        guard let field = head[.authorization],
+            let secret = presentedSecret(in: bytes.extracting(field), mayBeBare: route?.isEtcd == true)
         else {
             throw .missingToken
         }
@@ -62,6 +63,12 @@ struct AccessControl {
         guard let token = credentials.tokens?.token(withHash: hash) else { throw .unknownToken }
         caller.token = token
         caller.tokenGeneration = generation
+    }
+
+    /// The valid token with this name and secret.
+    func token(named name: [UInt8], secret: [UInt8]) -> AccessToken? {
+        guard let token = credentials.tokens?.token(withHash: Crypto.sha256(secret)) else { return nil }
+        return token.name.utf8.elementsEqual(name) && !isExpired(token) ? token : nil
     }
 
     /// Why a request that has begun may not continue; nil if it may.

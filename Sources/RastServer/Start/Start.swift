@@ -212,6 +212,7 @@ extension Node {
     private static func listen(_ configuration: NodeConfiguration) throws(StartFailure) -> Listener {
         var places = [(flag: "--listen", place: configuration.listen)]
         if let place = configuration.security.peerListen { places.append(("--peer-listen", place)) }
+        if let place = configuration.etcd.listen { places.append(("--etcd-listen", place)) }
         var addresses: [SocketAddress] = []
         for (flag, place) in places {
             let found = place.listenAddresses()

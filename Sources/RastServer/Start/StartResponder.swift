@@ -176,6 +176,7 @@ final class StartResponder: Sendable {
         ) {
             var options = ResponseOptions(head).closing
             options.isForEventSource = ResponseOptions.isEventSource(head, in: bytes)
+            options.isForEtcd = Route.find(bytes.extracting(head.path))?.isEtcd == true
             let answer = ResponseWriter(
                 limits.originPolicy?.fields(commonFields, for: head, in: bytes) ?? commonFields, options)
             // Some clients see no response without it (``Frontend/refuse(_:_:closing:)``).

@@ -101,10 +101,12 @@ public final class RestoredDirectory {
         onChunk: (Int) -> Void
     ) throws(StartFailure) {
         do throws(DiskFailure) {
-            try writeSmallFiles(cluster: cluster, node: node)
+            var members = Membership(voters: [node])
+            if store.needsThirdFormat { members.roster.format = .pastRevisions }
+            try writeSmallFiles(cluster: cluster, node: node, format: members.roster.format)
             let metadata = SnapshotMetadata(
                 cluster: cluster, last: Self.id,
-                configuration: .init(index: .zero, membership: Membership(voters: [node])))
+                configuration: .init(index: .zero, membership: members))
             var encoder = SnapshotEncoder(metadata, of: store.forNewCluster(at: revision))
             while let chunk = encoder.next() {
                 try write(chunk)
@@ -122,11 +124,12 @@ public final class RestoredDirectory {
 
     /// Writes identity, vote and log as after a first start: without a vote in term 1, and with a log that
     /// begins after the snapshot.
-    private func writeSmallFiles(cluster: ClusterID, node: NodeID) throws(DiskFailure) {
+    private func writeSmallFiles(cluster: ClusterID, node: NodeID, format: FormatVersion) throws(DiskFailure)
+    {
         // Random, so that it differs from those of an earlier incarnation (rule 2).
         let incarnation = Incarnation(.random(in: 1..<1 << 52))
         var identity: [UInt8] = []
-        Identity(cluster: cluster, node: node).encode(into: &identity)
+        Identity(cluster: cluster, node: node, format: format).encode(into: &identity)
         var vote: [UInt8] = []
         for count: UInt64 in 1...2 {
             VoteSlot(

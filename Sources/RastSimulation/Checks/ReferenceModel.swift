@@ -196,6 +196,9 @@ struct ReferenceModel {
         guard Self.isKind(event.kind, of: change), Self.isSame(event.record, change.record) else {
             throw Violation("\(name), and \(Self.text(key)) was changed differently")
         }
+        if let previous = event.previous, record(of: key, at: event.id.completeRevision) != previous {
+            throw Violation("\(name), and \(Self.text(key)) had another record before")
+        }
         let position = EventPosition(revision: event.revision, place: event.place)
         guard keysByPosition[position] == nil || keysByPosition[position] == key else {
             throw Violation("\(name) as \(Self.text(key)), and another key had this id before")

@@ -283,7 +283,7 @@ extension SimulatedCluster {
         case .conditionFailed(let current): .conditionFailed(current: current, at: revision)
         case .replayed(let first, let then): outcome(of: first, then)
         case .transacted, .tooManyKeys, .answerTooLarge, .granted, .leaseExists, .leaseNotFound, .leaseFull,
-            .revoked, .keyReused, .keysFull, .leaseForbidden, .none, .malformed:
+            .revoked, .keyReused, .keysFull, .leaseForbidden, .failed, .none, .malformed:
             nil
         }
     }

@@ -38,6 +38,7 @@ extension SimulatedCluster {
             if draw < 30 { return .readAccounts }
             let from = client.random.index(Self.accountsCount)
             let to = (from + 1 + client.random.index(Self.accountsCount - 1)) % Self.accountsCount
+            if draw < 60 { return nextThirdFormatRequest(client, from: from, to: to) }
             return .transfer(from: from, to: to, 1 + client.random.index(20))
         }
         guard client.lease != nil else { return .grant(ttlMilliseconds: client.random.draw(1_000...3_000)) }
@@ -121,6 +122,12 @@ extension SimulatedCluster {
         case .deleteListRange(let tens):
             process.replica.delete(
                 Self.range(ofTens: tens), idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
+        case .add(let from, let to, let money):
+            process.replica.transact(
+                addition(from, to, money), idempotencyKey: client.idempotencyKey, for: ticket, until: deadline
+            )
+        case .audit(let past): process.replica.transact(audit(at: past), for: ticket, until: deadline)
+        case .compact(let first): process.replica.compact(before: first, for: ticket, until: deadline)
         case .openAccounts:
             let missing = Self.accountKeys.map { Comparison(key: $0, .exists(false)) }
             let money = Self.accountKeys.map { put($0, Self.moneyAtFirst) }
@@ -135,7 +142,7 @@ extension SimulatedCluster {
         }
     }
 
-    private static let bank = Array("~bank/".utf8)
+    static let bank = Array("~bank/".utf8)
 
     private func put(_ key: [UInt8], _ money: Int) -> Transaction.Step {
         .put(key: key, value: Array("\(money)".utf8), contentType: [])
@@ -218,6 +225,7 @@ extension SimulatedCluster {
             }
         case .unreachable: retry(client, at: client.random.index(nodes.count))
         case .failed(.notLeader(let leader)): retry(client, at: Int(leader.rawValue) - 1)
+        case .failed(.formatNotActive(.pastRevisions)): scheduleNextRequest(client)
         case .failed: retry(client, at: client.random.index(nodes.count))
         case .replied(let reply, let revision): try complete(client, request, reply, revision)
         case .accounts(let accounts, let revision):
@@ -305,6 +313,11 @@ extension SimulatedCluster {
         case (.openAccounts, .transacted(let done)), (.transfer, .transacted(let done)):
             try checkOrder(of: done.revision, seenBy: client, isChange: done.succeeded)
             try complete(client, done)
+        case (.add(_, _, let money), .transacted(let done)):
+            try checkOrder(of: done.revision, seenBy: client, isChange: true)
+            try check(addition: done, of: money)
+        case (.audit(let past), .transacted(let done)): try check(audit: done, at: past)
+        case (.audit, .failed(.compacted, _)), (.compact, .failed(.compacted, _)), (.compact, .none): break
         default: throw Violation("workload: \(request) is answered with \(reply)")
         }
         scheduleNextRequest(client)

@@ -67,6 +67,10 @@ enum WorkloadRequest {
     case openAccounts
     /// Transfers an amount between two accounts if neither has changed since it was read.
     case transfer(from: Int, to: Int, Int)
+    /// Transfers an amount with two additions.
+    case add(from: Int, to: Int, Int64)
+    case audit(at: Revision)
+    case compact(before: Revision)
     /// Reads all accounts at one revision.
     case readAccounts
     /// Puts a key of the list.

@@ -14,7 +14,7 @@ extension SimulatedCluster {
     func changeVersion() {
         let chosen = nodes[random.index(nodes.count)]
         for node in hasFaults ? [chosen] : nodes {
-            let isOld = node.installation.format == .first
+            let isOld = node.installation.format < .newest
             // Restarts all the time would leave no time for a leader of mixed versions.
             if hasFaults, random.happens(600_000) { continue }
             guard isOld || hasFaults && random.happens(200_000) && node.disk.format == .first else {
@@ -22,7 +22,10 @@ extension SimulatedCluster {
             }
             counts.count(.versionChanged)
             crash(node, isPower: false)
-            node.installation.format = isOld ? .newest : .first
+            // Some upgrades stop at the release in between.
+            let upgraded: FormatVersion =
+                hasFaults && plan.seed % 16 == 4 && node.disk.format == .first ? .memberRecords : .newest
+            node.installation.format = isOld ? upgraded : .first
             line(node, isOld ? "is upgraded" : "is downgraded")
         }
     }

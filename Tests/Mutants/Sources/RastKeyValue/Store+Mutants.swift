@@ -21,12 +21,11 @@ extension Store {
         else { return nil }
         half.then.removeLast(half.then.count / 2)
         appliedIndex = index
-        let answerBytesMax = IdempotencyKey.answerBytesMax
         guard let idempotencyKey = entry.idempotencyKey else {
-            return apply(half, command, entry.at, hasResults: true, answerBytesMax: answerBytesMax)
+            return apply(half, command, entry.at, hasResults: true, limits: .logged)
         }
         return apply(idempotencyKey, entry.at) {
-            $0.apply(half, command, entry.at, hasResults: true, answerBytesMax: answerBytesMax)
+            $0.apply(half, command, entry.at, hasResults: true, limits: .stored)
         }
     }
 }

@@ -1,0 +1,56 @@
+// Fuzzing etcd's API: accepted requests become valid commands, and all responses are JSON.
+import RastAPI
+import RastEtcdAPI
+import RastJSON
+import RastKeyValue
+
+extension FuzzTarget {
+    /// Takes one request per line: a letter for the call, from `A` on, and the body.
+    func feedEtcd(_ bytes: [UInt8]) throws(Contradiction) {
+        var store = Store()
+        _ = store.apply(Array(#"{"at":0,"members":{"format":3}}"#.utf8).span, index: 1)
+        for line in bytes.split(separator: 0x0A) {
+            let body = Array(line.dropFirst())
+            guard let call = EtcdCall(rawValue: line[line.startIndex] &- 0x41),
+                let request = try? EtcdRequest(
+                    call, body: body.span, limits: EtcdLimits(valueBytesMax: 1_024))
+            else { continue }
+            for message in try execute(request, call, &store) {
+                var scanner = JSONScanner()
+                let isValid = (try? scanner.skipValue(in: message.span)) != nil
+                try expect(isValid, "not JSON: \(String(decoding: message, as: UTF8.self))")
+            }
+        }
+        store.history.checkInvariants()
+    }
+
+    private func execute(
+        _ request: EtcdRequest, _ call: EtcdCall, _ store: inout Store
+    ) throws(Contradiction) -> [[UInt8]] {
+        let header = EtcdHeader(cluster: 1, member: 1, term: 1, revision: store.revision)
+        var command: [UInt8] = []
+        var expected: Reply?
+        switch request {
+        case .get(let key, _): return [header.range(store.record(key.span))]
+        case .watch(let commands):
+            var stream = EtcdWatchStream(commands)
+            return stream.advance(to: store, header, token: nil).map { $0.encoded() }
+        case .query(let transaction, _), .write(let transaction):
+            expected = store.evaluate(
+                transaction, answerBytesMax: Transaction.answerBytesMax, scansMax: Transaction.scansMax)
+            Command.append(transaction, at: .zero, to: &command)
+        case .enqueue(let candidate) where candidate.lease != 0:
+            Command.append(candidate.entry, at: .zero, to: &command)
+        case .compact(let revision): Command.appendCompact(before: revision, at: .zero, to: &command)
+        case .grant(let id, let ttl): Command.appendGrant(id, ttlMilliseconds: ttl, at: .zero, to: &command)
+        case .revoke(let id): Command.appendRevoke(id, at: .zero, to: &command)
+        case .enqueue, .keepAlive, .timeToLive, .observe, .authenticate, .nodeStatus, .leases, .hash:
+            return []
+        }
+        let reply = store.apply(command.span, index: store.appliedIndex + 1)
+        try expect(
+            reply != .malformed && reply == expected ?? reply,
+            "another meaning in the log: \(String(decoding: command, as: UTF8.self))")
+        return (try? header.response(to: call, reply)).map { [$0] } ?? []
+    }
+}

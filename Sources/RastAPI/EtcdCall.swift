@@ -1,0 +1,60 @@
+// The paths of etcd's JSON API.
+
+/// A procedure of etcd's API.
+public enum EtcdCall: UInt8, CaseIterable, Sendable {
+    case range, transaction, put, deleteRange, compaction
+    case keepAlive, grant, revoke, timeToLive, leases
+    case watch, members, status, alarm, hash, authenticate
+    case lock, unlock, campaign, proclaim, leader, observe, resign
+    /// These are refused with the name of rast's own way. The last two stand for all paths below them.
+    case snapshot, defragment, transfer, memberChange, users
+
+    /// The path after the prefix with the version.
+    public var path: StaticString {
+        switch self {
+        case .range: "kv/range"
+        case .transaction: "kv/txn"
+        case .put: "kv/put"
+        case .deleteRange: "kv/deleterange"
+        case .compaction: "kv/compaction"
+        case .keepAlive: "lease/keepalive"
+        case .grant: "lease/grant"
+        case .revoke: "lease/revoke"
+        case .timeToLive: "lease/timetolive"
+        case .leases: "lease/leases"
+        case .watch: "watch"
+        case .members: "cluster/member/list"
+        case .status: "maintenance/status"
+        case .alarm: "maintenance/alarm"
+        case .hash: "maintenance/hash"
+        case .authenticate: "auth/authenticate"
+        case .lock: "lock/lock"
+        case .unlock: "lock/unlock"
+        case .campaign: "election/campaign"
+        case .proclaim: "election/proclaim"
+        case .leader: "election/leader"
+        case .observe: "election/observe"
+        case .resign: "election/resign"
+        case .snapshot: "maintenance/snapshot"
+        case .defragment: "maintenance/defragment"
+        case .transfer: "maintenance/transfer-leadership"
+        case .memberChange: "cluster/member/"
+        case .users: "auth/"
+        }
+    }
+
+    /// The procedure at a complete path; nil if there is none.
+    static func find(_ path: Span<UInt8>) -> EtcdCall? {
+        guard path.begins(with: "/v3/") || path.begins(with: "/v3beta/") || path.begins(with: "/v3alpha/")
+        else {
+            return nil
+        }
+        let rest = path.extracting(droppingFirst: path.extracting(droppingFirst: 1).prefixWithoutSlash + 2)
+        for call in allCases where rest.equals(call.path) { return call }
+        for call in [memberChange, users] where rest.begins(with: call.path) { return call }
+        guard rest.begins(with: "kv/") else { return nil }
+        let older = rest.extracting(droppingFirst: 3)
+        for call in [revoke, timeToLive, leases] where older.equals(call.path) { return call }
+        return nil
+    }
+}

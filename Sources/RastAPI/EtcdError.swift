@@ -1,0 +1,114 @@
+// Errors in the form that etcd's clients expect. Every refusal of a node has such a form.
+internal import RastHTTP
+internal import RastJSON
+public import RastKeyValue
+
+/// An error of etcd's JSON API. Clients compare its text, so the texts of etcd are exact.
+public struct EtcdError: Error, Equatable, Sendable {
+    /// The status codes of gRPC.
+    public enum RPCCode: UInt64, Sendable {
+        case unknown = 2
+        case invalidArgument = 3
+        case notFound = 5
+        case permissionDenied = 7
+        case resourceExhausted = 8
+        case failedPrecondition = 9
+        case outOfRange = 11
+        case unimplemented = 12
+        case unavailable = 14
+        case unauthenticated = 16
+
+        var status: Int {
+            switch self {
+            case .unknown: 500
+            case .invalidArgument, .outOfRange: 400
+            case .notFound: 404
+            case .permissionDenied: 403
+            case .resourceExhausted: 429
+            case .failedPrecondition: 412
+            case .unimplemented: 501
+            case .unavailable: 503
+            case .unauthenticated: 401
+            }
+        }
+    }
+
+    public let code: RPCCode
+    public let text: String
+
+    public init(_ code: RPCCode, _ text: String) {
+        self.code = code
+        self.text = text
+    }
+
+    public static let tooLarge = EtcdError(.invalidArgument, "etcdserver: request is too large")
+    public static let permissionDenied = EtcdError(.permissionDenied, "etcdserver: permission denied")
+
+    public init(_ refusal: Refusal) {
+        switch refusal.status {
+        case 401 where refusal == .missingToken: self.init(.invalidArgument, "etcdserver: user name is empty")
+        case 401: self.init(.unauthenticated, "etcdserver: invalid auth token")
+        case 403 where refusal.code == .forbidden: self = .permissionDenied
+        case 403: self.init(.permissionDenied, refusal.detail)
+        case 409: self.init(.failedPrecondition, refusal.detail)
+        case 413: self = .tooLarge
+        case 429: self.init(.resourceExhausted, "etcdserver: too many requests")
+        case 408, 503, 504: self.init(.unavailable, "etcdserver: request timed out")
+        case 507: self.init(.resourceExhausted, "etcdserver: mvcc: database space exceeded")
+        default: self.init(.invalidArgument, refusal.detail)
+        }
+    }
+}
+
+extension ResponseWriter {
+    /// `200` with a message of etcd's API. A write names its revision for the node that has forwarded it.
+    public func append(etcd message: [UInt8], written: Revision? = nil, to out: inout [UInt8]) {
+        begin(Self.object, to: &out)
+        if let written { field("Rast-Revision: ", written.rawValue, to: &out) }
+        end(message.span, to: &out)
+    }
+
+    /// `200` and the head of a stream of messages.
+    public func appendEtcdStreamHead(to out: inout [UInt8]) {
+        beginStream(Self.object, to: &out)
+        out.append(literal: "X-Accel-Buffering: no\r\n")
+        endStreamHead(to: &out)
+    }
+
+    /// The response to `/health`.
+    public func appendEtcdHealth(_ isHealthy: Bool, to out: inout [UInt8]) {
+        beginEtcd(isHealthy ? 200 : 503, to: &out)
+        end(Array("{\"health\":\"\(isHealthy)\"}".utf8).span, to: &out)
+    }
+
+    /// `cause` is rast's own code. It tells a write that was not applied from one with an unknown outcome.
+    public func append(etcd error: EtcdError, cause: ErrorCode? = nil, to out: inout [UInt8]) {
+        beginEtcd(error.code.status, to: &out)
+        if let cause { out.append(text: "Rast-Error: \(cause.rawValue)\r\n") }
+        if error.code == .unauthenticated {
+            out.append(literal: "WWW-Authenticate: Bearer realm=\"rast\"\r\n")
+        }
+        var body = Array("{\"error\":".utf8)
+        body.append(jsonText: error.text)
+        body.append(literal: ",\"message\":")
+        body.append(jsonText: error.text)
+        body.append(text: ",\"code\":\(error.code.rawValue)}")
+        end(body.span, to: &out)
+    }
+
+    /// Unknown paths and methods get plain text, as from etcd.
+    func append(forEtcd refusal: Refusal, to out: inout [UInt8]) {
+        guard refusal.code == .noRoute || refusal.allowing != nil else {
+            return append(etcd: EtcdError(refusal), cause: refusal.code, to: &out)
+        }
+        MessageWriter.appendStatusLine(refusal.status, to: &out)
+        begin("Cache-Control: no-store\r\nContent-Type: text/plain; charset=utf-8\r\n", to: &out)
+        if let route = refusal.allowing { out.append(text: "Allow: \(route.allow)\r\n") }
+        end(Array("\(refusal.detail)\n".utf8).span, to: &out)
+    }
+
+    private func beginEtcd(_ status: Int, to out: inout [UInt8]) {
+        MessageWriter.appendStatusLine(status, to: &out)
+        begin("Cache-Control: no-store\r\nContent-Type: application/json\r\n", to: &out)
+    }
+}

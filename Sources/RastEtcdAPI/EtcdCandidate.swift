@@ -1,0 +1,160 @@
+// Locks and elections: each candidate has a key below the name, and the oldest key wins.
+public import RastAPI
+internal import RastJSON
+public import RastKeyValue
+
+/// A client that wants a lock, or the lead in an election.
+public struct EtcdCandidate: Sendable {
+    let name: [UInt8]
+    /// Nil for a lock.
+    let value: [UInt8]?
+    /// 0 until a lease is granted for a client that has named none.
+    public var lease: UInt64
+
+    public static let leaseMillisecondsDefault: UInt64 = 60_000
+
+    var prefix: [UInt8] { name + "/".utf8 }
+    var key: [UInt8] { prefix + String(Int64(bitPattern: lease), radix: 16).utf8 }
+
+    /// Creates the key. A repeated request keeps its place.
+    public var entry: Transaction {
+        let range = KeyRange(key: key)
+        let put = Transaction.Step.update(key: key, value: value ?? [], lifetime: .lease(lease))
+        let isEntered = value.map { Comparison.Subject.value([.init(.eq, $0)]) } ?? .exists(true)
+        return Transaction(comparisons: [Comparison(range: range, isEntered)], otherwise: [put])
+    }
+
+    /// A candidate's own record, and that of the one just before it. Without the second one, it has won.
+    public typealias Standing = (own: Record, before: Record?)
+
+    /// Nil if its key is gone. `known` is an earlier result.
+    public func standing(in store: Store, known: Standing?) throws(EtcdError) -> Standing? {
+        let key = key
+        guard let own = store.record(key.span) else { return nil }
+        if let before = known?.before, own.createdRevision == known?.own.createdRevision,
+            before.withKey({ store.record($0) })?.createdRevision == before.createdRevision
+        {
+            return (own, before)
+        }
+        try Self.checkCount(below: prefix, in: store)
+        var before: Record?
+        store.forEach(in: KeyRange(prefix: prefix)) { other in
+            let created = other.createdRevision
+            if created < own.createdRevision, created > before?.createdRevision ?? .empty { before = other }
+            return true
+        }
+        return (own, before)
+    }
+
+    /// Refuses a name that is a folder of other data: finding its oldest key would delay all clients.
+    public static func checkCount(below prefix: [UInt8], in store: Store) throws(EtcdError) {
+        guard store.count(in: KeyRange(prefix: prefix)) > Transaction.scansMax else { return }
+        throw EtcdError(.invalidArgument, "the name has more than \(Transaction.scansMax) keys below it")
+    }
+
+    /// The body of a transaction that deletes its key, unless that is the oldest one. A repeated request with
+    /// the same lease shares the key, and may have won with it on another node.
+    public func withdrawal(of own: Record) -> [UInt8] {
+        let (key, start, end) = (key, prefix, KeyRange(prefix: prefix).end ?? [0])
+        return EtcdWriter.message { transaction in
+            transaction.array("compare", CollectionOfOne(own.createdRevision)) { list, created in
+                list.object(nil) {
+                    $0.field("key", start.span)
+                    $0.field("range_end", end.span)
+                    $0.field("target", text: "CREATE")
+                    $0.field("result", text: "GREATER")
+                    $0.field("create_revision", created.rawValue - 1)
+                }
+            }
+            transaction.array("failure", CollectionOfOne(key)) { list, key in
+                list.object(nil) { $0.object("request_delete_range") { $0.field("key", key.span) } }
+            }
+        }
+    }
+
+    /// The leader's answer to a node that has forwarded the request. That node waits for the client's turn.
+    public var receipt: [UInt8] { EtcdWriter.message { $0.field("ID", lease: lease) } }
+
+    /// Takes the lease from the leader's ``receipt``.
+    public mutating func take(receipt: Span<UInt8>) throws(EtcdError) {
+        var reader = EtcdReader(EtcdLimits(valueBytesMax: 0))
+        _ = try reader.nextMessage(receipt)
+        lease = UInt64(bitPattern: try reader.integer("ID", receipt))
+    }
+
+    /// The response to the winner.
+    public func victory(_ own: Record, _ header: EtcdHeader) -> [UInt8] {
+        header.message { message in
+            guard value != nil else { return own.withKey { message.field("key", $0) } }
+            message.object("leader") { leader in
+                leader.field("name", name.span)
+                own.withKey { leader.field("key", $0) }
+                leader.field("rev", own.createdRevision.rawValue)
+                leader.field("lease", lease: lease)
+            }
+        }
+    }
+}
+
+/// The fields of all requests about locks and elections.
+private struct ElectionFields {
+    var name: [UInt8] = []
+    var key: [UInt8] = []
+    var value: [UInt8] = []
+    var lease: Int64 = 0
+    var created: Int64 = 0
+    var hasLeader = false
+}
+
+extension EtcdReader {
+    mutating func election(_ call: EtcdCall, _ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
+        var fields = ElectionFields()
+        try read(&fields, body)
+        let candidate = EtcdCandidate(
+            name: fields.name, value: call == .lock ? nil : fields.value,
+            lease: UInt64(bitPattern: fields.lease))
+        if call == .observe { return .observe(prefix: candidate.prefix) }
+        if call == .leader {
+            var query = RangeQuery(KeyRange(prefix: candidate.prefix))
+            (query.sortField, query.limit) = (.createdRevision, 1)
+            return .query(Transaction(then: [.select(query)]), isSerializable: false)
+        }
+        let lifetime = try Lifetime(etcdLease: fields.lease)
+        if call == .lock || call == .campaign {
+            try limits.check(key: candidate.prefix + String(Int64.min, radix: 16).utf8, value: fields.value)
+            return .enqueue(candidate)
+        }
+        guard call == .unlock || fields.hasLeader else {
+            throw EtcdError(.unknown, "\"leader\" field must be provided")
+        }
+        try limits.check(key: fields.key, value: fields.value)
+        let keys = EtcdKeys(key: fields.key)
+        if call == .unlock { return .write(Transaction(then: [keys.deletion])) }
+        let isSame = Comparison(range: keys.range, .number(.createdRevision, .eq, fields.created))
+        let step =
+            call == .resign ? keys.deletion : .update(key: keys.key, value: fields.value, lifetime: lifetime)
+        return .write(Transaction(comparisons: [isSame], then: [step]))
+    }
+
+    private mutating func read(_ fields: inout ElectionFields, _ body: Span<UInt8>) throws(EtcdError) {
+        try message(body) { reader throws(EtcdError) in
+            if reader.isField("name", in: body) {
+                fields.name = try reader.bytes(body)
+            } else if reader.isField("key", in: body) {
+                fields.key = try reader.bytes(body)
+            } else if reader.isField("value", in: body) {
+                fields.value = try reader.bytes(body)
+            } else if reader.isField("lease", in: body) {
+                fields.lease = try reader.integer(body)
+            } else if reader.isField("rev", in: body) {
+                fields.created = try reader.integer(body)
+            } else if reader.isField("leader", in: body), !fields.hasLeader {
+                fields.hasLeader = true
+                try reader.read(&fields, body)
+            } else {
+                return false
+            }
+            return true
+        }
+    }
+}

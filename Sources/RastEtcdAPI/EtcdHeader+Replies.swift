@@ -1,0 +1,105 @@
+// etcd's responses for the store's replies.
+public import RastAPI
+public import RastKeyValue
+
+extension EtcdHeader {
+    /// The response to a range of one key.
+    public func range(_ record: Record?) -> [UInt8] {
+        message(capacity: (record?.byteCount ?? 0) / 3 * 4) {
+            guard let record else { return }
+            $0.array("kvs", CollectionOfOne(record)) { $0.field(nil, $1) }
+            $0.field("count", 1)
+        }
+    }
+
+    /// The response to a command or a query.
+    public func response(to call: EtcdCall, _ reply: Reply) throws(EtcdError) -> [UInt8] {
+        switch reply {
+        case .transacted(let transaction): return try response(to: call, transaction)
+        case .granted(let lease, let milliseconds):
+            return message {
+                $0.field("ID", lease: lease)
+                $0.field("TTL", milliseconds / 1_000)
+            }
+        case .revoked, .none: return message { _ in }
+        default: throw EtcdError(reply)
+        }
+    }
+
+    private func response(to call: EtcdCall, _ reply: TransactionReply) throws(EtcdError) -> [UInt8] {
+        if call == .proclaim, !reply.succeeded { throw EtcdError(.unknown, "election: not leader") }
+        if call == .proclaim || call == .resign || call == .unlock { return message { _ in } }
+        if call == .leader {
+            guard case .selected(let selection) = reply.results.first, let leader = selection.records.first
+            else {
+                throw EtcdError(.unknown, "election: no leader")
+            }
+            return message { $0.field("kv", leader) }
+        }
+        let after = reply.revision.rawValue
+        var shown = reply.results.contains(where: \.isChange) ? after - 1 : after
+        return message(capacity: reply.answerBytes) { message in
+            if call == .transaction { return message.branch(reply.succeeded, reply.results, &shown, after) }
+            for result in reply.results { message.fields(of: result) }
+        }
+    }
+}
+
+extension EtcdWriter {
+    /// `shown` is the revision in the headers of operations. It becomes `after` with the first change.
+    fileprivate mutating func branch(
+        _ succeeded: Bool, _ results: [TransactionReply.Result], _ shown: inout UInt64, _ after: UInt64
+    ) {
+        field("succeeded", succeeded)
+        array("responses", results) { list, result in
+            list.object(nil) { operation in
+                operation.object(result.name) { response in
+                    if case .nested(let succeeded, let results) = result {
+                        response.object("header") { _ in }
+                        return response.branch(succeeded, results, &shown, after)
+                    }
+                    if result.isChange { shown = after }
+                    response.object("header") { $0.field("revision", shown) }
+                    response.fields(of: result)
+                }
+            }
+        }
+    }
+
+    fileprivate mutating func fields(of result: TransactionReply.Result) {
+        switch result {
+        case .selected(let selection):
+            array("kvs", selection.records) { $0.field(nil, $1, hasValue: selection.hasValues) }
+            field("more", selection.isMore)
+            field("count", UInt64(selection.count))
+        case .deleted(let count): field("deleted", UInt64(count))
+        case .withPrevious(.deleted(let count), let records):
+            field("deleted", UInt64(count))
+            array("prev_kvs", records) { $0.field(nil, $1) }
+        case .withPrevious(_, let records): for record in records { field("prev_kv", record) }
+        case .put, .nested, .got, .listed, .added, .counted: return
+        }
+    }
+}
+
+extension TransactionReply.Result {
+    fileprivate var name: StaticString {
+        switch self {
+        case .put, .added: "response_put"
+        case .selected, .got, .listed, .counted: "response_range"
+        case .deleted: "response_delete_range"
+        case .nested: "response_txn"
+        case .withPrevious(let result, _): result.name
+        }
+    }
+
+    fileprivate var isChange: Bool {
+        switch self {
+        case .put, .added: true
+        case .selected, .got, .listed, .counted: false
+        case .deleted(let count): count > 0
+        case .nested(_, let results): results.contains(where: \.isChange)
+        case .withPrevious(let result, _): result.isChange
+        }
+    }
+}

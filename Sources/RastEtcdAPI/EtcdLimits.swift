@@ -1,0 +1,33 @@
+// The limits of requests to etcd's API.
+internal import RastAPI
+internal import RastKeyValue
+
+public struct EtcdLimits: Sendable {
+    let valueBytesMax: Int
+    /// The maximum bytes of all keys and values in a request.
+    let contentBytesMax: Int
+
+    /// The defaults of etcd.
+    private static let requestBytesMax = 3 << 19
+    static let operationsMax = 128
+    static let leaseSecondsMin: Int64 = 2
+    /// The log's JSON has 64 levels, and each transaction takes three.
+    static let nestingMax = 16
+    /// The maximum number of keepalives, or of requests about watches, in one body.
+    static let messagesMax = 1_000
+
+    /// etcd's clients get their usual limit, unless the node's `valueBytesMax` is below its default.
+    public init(valueBytesMax: Int) {
+        contentBytesMax = max(Self.requestBytesMax, valueBytesMax + Command.keyBytesMax)
+        let isLowered = valueBytesMax < RequestLimits().valueBytesMax
+        self.valueBytesMax = isLowered ? valueBytesMax : max(valueBytesMax, Self.requestBytesMax)
+    }
+
+    func check(key: [UInt8], value: [UInt8]) throws(EtcdError) {
+        guard !key.isEmpty else { throw .missingKey }
+        guard key.count <= Command.keyBytesMax else {
+            throw EtcdError(.invalidArgument, "the key is too long: rast takes \(Command.keyBytesMax) bytes")
+        }
+        guard value.count <= valueBytesMax else { throw .tooLarge }
+    }
+}

@@ -1,0 +1,173 @@
+// Translates etcd's requests about keys into operations of the store.
+internal import RastAPI
+internal import RastJSON
+internal import RastKeyValue
+
+/// The fields `key` and `range_end`.
+struct EtcdKeys {
+    var key: [UInt8] = []
+    var end: [UInt8] = []
+
+    /// Reads the current field if it is one of these.
+    mutating func read(_ reader: inout EtcdReader, _ body: Span<UInt8>) throws(EtcdError) -> Bool {
+        if reader.isField("key", in: body) {
+            key = try reader.bytes(body)
+        } else if reader.isField("range_end", "rangeEnd", in: body) {
+            end = try reader.bytes(body)
+        } else {
+            return false
+        }
+        // No stored key is longer, so further bytes decide nothing. They would only enlarge the entry.
+        if key.count > Self.bytesMax { key = Array(key.prefix(Self.bytesMax)) }
+        if end.count > Self.bytesMax { end = Array(end.prefix(Self.bytesMax)) }
+        return true
+    }
+    private static let bytesMax = Command.keyBytesMax + 1
+
+    /// An end of one zero byte means no end.
+    var range: KeyRange {
+        end.isEmpty ? KeyRange(key: key) : KeyRange(start: key, end: end == [0] ? nil : end)
+    }
+
+    /// Whether it is one key that the shorter forms of commands can name.
+    var isTextKey: Bool { end.isEmpty && key.count <= Command.keyBytesMax && isUTF8(key.span) }
+
+    var deletion: Transaction.Step { isTextKey ? .delete(key: key) : .deleteRange(range) }
+}
+
+/// A request for a range, before it is known to be more than the read of one key.
+struct EtcdRange {
+    var keys = EtcdKeys()
+    var options = RangeQuery(.all)
+    var revision: Int64 = 0
+    var isSerializable = false
+
+    var isPlainKey: Bool { keys.end.isEmpty && options == RangeQuery(.all) }
+
+    var step: Transaction.Step {
+        var query = options
+        query.range = keys.range
+        return .select(query)
+    }
+}
+
+extension EtcdReader {
+    private static let orders: [(StaticString, Bool?)] = [
+        ("NONE", nil), ("ASCEND", false), ("DESCEND", true),
+    ]
+    private static let sortFields: [(StaticString, RangeQuery.SortField)] = [
+        ("KEY", .key), ("VERSION", .version), ("CREATE", .createdRevision), ("MOD", .revision),
+        ("VALUE", .value),
+    ]
+
+    mutating func range(_ body: Span<UInt8>) throws(EtcdError) -> EtcdRange {
+        var range = EtcdRange()
+        var isDescending: Bool?
+        var (limit, isCount) = (Int64(0), false)
+        try message(body) { reader throws(EtcdError) in
+            if try range.keys.read(&reader, body) { return true }
+            if reader.isField("serializable", in: body) {
+                range.isSerializable = try reader.boolean()
+            } else if reader.isField("sort_order", "sortOrder", in: body) {
+                isDescending = try reader.choice(Self.orders, body)
+            } else if reader.isField("sort_target", "sortTarget", in: body) {
+                range.options.sortField = try reader.choice(Self.sortFields, body)
+            } else if reader.isField("limit", in: body) {
+                limit = try reader.integer(body)
+            } else if reader.isField("revision", in: body) {
+                range.revision = try reader.integer(body)
+            } else if reader.isField("keys_only", "keysOnly", in: body) {
+                range.options.hasValues = try !reader.boolean()
+            } else if reader.isField("count_only", "countOnly", in: body) {
+                isCount = try reader.boolean()
+            } else {
+                return try reader.filter(&range.options, body)
+            }
+            return true
+        }
+        guard !range.keys.key.isEmpty else { throw .missingKey }
+        range.options.isDescending = isDescending ?? false
+        if range.revision > 0 { range.options.revision = Revision(clamping: range.revision) }
+        if limit > 0 {
+            range.options.limit = min(Int(limit), RangeQuery.unlimited)
+            // Without an order or a filter, etcd limits the keys before it sorts them.
+            let all = RangeQuery(.all).created
+            if isDescending == nil, range.options.created == all, range.options.modified == all {
+                range.options.candidates = range.options.limit + 1
+            }
+        }
+        if isCount { range.options.limit = 0 }
+        return range
+    }
+
+    private func filter(_ query: inout RangeQuery, _ body: Span<UInt8>) throws(EtcdError) -> Bool {
+        func upper(_ bound: Int64) -> Revision { bound == 0 ? .largest : Revision(clamping: bound) }
+        if isField("min_mod_revision", "minModRevision", in: body) {
+            query.modified.min = Revision(clamping: try integer(body))
+        } else if isField("max_mod_revision", "maxModRevision", in: body) {
+            query.modified.max = upper(try integer(body))
+        } else if isField("min_create_revision", "minCreateRevision", in: body) {
+            query.created.min = Revision(clamping: try integer(body))
+        } else if isField("max_create_revision", "maxCreateRevision", in: body) {
+            query.created.max = upper(try integer(body))
+        } else {
+            return false
+        }
+        return true
+    }
+
+    mutating func put(_ body: Span<UInt8>) throws(EtcdError) -> Transaction.Step {
+        var (key, value, lease): ([UInt8], [UInt8], Int64) = ([], [], 0)
+        var (hasPrevious, keepsValue, keepsLease) = (false, false, false)
+        try message(body) { reader throws(EtcdError) in
+            if reader.isField("key", in: body) {
+                key = try reader.bytes(body)
+            } else if reader.isField("value", in: body) {
+                value = try reader.bytes(body)
+            } else if reader.isField("lease", in: body) {
+                lease = try reader.integer(body)
+            } else if reader.isField("prev_kv", "prevKv", in: body) {
+                hasPrevious = try reader.boolean()
+            } else if reader.isField("ignore_value", "ignoreValue", in: body) {
+                keepsValue = try reader.boolean()
+            } else if reader.isField("ignore_lease", "ignoreLease", in: body) {
+                keepsLease = try reader.boolean()
+            } else {
+                return false
+            }
+            return true
+        }
+        try limits.check(key: key, value: value)
+        if keepsValue, !value.isEmpty { throw EtcdError(.invalidArgument, "etcdserver: value is provided") }
+        if keepsLease, lease != 0 { throw EtcdError(.invalidArgument, "etcdserver: lease is provided") }
+        let lifetime = try Lifetime(etcdLease: lease)
+        let step: Transaction.Step =
+            keepsValue || keepsLease || !isUTF8(key.span)
+            ? .update(key: key, value: keepsValue ? nil : value, lifetime: keepsLease ? nil : lifetime)
+            : .put(key: key, value: value, contentType: [], lifetime: lifetime)
+        return hasPrevious ? .withPrevious(step) : step
+    }
+
+    mutating func deleteRange(_ body: Span<UInt8>) throws(EtcdError) -> Transaction.Step {
+        var keys = EtcdKeys()
+        var hasPrevious = false
+        try message(body) { reader throws(EtcdError) in
+            guard reader.isField("prev_kv", "prevKv", in: body) else { return try keys.read(&reader, body) }
+            hasPrevious = try reader.boolean()
+            return true
+        }
+        guard !keys.key.isEmpty else { throw .missingKey }
+        return hasPrevious ? .withPrevious(keys.deletion) : keys.deletion
+    }
+}
+
+extension Revision {
+    init(clamping number: Int64) { self = min(Revision(UInt64(clamping: number)), .largest) }
+}
+
+extension Lifetime {
+    init(etcdLease id: Int64) throws(EtcdError) {
+        guard id == 0 || Lease.isValid(id: UInt64(bitPattern: id)) else { throw .leaseNotFound }
+        self = id == 0 ? .unbounded : .lease(UInt64(bitPattern: id))
+    }
+}

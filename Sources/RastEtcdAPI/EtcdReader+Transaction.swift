@@ -1,0 +1,160 @@
+// Translates etcd's transactions into those of the store, and checks their form.
+internal import RastAPI
+internal import RastKeyValue
+
+extension EtcdReader {
+    mutating func transaction(_ body: Span<UInt8>, depth: Int = 0) throws(EtcdError) -> Transaction {
+        guard depth <= EtcdLimits.nestingMax else { throw .tooManyOperations }
+        var transaction = Transaction()
+        try message(body) { reader throws(EtcdError) in
+            if reader.isField("compare", in: body) {
+                transaction.comparisons = try reader.list(body) { reader throws(EtcdError) in
+                    try reader.comparison(body)
+                }
+                return true
+            }
+            let isThen = reader.isField("success", in: body)
+            guard isThen || reader.isField("failure", in: body) else { return false }
+            let steps = try reader.list(body) { reader throws(EtcdError) in try reader.operation(body, depth)
+            }
+            if isThen { transaction.then = steps } else { transaction.otherwise = steps }
+            return true
+        }
+        if depth == 0 { try transaction.check(operationsMax: EtcdLimits.operationsMax) }
+        return transaction
+    }
+
+    private mutating func list<Element>(
+        _ body: Span<UInt8>, _ element: (inout EtcdReader) throws(EtcdError) -> Element
+    ) throws(EtcdError) -> [Element] {
+        var list: [Element] = []
+        try elements(body) { reader throws(EtcdError) in
+            reader.operationCount += 1
+            guard reader.operationCount <= Transaction.operationsMax else { throw .tooManyOperations }
+            list.append(try element(&reader))
+        }
+        return list
+    }
+
+    private mutating func operation(_ body: Span<UInt8>, _ depth: Int) throws(EtcdError) -> Transaction.Step {
+        var step: Transaction.Step?
+        try message(body) { reader throws(EtcdError) in
+            let isSecond = step != nil
+            if reader.isField("request_put", "requestPut", in: body) {
+                step = try reader.put(body)
+            } else if reader.isField("request_range", "requestRange", in: body) {
+                step = try reader.range(body).step
+            } else if reader.isField("request_delete_range", "requestDeleteRange", in: body) {
+                step = try reader.deleteRange(body)
+            } else if reader.isField("request_txn", "requestTxn", in: body) {
+                step = .nested(try reader.transaction(body, depth: depth + 1))
+            } else {
+                return false
+            }
+            if isSecond { throw reader.invalid("an operation has one request") }
+            return true
+        }
+        guard let step else { throw .keyNotFound }
+        return step
+    }
+
+    private static let relations: [(StaticString, Comparison.Relation)] = [
+        ("EQUAL", .eq), ("GREATER", .gt), ("LESS", .lt), ("NOT_EQUAL", .ne),
+    ]
+    private static let targets: [(StaticString, Comparison.Property?)] = [
+        ("VERSION", .version), ("CREATE", .createdRevision), ("MOD", .revision), ("VALUE", nil),
+        ("LEASE", .lease),
+    ]
+
+    private mutating func comparison(_ body: Span<UInt8>) throws(EtcdError) -> Comparison {
+        var keys = EtcdKeys()
+        var relation = Comparison.Relation.eq
+        var target: Comparison.Property? = .version
+        var value: [UInt8] = []
+        var (version, created, modified, lease): (Int64, Int64, Int64, Int64) = (0, 0, 0, 0)
+        try message(body) { reader throws(EtcdError) in
+            if reader.isField("result", in: body) {
+                relation = try reader.choice(Self.relations, body)
+            } else if reader.isField("target", in: body) {
+                target = try reader.choice(Self.targets, body)
+            } else if reader.isField("value", in: body) {
+                value = try reader.bytes(body)
+            } else if reader.isField("version", in: body) {
+                version = try reader.integer(body)
+            } else if reader.isField("create_revision", "createRevision", in: body) {
+                created = try reader.integer(body)
+            } else if reader.isField("mod_revision", "modRevision", in: body) {
+                modified = try reader.integer(body)
+            } else if reader.isField("lease", in: body) {
+                lease = try reader.integer(body)
+            } else {
+                return try keys.read(&reader, body)
+            }
+            return true
+        }
+        guard !keys.key.isEmpty else { throw .missingKey }
+        let subject: Comparison.Subject =
+            switch target {
+            case nil: .value([.init(relation, value)])
+            case .lease: .number(.lease, [.init(relation, UInt64(bitPattern: lease))])
+            case .version: .number(.version, relation, version)
+            case .createdRevision: .number(.createdRevision, relation, created)
+            case .revision: .number(.revision, relation, modified)
+            }
+        return keys.isTextKey && target != .lease
+            ? Comparison(key: keys.key, subject) : Comparison(range: keys.range, subject)
+    }
+}
+
+extension Comparison.Subject {
+    /// No key has a negative number, so such a comparison holds always or never.
+    static func number(
+        _ property: Comparison.Property, _ relation: Comparison.Relation, _ operand: Int64
+    ) -> Self {
+        guard operand >= 0 else {
+            return .number(property, [.init(relation == .gt || relation == .ne ? .ge : .lt, 0)])
+        }
+        return .number(property, [.init(relation, Revision(clamping: operand).rawValue)])
+    }
+}
+
+extension Transaction {
+    /// Checks both branches. A nested transaction may have as many operations as its parent leaves.
+    fileprivate func check(operationsMax: Int) throws(EtcdError) {
+        let count = max(comparisons.count, then.count, otherwise.count)
+        guard count <= operationsMax else { throw .tooManyOperations }
+        try Self.check(then, operationsMax: operationsMax - count)
+        try Self.check(otherwise, operationsMax: operationsMax - count)
+    }
+
+    /// No key is put by one operation, and put or deleted by another.
+    private static func check(_ steps: [Step], operationsMax: Int) throws(EtcdError) {
+        for case .nested(let nested) in steps { try nested.check(operationsMax: operationsMax) }
+        guard steps.count > 1 else { return }
+        var keys: Set<[UInt8]> = []
+        var puts: [[UInt8]] = []
+        var deletes: [KeyRange] = []
+        for step in steps {
+            let leaves = step.leaves
+            let (ownPuts, ownDeletes) = (leaves.compactMap(\.putKey), leaves.compactMap(\.deletedRange))
+            guard !ownPuts.contains(where: keys.contains), !overlap(ownPuts, deletes),
+                !overlap(puts, ownDeletes)
+            else { throw EtcdError(.invalidArgument, "etcdserver: duplicate key given in txn request") }
+            for key in ownPuts { keys.insert(key) }
+            puts += ownPuts
+            deletes += ownDeletes
+        }
+    }
+
+    private static func overlap(_ puts: [[UInt8]], _ ranges: [KeyRange]) -> Bool {
+        ranges.contains { range in puts.contains { range.contains($0.span) } }
+    }
+}
+
+extension Transaction.Step {
+    /// The operation itself, or those of all branches within it.
+    fileprivate var leaves: [Transaction.Step] {
+        guard case .nested(let transaction) = self else { return [self] }
+        return (transaction.then + transaction.otherwise).flatMap(\.leaves)
+    }
+}

@@ -1,0 +1,155 @@
+// Reads messages in the JSON mapping of Protocol Buffers, field by field.
+internal import RastAPI
+internal import RastJSON
+
+/// A position in a body. Callers pass the same bytes to each call.
+///
+/// Fields have two spellings. Unknown ones are ignored, and `null` is the same as an absent one.
+struct EtcdReader {
+    private var scanner = JSONScanner()
+    private var name: JSONString?
+    /// The first token of the current value.
+    private var value = JSONToken.null
+    /// The bytes of all keys and values so far.
+    private var contentBytes = 0
+    /// The operations and comparisons so far, of all nested transactions.
+    var operationCount = 0
+    let limits: EtcdLimits
+
+    init(_ limits: EtcdLimits) { self.limits = limits }
+
+    /// Begins the next message of the body. Returns false if only white space is left.
+    mutating func nextMessage(_ body: Span<UInt8>) throws(EtcdError) -> Bool {
+        var offset = scanner.position
+        while offset < body.count, " \t\r\n".utf8.contains(body[offset]) { offset += 1 }
+        guard offset < body.count else { return false }
+        scanner = JSONScanner(at: offset)
+        value = try next(body)
+        return true
+    }
+
+    /// Reads the current value as a message. `field` reads one field, or returns false for an unknown one.
+    mutating func message(
+        _ body: Span<UInt8>, _ field: (inout EtcdReader) throws(EtcdError) -> Bool
+    ) throws(EtcdError) {
+        if case .null = value { return }
+        guard case .objectStart = value else { throw invalid("an object was expected") }
+        while case .name(let text) = try next(body) {
+            name = text
+            value = try next(body)
+            if case .null = value { continue }
+            if try !field(&self) { try skipValue(body) }
+        }
+    }
+
+    /// Reads the current value as a repeated field.
+    mutating func elements(
+        _ body: Span<UInt8>, _ element: (inout EtcdReader) throws(EtcdError) -> Void
+    ) throws(EtcdError) {
+        guard case .arrayStart = value else { throw invalid("an array was expected") }
+        while true {
+            value = try next(body)
+            if case .arrayEnd = value { return }
+            try element(&self)
+        }
+    }
+
+    @inline(__always)
+    func isField(_ original: StaticString, _ camelCase: StaticString? = nil, in body: Span<UInt8>) -> Bool {
+        guard let name else { return false }
+        if name.equals(original, in: body) { return true }
+        guard let camelCase else { return false }
+        return name.equals(camelCase, in: body)
+    }
+
+    mutating func bytes(_ body: Span<UInt8>) throws(EtcdError) -> [UInt8] {
+        var bytes: [UInt8] = []
+        guard case .string(let text) = value,
+            text.appendBase64Decoded(from: body, to: &bytes) || Self.decodeLeniently(text, body, &bytes)
+        else {
+            throw invalid("a string of Base64 with padding was expected")
+        }
+        contentBytes += bytes.count
+        guard contentBytes <= limits.contentBytesMax else { throw .tooLarge }
+        return bytes
+    }
+
+    /// etcd also accepts line breaks, which the `base64` command writes, and unused bits that are set.
+    private static func decodeLeniently(
+        _ text: JSONString, _ body: Span<UInt8>, _ bytes: inout [UInt8]
+    ) -> Bool {
+        var digits: [UInt8] = []
+        text.append(from: body, to: &digits)
+        digits.removeAll { $0 == 0x0A || $0 == 0x0D }
+        let padding = digits.suffix(2).reversed().prefix { $0 == UInt8(ascii: "=") }.count
+        for index in digits.indices.suffix(padding) { digits[index] = UInt8(ascii: "A") }
+        guard bytes.append(base64Decoding: digits.span) else { return false }
+        bytes.removeLast(padding)
+        return true
+    }
+
+    func text(_ body: Span<UInt8>) throws(EtcdError) -> [UInt8] {
+        guard case .string(let text) = value else { throw invalid("a string was expected") }
+        var bytes: [UInt8] = []
+        text.append(from: body, to: &bytes)
+        return bytes
+    }
+
+    func boolean() throws(EtcdError) -> Bool {
+        guard case .boolean(let flag) = value else { throw invalid("true or false was expected") }
+        return flag
+    }
+
+    /// A signed integer of 64 bits, as a number or as a string.
+    func integer(_ body: Span<UInt8>) throws(EtcdError) -> Int64 {
+        var digits = 0..<0
+        if case .number(let range) = value { digits = range }
+        if case .string(let text) = value { digits = text.range }
+        let isNegative = !digits.isEmpty && body[digits.lowerBound] == UInt8(ascii: "-")
+        if isNegative { digits.removeFirst() }
+        var isValid = digits.count == 1 || (2...19).contains(digits.count) && body[digits.lowerBound] != 0x30
+        var magnitude: UInt64 = 0
+        for offset in digits.prefix(19) {
+            let digit = body[offset] &- 0x30
+            if digit > 9 { isValid = false }
+            magnitude = magnitude &* 10 &+ UInt64(digit)
+        }
+        guard isValid, magnitude <= (isNegative ? Int64.min : .max).magnitude else {
+            throw invalid("an integer of 64 bits was expected")
+        }
+        return Int64(bitPattern: isNegative ? 0 &- magnitude : magnitude)
+    }
+
+    /// A case of an enumeration, by its name or by its position.
+    func choice<Value>(
+        _ cases: [(name: StaticString, value: Value)], _ body: Span<UInt8>
+    ) throws(EtcdError) -> Value {
+        if case .string(let text) = value {
+            for known in cases where text.equals(known.name, in: body) { return known.value }
+        } else if let number = try? integer(body), cases.indices.contains(Int(number)) {
+            return cases[Int(number)].value
+        }
+        throw invalid("one of \(cases.map { "\($0.name)" }.joined(separator: ", ")) was expected")
+    }
+
+    func invalid(_ problem: String) -> EtcdError {
+        EtcdError(.invalidArgument, "before byte \(scanner.position): \(problem)")
+    }
+
+    private mutating func skipValue(_ body: Span<UInt8>) throws(EtcdError) {
+        var depth = value == .objectStart || value == .arrayStart ? 1 : 0
+        while depth > 0 {
+            let token = try next(body)
+            if token == .objectStart || token == .arrayStart { depth += 1 }
+            if token == .objectEnd || token == .arrayEnd { depth -= 1 }
+        }
+    }
+
+    private mutating func next(_ body: Span<UInt8>) throws(EtcdError) -> JSONToken {
+        do {
+            return try scanner.next(in: body)
+        } catch {
+            throw EtcdError(.invalidArgument, "at byte \(error.offset): \(error.problem.message)")
+        }
+    }
+}

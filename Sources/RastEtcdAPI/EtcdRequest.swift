@@ -1,0 +1,170 @@
+// A request of etcd's API, in terms of the store's commands and queries.
+public import RastAPI
+public import RastAccess
+public import RastKeyValue
+
+public enum EtcdRequest: Sendable {
+    case get(key: [UInt8], isSerializable: Bool)
+    /// A transaction that only reads, and so needs no entry in the log.
+    case query(Transaction, isSerializable: Bool)
+    case write(Transaction)
+    case compact(before: Revision)
+    case grant(lease: UInt64?, ttlMilliseconds: UInt64)
+    case revoke(lease: UInt64)
+    case keepAlive(leases: [UInt64])
+    case timeToLive(lease: UInt64, listsKeys: Bool)
+    case watch([EtcdWatchCommand])
+    /// Waits for a lock, or for the lead in an election.
+    indirect case enqueue(EtcdCandidate)
+    case observe(prefix: [UInt8])
+    case authenticate(name: [UInt8], password: [UInt8])
+    /// The call says which part of the node's state is reported.
+    case nodeStatus
+    case leases, hash
+
+    /// Parses a complete body.
+    public init(_ call: EtcdCall, body: Span<UInt8>, limits: EtcdLimits) throws(EtcdError) {
+        var reader = EtcdReader(limits)
+        // An empty body is an empty message, except in a stream of messages.
+        if call != .watch, call != .keepAlive { _ = try reader.nextMessage(body) }
+        self = try reader.request(call, body)
+        guard try !reader.nextMessage(body) else { throw reader.invalid("text follows the message") }
+    }
+
+    /// Whether only the leader can execute it.
+    public var isForLeader: Bool {
+        switch self {
+        case .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .enqueue: true
+        case .get, .query, .watch, .observe, .authenticate, .nodeStatus, .leases, .hash: false
+        }
+    }
+
+    /// The rights that it needs.
+    public var permissions: [Permission] {
+        switch self {
+        case .get(let key, _): [.key(key, .read)]
+        case .query(let transaction, _), .write(let transaction): Permission.all(of: transaction)
+        case .grant, .revoke, .keepAlive, .timeToLive: [.leases]
+        case .compact, .leases, .hash: [.admin]
+        case .enqueue(let candidate): [.prefix(candidate.prefix, .readAndWrite)]
+        case .observe(let prefix): [.prefix(prefix, .read)]
+        case .watch(let commands): commands.compactMap(\.permission)
+        case .authenticate, .nodeStatus: []
+        }
+    }
+}
+
+extension EtcdReader {
+    fileprivate mutating func request(_ call: EtcdCall, _ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest
+    {
+        switch call {
+        case .range:
+            let range = try range(body)
+            if range.isPlainKey { return .get(key: range.keys.key, isSerializable: range.isSerializable) }
+            return .query(Transaction(then: [range.step]), isSerializable: range.isSerializable)
+        case .transaction:
+            let transaction = try transaction(body)
+            return transaction.isReadOnly ? .query(transaction, isSerializable: false) : .write(transaction)
+        case .put: return .write(Transaction(then: [try put(body)]))
+        case .deleteRange: return .write(Transaction(then: [try deleteRange(body)]))
+        case .compaction: return .compact(before: Revision(clamping: try integer("revision", body)))
+        case .grant, .revoke, .timeToLive: return try lease(call, body)
+        case .keepAlive:
+            let ids = try messages(body) { reader throws(EtcdError) in try reader.integer("ID", body) }
+            return .keepAlive(leases: ids.map(UInt64.init(bitPattern:)))
+        case .watch: return .watch(try messages(body) { reader throws(EtcdError) in try reader.watch(body) })
+        case .members, .status, .leases, .hash:
+            try message(body) { _ in false }
+            return call == .leases ? .leases : call == .hash ? .hash : .nodeStatus
+        case .alarm: return try alarm(body)
+        case .authenticate: return try credentials(body)
+        case .lock, .unlock, .campaign, .proclaim, .leader, .observe, .resign: return try election(call, body)
+        case .snapshot: throw .unsupported("use GET /backup, or `rast backup`")
+        case .defragment: throw .unsupported("no file needs it; POST /cluster/snapshot shortens the log")
+        case .transfer: throw .unsupported("use POST /cluster/leader, or `rast transfer-leader`")
+        case .memberChange: throw .unsupported("use /cluster/members, or `rast members`")
+        case .users:
+            throw .unsupported("users and their rights are in the file of --tokens; see `rast token`")
+        }
+    }
+
+    private mutating func messages<Element>(
+        _ body: Span<UInt8>, _ read: (inout EtcdReader) throws(EtcdError) -> Element?
+    ) throws(EtcdError) -> [Element] {
+        var all: [Element] = []
+        for _ in 0...EtcdLimits.messagesMax {
+            guard try nextMessage(body) else { return all }
+            if let element = try read(&self) { all.append(element) }
+        }
+        throw invalid("a body has at most \(EtcdLimits.messagesMax) messages")
+    }
+
+    /// Reads a message of which one field counts.
+    mutating func integer(
+        _ field: StaticString, or camelCase: StaticString? = nil, _ body: Span<UInt8>
+    ) throws(EtcdError) -> Int64 {
+        var number: Int64 = 0
+        try message(body) { reader throws(EtcdError) in
+            guard reader.isField(field, camelCase, in: body) else { return false }
+            number = try reader.integer(body)
+            return true
+        }
+        return number
+    }
+
+    private mutating func lease(_ call: EtcdCall, _ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
+        var (id, seconds, listsKeys) = (UInt64(0), Int64(0), false)
+        try message(body) { reader throws(EtcdError) in
+            if reader.isField("ID", in: body) {
+                id = UInt64(bitPattern: try reader.integer(body))
+            } else if call == .grant, reader.isField("TTL", in: body) {
+                seconds = try reader.integer(body)
+            } else if call == .timeToLive, reader.isField("keys", in: body) {
+                listsKeys = try reader.boolean()
+            } else {
+                return false
+            }
+            return true
+        }
+        if call == .timeToLive { return .timeToLive(lease: id, listsKeys: listsKeys) }
+        if call == .revoke {
+            guard Lease.isValid(id: id) else { throw .leaseNotFound }
+            return .revoke(lease: id)
+        }
+        guard seconds <= Lease.longTTLMilliseconds.upperBound / 1_000 else {
+            throw EtcdError(.outOfRange, "etcdserver: too large lease TTL")
+        }
+        guard id == 0 || Lease.isValid(id: id) else {
+            throw invalid("rast has no lease ids below -2^63 + 2^54")
+        }
+        return .grant(
+            lease: id == 0 ? nil : id,
+            ttlMilliseconds: UInt64(max(seconds, EtcdLimits.leaseSecondsMin)) * 1_000)
+    }
+
+    private mutating func alarm(_ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
+        try message(body) { reader throws(EtcdError) in
+            guard reader.isField("action", in: body) else { return false }
+            guard try reader.choice([("GET", true), ("ACTIVATE", false), ("DEACTIVATE", true)], body) else {
+                throw .unsupported("alarms begin and end with their causes; see GET /status")
+            }
+            return true
+        }
+        return .nodeStatus
+    }
+
+    private mutating func credentials(_ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
+        var (name, password): ([UInt8], [UInt8]) = ([], [])
+        try message(body) { reader throws(EtcdError) in
+            if reader.isField("name", in: body) {
+                name = try reader.text(body)
+            } else if reader.isField("password", in: body) {
+                password = try reader.text(body)
+            } else {
+                return false
+            }
+            return true
+        }
+        return .authenticate(name: name, password: password)
+    }
+}

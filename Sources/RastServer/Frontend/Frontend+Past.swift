@@ -1,0 +1,64 @@
+// Reads of a key or a list at a past revision (Interface §2, `at`).
+internal import RastAPI
+internal import RastKeyValue
+internal import RastNetwork
+
+/// Undoes many events on another thread. The loop reads ``store`` only after the chunk has arrived.
+final class RewoundStore: ChunkSource, @unchecked Sendable {
+    private(set) var store: Store?
+    let staleness: Staleness?
+    private let revision: Revision
+    private let range: KeyRange
+
+    init(_ store: Store, to revision: Revision, in range: KeyRange, _ staleness: Staleness?) {
+        self.store = store
+        self.revision = revision
+        self.range = range
+        self.staleness = staleness
+    }
+
+    func next() -> [UInt8]? {
+        store = try? store?.rewound(to: revision, in: range)
+        return []
+    }
+
+    func cancel() { store = nil }
+}
+
+extension Frontend {
+    /// Answers a list, or a read that names a revision.
+    mutating func read(from store: Store, _ staleness: Staleness?, _ slot: Int) {
+        guard let past = connections[slot].current.request.pastRevision else {
+            return list(slot, store, staleness)
+        }
+        defer { budget.noteLargeResponse() }
+        let range =
+            connections[slot].current.request.listing?.range ?? KeyRange(key: connections[slot].decodedKey)
+        do throws(OperationFailure) {
+            respond(
+                past: try store.rewound(to: past, in: range, scansMax: Self.loopScansMax), staleness, slot)
+        } catch .tooManyScans {
+            if awaitsOthers(slot) { return }
+            let source = RewoundStore(store, to: past, in: range, staleness)
+            let response = CompressedResponse(source, .past(source), bytesHeld: 0)
+            compress(response, slot)
+            compressNext(response, slot)
+        } catch {
+            respond(slot) { $0.appendUnreadable(error, of: store, to: &$1) }
+        }
+    }
+
+    /// The other thread has rewound the store.
+    mutating func take(_ rewound: RewoundStore, _ slot: Int) {
+        guard let store = rewound.store else { return close(slot) }
+        endStream(slot)
+        respond(past: store, rewound.staleness, slot)
+        makeRunnable(slot)
+    }
+
+    private mutating func respond(past store: Store, _ staleness: Staleness?, _ slot: Int) {
+        guard connections[slot].current.request.listing == nil else { return list(slot, store, staleness) }
+        let key = connections[slot].decodedKey
+        respondToRead(slot, store.record(key.span), store.revision, staleness)
+    }
+}

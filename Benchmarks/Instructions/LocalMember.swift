@@ -52,7 +52,7 @@ struct LocalMember {
         )
         let url = Array("http://127.0.0.1:800\(id)".utf8)
         replica = Replica(
-            settings: Replica.Settings(node: self.id, peers: peers, url: url), recovered: origin, seed: id)
+            settings: Replica.Options(node: self.id, peers: peers, url: url), recovered: origin, seed: id)
         commonFields = CommonFields(node: id)
         self.journal.start(into: &operations)
         finishWrites()
@@ -133,8 +133,8 @@ struct LocalMember {
             answered += 1
         case .send(let peerRequest): peerRequests.append(peerRequest)
         case .answer(let exchange, let body): answers.append((exchange, body))
-        case .persist(let write, let pieces, let first, let last):
-            journal.append(pieces, first: first, last: last, write: write)
+        case .persist(let write, let slices, let first, let last):
+            journal.append(slices, first: first, last: last, write: write)
         case .storeVote(let hardState): journal.store(hardState, into: &operations)
         case .storeIdentity(let cluster): journal.store(identity: cluster, into: &operations)
         case .clearCorruption: journal.clearCorruption(into: &operations)

@@ -71,7 +71,7 @@ struct LocalTestCluster {
     private mutating func deliver(_ peerRequest: PeerRequest, from: Int, _ sent: [[UInt8]]) throws {
         guard let to = members.firstIndex(where: { $0.id == peerRequest.to }) else { return }
         var body = peerRequest.head
-        for piece in peerRequest.body { body += piece.bytes[piece.range] }
+        for slice in peerRequest.body { body += slice.bytes[slice.range] }
         with(to) { $0.replica.receivedRequest(peerRequest.route, body: body.span, exchange: Exchange(1)) }
         try finishIteration(to, sent)
         let answers = members[to].answers

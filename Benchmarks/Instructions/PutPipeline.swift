@@ -128,7 +128,7 @@ struct PutPipeline {
         let peerRequest = PeerRequest(
             to: NodeID(2), channel: .appends, route: envelope.route, head: head, body: [lines])
         peer.bytes.append(contentsOf: peerRequest.head)
-        for piece in peerRequest.body { peer.append(piece.bytes, piece.range) }
+        for slice in peerRequest.body { peer.append(slice.bytes, slice.range) }
     }
 
     @inline(never)

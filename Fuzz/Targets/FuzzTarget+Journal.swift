@@ -148,7 +148,7 @@ private struct Layout {
         case 10: append([UInt8](repeating: 0, count: input.below(3) * pageBytes))
         case 11: flip(&input)
         case 12: shorten(&input)
-        case 13: addDamage(&input)
+        case 13: addCorruption(&input)
         case 14: addSnapshot(&input)
         case 15: disk.put(input.bytes(), .spare(input.isTrue() ? segment + 1 : number(&input)), at: 0)
         default: disk.files[input.isTrue() ? .segment(number(&input)) : .vote] = input.isTrue() ? nil : []
@@ -233,7 +233,7 @@ private struct Layout {
         disk.put(bytes, .segment(segment), at: disk.files[.segment(segment)]?.count ?? 0)
     }
 
-    private mutating func addDamage(_ input: inout FuzzInput) {
+    private mutating func addCorruption(_ input: inout FuzzInput) {
         var page: [UInt8] = []
         Corruption(
             reason: Corruption.CorruptedPart.allCases[input.below(Corruption.CorruptedPart.allCases.count)],

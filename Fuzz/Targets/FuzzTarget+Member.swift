@@ -31,7 +31,7 @@ private struct FuzzedMember {
     init(_ input: inout FuzzInput) {
         let flags = input.byte()
         let peers = (1...(flags & 1 == 1 ? 5 : 3)).map { NodeID(UInt64($0)) }
-        let settings = Replica.Settings(node: Self.id, peers: peers, url: Array("http://1".utf8))
+        let settings = Replica.Options(node: Self.id, peers: peers, url: Array("http://1".utf8))
         let isKnown = flags & 2 == 0
         var tail = EntryBlock(first: LogIndex(1))
         let count = isKnown ? UInt64(flags >> 4) : 0
@@ -66,7 +66,7 @@ private struct FuzzedMember {
         case 8: hello(&input)
         case 9: if input.below(8) == 7 { replica.transferLeadership(to: input.isTrue() ? peer(&input) : nil) }
         case 10, 11: respondToLastRequest(&input)
-        case 15: sendPiece(&input)
+        case 15: sendChunk(&input)
         default: sendMessage(&input)
         }
         for _ in 0..<8 { try runIteration() }
@@ -194,7 +194,7 @@ private struct FuzzedMember {
     }
 
     /// Sends a chunk of any snapshot, or a peer's progress with one.
-    private mutating func sendPiece(_ input: inout FuzzInput) {
+    private mutating func sendChunk(_ input: inout FuzzInput) {
         let snapshot = entry(&input)
         let bytes = input.bytes(32)
         let total = number(&input, near: UInt64(bytes.count) + 2)

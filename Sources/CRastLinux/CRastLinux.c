@@ -21,16 +21,16 @@
 #include <time.h>
 #include <unistd.h>
 
-const uint32_t linux_readable = EPOLLIN;
-const uint32_t linux_writable = EPOLLOUT;
-const uint32_t linux_peer_closed = EPOLLRDHUP;
-const uint32_t linux_hung_up = EPOLLHUP | EPOLLERR;
-const uint32_t linux_edge_triggered = EPOLLET;
-const int linux_direct = O_DIRECT;
+const uint32_t rast_readable = EPOLLIN;
+const uint32_t rast_writable = EPOLLOUT;
+const uint32_t rast_peer_closed = EPOLLRDHUP;
+const uint32_t rast_hung_up = EPOLLHUP | EPOLLERR;
+const uint32_t rast_edge_triggered = EPOLLET;
+const int rast_direct = O_DIRECT;
 
 static int or_errno(int result) { return result < 0 ? -errno : result; }
 
-int linux_read_names(int folder, char *names) {
+int rast_read_names(int folder, char *names) {
     // The kernel's struct linux_dirent64, which the C library does not declare.
     struct entry {
         uint64_t inode;
@@ -39,7 +39,7 @@ int linux_read_names(int folder, char *names) {
         uint8_t type;
         char name[];
     };
-    _Alignas(8) char entries[linux_names_bytes];
+    _Alignas(8) char entries[rast_names_bytes];
     int count = or_errno((int)syscall(SYS_getdents64, folder, entries, sizeof entries));
     int used = 0;
     for (int place = 0; place < count;) {
@@ -52,7 +52,7 @@ int linux_read_names(int folder, char *names) {
     return count < 0 ? count : used;
 }
 
-int linux_rename_new(int from_folder, const char *from, int to_folder, const char *to) {
+int rast_rename_new(int from_folder, const char *from, int to_folder, const char *to) {
 #ifdef SYS_renameat2
     enum { no_replace = 1 };
     return or_errno((int)syscall(SYS_renameat2, from_folder, from, to_folder, to, no_replace));
@@ -61,22 +61,22 @@ int linux_rename_new(int from_folder, const char *from, int to_folder, const cha
 #endif
 }
 
-int linux_epoll_create(void) { return or_errno(epoll_create1(EPOLL_CLOEXEC)); }
+int rast_epoll_create(void) { return or_errno(epoll_create1(EPOLL_CLOEXEC)); }
 
 static int epoll_control(int epoll, int operation, int descriptor, uint32_t readiness, uint64_t data) {
     struct epoll_event event = {.events = readiness, .data.u64 = data};
     return or_errno(epoll_ctl(epoll, operation, descriptor, &event));
 }
 
-int linux_epoll_add(int epoll, int descriptor, uint32_t readiness, uint64_t data) {
+int rast_epoll_add(int epoll, int descriptor, uint32_t readiness, uint64_t data) {
     return epoll_control(epoll, EPOLL_CTL_ADD, descriptor, readiness, data);
 }
 
-int linux_epoll_remove(int epoll, int descriptor) { return epoll_control(epoll, EPOLL_CTL_DEL, descriptor, 0, 0); }
+int rast_epoll_remove(int epoll, int descriptor) { return epoll_control(epoll, EPOLL_CTL_DEL, descriptor, 0, 0); }
 
 enum { events_max = 512 };
 
-static int unpack_events(const struct epoll_event *ready, int count, struct linux_event *events) {
+static int unpack_events(const struct epoll_event *ready, int count, struct rast_event *events) {
     if (count < 0) return errno == EINTR ? 0 : -errno;
     for (int i = 0; i < count; i++) {
         events[i].data = ready[i].data.u64;
@@ -86,13 +86,13 @@ static int unpack_events(const struct epoll_event *ready, int count, struct linu
     return count;
 }
 
-int linux_epoll_wait(int epoll, struct linux_event *events, int capacity, int milliseconds) {
+int rast_epoll_wait(int epoll, struct rast_event *events, int capacity, int milliseconds) {
     struct epoll_event ready[events_max];
     if (capacity > events_max) capacity = events_max;
     return unpack_events(ready, epoll_wait(epoll, ready, capacity, milliseconds), events);
 }
 
-int linux_epoll_wait_precisely(int epoll, struct linux_event *events, int capacity, uint64_t nanoseconds) {
+int rast_epoll_wait_precisely(int epoll, struct rast_event *events, int capacity, uint64_t nanoseconds) {
 #ifdef SYS_epoll_pwait2
     struct epoll_event ready[events_max];
     if (capacity > events_max) capacity = events_max;
@@ -105,10 +105,10 @@ int linux_epoll_wait_precisely(int epoll, struct linux_event *events, int capaci
     if (count >= 0 || (errno != ENOSYS && errno != EPERM)) return unpack_events(ready, (int)count, events);
 #endif
     uint64_t milliseconds = (nanoseconds + 999999) / 1000000;
-    return linux_epoll_wait(epoll, events, capacity, milliseconds > 60000 ? 60000 : (int)milliseconds);
+    return rast_epoll_wait(epoll, events, capacity, milliseconds > 60000 ? 60000 : (int)milliseconds);
 }
 
-void linux_set_timer_slack(uint64_t nanoseconds) { prctl(PR_SET_TIMERSLACK, nanoseconds, 0, 0, 0); }
+void rast_set_timer_slack(uint64_t nanoseconds) { prctl(PR_SET_TIMERSLACK, nanoseconds, 0, 0, 0); }
 
 int rast_futex_wait(const uint32_t *word, uint32_t value, uint64_t deadline) {
     // Only the variant with a bit set takes an absolute time.
@@ -122,9 +122,9 @@ void rast_futex_wake(const uint32_t *word) {
     syscall(SYS_futex, word, FUTEX_WAKE_PRIVATE, INT32_MAX, NULL, NULL, 0);
 }
 
-int linux_eventfd(void) { return or_errno(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)); }
+int rast_eventfd(void) { return or_errno(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)); }
 
-int linux_signalfd(const int *signals, int count) {
+int rast_signalfd(const int *signals, int count) {
     sigset_t set;
     sigemptyset(&set);
     for (int i = 0; i < count; i++) sigaddset(&set, signals[i]);
@@ -133,22 +133,22 @@ int linux_signalfd(const int *signals, int count) {
     return or_errno(signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC));
 }
 
-int linux_signalfd_next(int descriptor) {
+int rast_signalfd_next(int descriptor) {
     struct signalfd_siginfo info;
     return read(descriptor, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
 }
 
-int linux_accept(int listener) {
+int rast_accept(int listener) {
     return or_errno(accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC));
 }
 
-int linux_stream_socket(int family) {
+int rast_stream_socket(int family) {
     return or_errno(socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_TCP));
 }
 
-int linux_set_parent_death_signal(int signal) { return or_errno(prctl(PR_SET_PDEATHSIG, signal, 0, 0, 0)); }
+int rast_set_parent_death_signal(int signal) { return or_errno(prctl(PR_SET_PDEATHSIG, signal, 0, 0, 0)); }
 
-int linux_become_subreaper(void) { return or_errno(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)); }
+int rast_become_subreaper(void) { return or_errno(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)); }
 
 /// The parent of a running process, or 0.
 static int parent(int process) {
@@ -165,14 +165,14 @@ static int parent(int process) {
     return state == 'Z' || state == 'X' ? 0 : parent;
 }
 
-int linux_processes(struct linux_process *processes, int capacity) {
+int rast_processes(struct rast_process *processes, int capacity) {
     int folder = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0) return -errno;
-    char names[linux_names_bytes];
+    char names[rast_names_bytes];
     int bytes, count = 0;
-    while ((bytes = linux_read_names(folder, names)) > 0) {
+    while ((bytes = rast_read_names(folder, names)) > 0) {
         for (const char *name = names; name < names + bytes; name += strlen(name) + 1) {
-            struct linux_process process = {.id = atoi(name)};
+            struct rast_process process = {.id = atoi(name)};
             if (process.id <= 0 || !(process.parent = parent(process.id))) continue;
             if (count < capacity) processes[count] = process;
             count++;
@@ -182,11 +182,11 @@ int linux_processes(struct linux_process *processes, int capacity) {
     return bytes < 0 ? bytes : count;
 }
 
-void linux_name_thread(const char *name) { pthread_setname_np(pthread_self(), name); }
+void rast_name_thread(const char *name) { pthread_setname_np(pthread_self(), name); }
 
-void linux_use_one_malloc_arena(void) { mallopt(M_ARENA_MAX, 1); }
+void rast_use_one_malloc_arena(void) { mallopt(M_ARENA_MAX, 1); }
 
-void linux_ignore_broken_pipes(void) { signal(SIGPIPE, SIG_IGN); }
+void rast_ignore_broken_pipes(void) { signal(SIGPIPE, SIG_IGN); }
 
-int linux_sync_file_system(int descriptor) { return syncfs(descriptor); }
-void linux_ignore_file_size_signal(void) { signal(SIGXFSZ, SIG_IGN); }
+int rast_sync_file_system(int descriptor) { return syncfs(descriptor); }
+void rast_ignore_file_size_signal(void) { signal(SIGXFSZ, SIG_IGN); }

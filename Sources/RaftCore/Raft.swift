@@ -206,7 +206,7 @@ public struct Raft: Sendable {
         case .propose(let count): propose(count, into: &out)
         case .read(let id): read(id, into: &out)
         case .requestReadIndex(let id): requestReadIndex(id, into: &out)
-        case .iterationEnded: endTurn(into: &out)
+        case .iterationEnded: endIteration(into: &out)
         case .sent(let peer, let through): sent(to: peer, through: through, into: &out)
         case .fetching(let peer): setFetching(true, for: peer)
         case .fetched(let peer): setFetching(false, for: peer)
@@ -264,7 +264,7 @@ public struct Raft: Sendable {
         }
     }
 
-    private mutating func endTurn(into out: inout [RaftOutput]) {
+    private mutating func endIteration(into out: inout [RaftOutput]) {
         submitToDisk(into: &out)
         guard leadership != nil else { return }
         replicate(into: &out)

@@ -17,7 +17,7 @@ enum ParsedOperation {
     case revoke(UInt64, within: [[UInt8]]?)
     /// Ends these leases, which have expired, and deletes all keys whose TTL is over.
     case expire([UInt64])
-    case settings(Store.Settings)
+    case settings(Store.HistoryLimits)
     case members(format: UInt64)
     case compact(before: Revision)
 }

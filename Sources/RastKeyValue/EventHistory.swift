@@ -7,7 +7,7 @@
 /// trimmed; it is small, so little memory is held beyond the limits.
 public struct EventHistory: Sendable {
     /// The limits. The last revision is kept even if it exceeds them.
-    var limits: Store.Settings
+    var limits: Store.HistoryLimits
     /// The history has all events after this revision, and no others.
     public private(set) var floor: Revision
     /// The revision of the last event, or ``floor`` if there is none. Revisions have no gaps.
@@ -35,7 +35,7 @@ public struct EventHistory: Sendable {
     static let chunkBytes = 256 << 10
 
     /// An empty history that begins after `floor`.
-    init(after floor: Revision, limits: Store.Settings = .standard) {
+    init(after floor: Revision, limits: Store.HistoryLimits = .standard) {
         self.floor = floor
         self.limits = limits
         last = floor

@@ -53,11 +53,11 @@ extension Store {
 extension EventHistory {
     /// The maximum memory of the events in bytes. It includes values that are still current.
     public var memoryBytes: Int {
-        Store.Settings(historyEvents: count, historyBytes: max(bytes, previousBytes)).memoryBytes
+        Store.HistoryLimits(historyEvents: count, historyBytes: max(bytes, previousBytes)).memoryBytes
     }
 }
 
-extension Store.Settings {
+extension Store.HistoryLimits {
     /// The maximum memory of a history within these limits, in bytes.
     public var memoryBytes: Int { historyBytes + historyEvents * MemoryUse.eventBytes }
 }

@@ -32,7 +32,7 @@ public struct Restoration: ~Copyable {
     ///   - keepsRecords: if false, records are checked, but the store stays empty.
     public init(
         revision: Revision, clusterTime: ClusterTime, appliedIndex: UInt64, hash: UInt64,
-        settings: Store.Settings = .standard, historyAfter floor: Revision? = nil,
+        settings: Store.HistoryLimits = .standard, historyAfter floor: Revision? = nil,
         previousFloor: Revision? = nil, keepsRecords: Bool = true
     ) {
         self.keepsRecords = keepsRecords

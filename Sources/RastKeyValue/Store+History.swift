@@ -4,7 +4,7 @@ internal import RastJSON
 extension Store {
     /// Limits that affect the result of `apply`. So they are part of the replicated state: a command changes
     /// them, and snapshots have them (rule 20).
-    public struct Settings: Hashable, Sendable {
+    public struct HistoryLimits: Hashable, Sendable {
         /// The maximum number of events.
         public var historyEvents: Int
         /// The maximum bytes of keys, content types and values in events.
@@ -16,7 +16,7 @@ extension Store {
         }
 
         /// The limits of a new store.
-        public static let standard = Settings(historyEvents: 100_000, historyBytes: 64 << 20)
+        public static let standard = HistoryLimits(historyEvents: 100_000, historyBytes: 64 << 20)
 
         /// The allowed limits, which fit into the memory of a common node.
         public static let historyEventsRange = 1...10_000_000
@@ -28,9 +28,9 @@ extension Store {
         }
     }
 
-    public var settings: Settings { history.limits }
+    public var settings: HistoryLimits { history.limits }
 
-    mutating func apply(_ settings: Settings, _ at: ClusterTime) -> Reply {
+    mutating func apply(_ settings: HistoryLimits, _ at: ClusterTime) -> Reply {
         advance(to: at)
         history.limits = settings
         history.trim()
@@ -43,7 +43,7 @@ extension Store {
 
 extension Command {
     /// Appends a command that sets the store's limits.
-    public static func append(_ settings: Store.Settings, at: ClusterTime, to out: inout [UInt8]) {
+    public static func append(_ settings: Store.HistoryLimits, at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)
         out.append(literal: ",\"settings\":{\"historyEvents\":")
         out.append(decimal: UInt64(settings.historyEvents))
@@ -55,7 +55,7 @@ extension Command {
 
 extension CommandReader {
     /// Reads the limits, each of which must be given once.
-    mutating func readSettings(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Store.Settings {
+    mutating func readSettings(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Store.HistoryLimits {
         var eventsMax: UInt64?
         var bytesMax: UInt64?
         try expectObject(bytes)
@@ -70,7 +70,7 @@ extension CommandReader {
         }
         guard let eventsMax, let bytesMax else { throw MalformedCommand() }
         // Numbers in JSON are at most 2^53−1.
-        let settings = Store.Settings(historyEvents: Int(eventsMax), historyBytes: Int(bytesMax))
+        let settings = Store.HistoryLimits(historyEvents: Int(eventsMax), historyBytes: Int(bytesMax))
         guard settings.isValid else { throw MalformedCommand() }
         return settings
     }

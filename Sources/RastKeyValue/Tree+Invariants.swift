@@ -47,7 +47,7 @@ extension TreeNode {
     ) {
         precondition(count <= TreeNode.capacity, "a node holds at most its capacity")
         precondition(isRightEdge || count >= TreeNode.countMin, "a node inside the tree is half full")
-        precondition(isLeaf == (depth == 1), "all leaves stand at one depth")
+        precondition(isLeaf == (depth == 1), "all leaves are at one depth")
         precondition(isRoot || count > 0, "no node is empty")
         for i in 0...count {
             if !isLeaf {

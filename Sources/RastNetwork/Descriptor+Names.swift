@@ -15,10 +15,10 @@ extension Descriptor {
         beforeEach: () throws(SystemError) -> Void = {}
     ) throws(SystemError) -> [String] {
         var names: [String] = []
-        var bytes = [CChar](repeating: 0, count: linux_names_bytes)
+        var bytes = [CChar](repeating: 0, count: rast_names_bytes)
         while true {
             try beforeEach()
-            let count = Int(try Self.check(linux_read_names(raw, &bytes), "list a folder"))
+            let count = Int(try Self.check(rast_read_names(raw, &bytes), "list a folder"))
             if count == 0 { return names }
             for name in bytes[..<count].split(separator: 0) {
                 // The data directory has only UTF-8 names, so replacing other bytes does no harm.

@@ -17,7 +17,7 @@ public struct Descriptor: ~Copyable, Sendable {
     /// The flag O_DIRECT of open(2), for direct I/O without the page cache. Buffers, offsets and lengths must
     /// be aligned to pages. If they are not, or if the file system has no direct I/O, open or the transfers
     /// fail, mostly with EINVAL.
-    public static var direct: Int32 { linux_direct }
+    public static var direct: Int32 { rast_direct }
 
     /// Duplicates the descriptor, which then shares the open file.
     func duplicate(_ what: String) throws(SystemError) -> Descriptor {
@@ -52,10 +52,10 @@ public func raiseOpenFilesLimit(to wanted: Int) -> Int {
 ///
 /// With several arenas, memory that one thread frees is not reused by others. A store that another thread
 /// loads would need additional memory.
-public func useSingleMallocArena() { linux_use_one_malloc_arena() }
+public func useSingleMallocArena() { rast_use_one_malloc_arena() }
 
 /// Ignores SIGPIPE, so that a write to a broken connection returns an error.
-public func ignoreBrokenPipes() { linux_ignore_broken_pipes() }
+public func ignoreBrokenPipes() { rast_ignore_broken_pipes() }
 
 /// Ignores SIGXFSZ, so that a write beyond the file size limit (`ulimit -f`) returns an error.
-public func ignoreFileSizeSignal() { linux_ignore_file_size_signal() }
+public func ignoreFileSizeSignal() { rast_ignore_file_size_signal() }

@@ -18,7 +18,7 @@ public final class Doorbell: Sendable {
     private let state = Atomic(LoopState.awake)
 
     public init() throws(SystemError) {
-        descriptor = Descriptor(owning: try Descriptor.check(linux_eventfd(), "eventfd"))
+        descriptor = Descriptor(owning: try Descriptor.check(rast_eventfd(), "eventfd"))
     }
 
     /// Wakes the loop, or keeps it from sleeping. Safe on any thread.

@@ -89,10 +89,10 @@ public struct Listener: ~Copyable, Sendable {
             }
         }
         guard !sockets.isEmpty else { throw missing.first ?? SystemError("listen", code: EADDRNOTAVAIL) }
-        let group = Descriptor(owning: try Descriptor.check(linux_epoll_create(), "epoll_create1"))
+        let group = Descriptor(owning: try Descriptor.check(rast_epoll_create(), "epoll_create1"))
         for socket in sockets {
             try Descriptor.check(
-                linux_epoll_add(group.raw, socket.descriptor.raw, linux_readable, 0), "epoll_ctl add")
+                rast_epoll_add(group.raw, socket.descriptor.raw, rast_readable, 0), "epoll_ctl add")
         }
         self.init(sharing: group, sockets, at: addresses, missing: missing)
     }
@@ -163,7 +163,7 @@ public struct Listener: ~Copyable, Sendable {
     private mutating func accept(from socket: Int32) -> AcceptResult {
         // Another thread may have taken the reserve while it was released. It comes before any connection.
         if reserve == nil { reserve = Self.openReserve() }
-        let accepted = linux_accept(socket)
+        let accepted = rast_accept(socket)
         if accepted >= 0 {
             let connection = Descriptor(owning: accepted)
             connection.setNoDelay()
@@ -174,7 +174,7 @@ public struct Listener: ~Copyable, Sendable {
             return .none
         }
         reserve = nil
-        let shed = linux_accept(socket)
+        let shed = rast_accept(socket)
         if shed >= 0 { _ = close(shed) }
         reserve = Self.openReserve()
         if shed >= 0 { return .shed }

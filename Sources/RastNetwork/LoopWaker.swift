@@ -10,7 +10,7 @@ public final class LoopWaker: Sendable {
     private let isNotified = Atomic(false)
 
     public init() throws(SystemError) {
-        descriptor = Descriptor(owning: try Descriptor.check(linux_eventfd(), "eventfd"))
+        descriptor = Descriptor(owning: try Descriptor.check(rast_eventfd(), "eventfd"))
     }
 
     /// Wakes the loop. Safe on any thread. Until the loop clears the notification, further calls cost no
@@ -39,7 +39,7 @@ public struct SignalInbox: ~Copyable, Sendable {
     public init(withHangUp: Bool = false, withChildren: Bool = false) throws(SystemError) {
         let wanted = [SIGTERM, SIGINT] + (withHangUp ? [SIGHUP] : []) + (withChildren ? [SIGCHLD] : [])
         descriptor = Descriptor(
-            owning: try Descriptor.check(linux_signalfd(wanted, Int32(wanted.count)), "signalfd"))
+            owning: try Descriptor.check(rast_signalfd(wanted, Int32(wanted.count)), "signalfd"))
     }
 
     /// Reads records in the format of signalfd(2) from any nonblocking descriptor. No signal is blocked.
@@ -52,7 +52,7 @@ public struct SignalInbox: ~Copyable, Sendable {
 
     /// The number of the next signal; nil if none is pending.
     public func next() -> Int32? {
-        let signal = linux_signalfd_next(descriptor.raw)
+        let signal = rast_signalfd_next(descriptor.raw)
         return signal == 0 ? nil : signal
     }
 }

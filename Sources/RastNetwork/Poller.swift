@@ -9,14 +9,14 @@ public struct PollerEvent: Sendable {
 
     /// Whether a read would return data, the end of the stream or an error.
     public var isReadable: Bool {
-        bits & (linux_readable | linux_peer_closed | linux_hung_up) != 0
+        bits & (rast_readable | rast_peer_closed | rast_hung_up) != 0
     }
     /// Whether a write would succeed or return an error.
-    public var isWritable: Bool { bits & (linux_writable | linux_hung_up) != 0 }
+    public var isWritable: Bool { bits & (rast_writable | rast_hung_up) != 0 }
     /// Whether the peer has closed its sending side.
-    public var isEnding: Bool { bits & (linux_peer_closed | linux_hung_up) != 0 }
+    public var isEnding: Bool { bits & (rast_peer_closed | rast_hung_up) != 0 }
     /// Whether both directions are closed.
-    public var isHungUp: Bool { bits & linux_hung_up != 0 }
+    public var isHungUp: Bool { bits & rast_hung_up != 0 }
 }
 
 /// How the poller reports a descriptor.
@@ -36,13 +36,13 @@ public enum Interest: Sendable {
 /// closed and whose number was reused.
 public struct Poller: ~Copyable {
     private let descriptor: Descriptor
-    private let events: UnsafeMutablePointer<linux_event>
+    private let events: UnsafeMutablePointer<rast_event>
     private static let eventsMax: Int32 = 512
     /// Whether the last wait returned the maximum number of events, so that more may be ready.
     public private(set) var isFull = false
 
     public init() throws(SystemError) {
-        descriptor = Descriptor(owning: try Descriptor.check(linux_epoll_create(), "epoll_create1"))
+        descriptor = Descriptor(owning: try Descriptor.check(rast_epoll_create(), "epoll_create1"))
         events = .allocate(capacity: Int(Self.eventsMax))
     }
 
@@ -54,17 +54,17 @@ public struct Poller: ~Copyable {
     ) throws(SystemError) {
         let bits: UInt32 =
             switch interest {
-            case .reading: linux_readable
-            case .arrivals: linux_readable | linux_edge_triggered
+            case .reading: rast_readable
+            case .arrivals: rast_readable | rast_edge_triggered
             case .changes:
-                linux_readable | linux_writable | linux_peer_closed | linux_edge_triggered
+                rast_readable | rast_writable | rast_peer_closed | rast_edge_triggered
             }
         try Descriptor.check(
-            linux_epoll_add(descriptor.raw, watched.raw, bits, token.rawValue), "epoll_ctl add")
+            rast_epoll_add(descriptor.raw, watched.raw, bits, token.rawValue), "epoll_ctl add")
     }
 
     public func remove(_ watched: borrowing Descriptor) throws(SystemError) {
-        try Descriptor.check(linux_epoll_remove(descriptor.raw, watched.raw), "epoll_ctl del")
+        try Descriptor.check(rast_epoll_remove(descriptor.raw, watched.raw), "epoll_ctl del")
     }
 
     /// Waits for events, at most until `deadline` on the monotonic clock. Nil waits forever.
@@ -77,7 +77,7 @@ public struct Poller: ~Copyable {
             let left = deadline > now ? deadline - now : 0
             milliseconds = Int32(clamping: (left + 999_999) / 1_000_000)
         }
-        let count = linux_epoll_wait(descriptor.raw, events, Self.eventsMax, milliseconds)
+        let count = rast_epoll_wait(descriptor.raw, events, Self.eventsMax, milliseconds)
         isFull = count == Self.eventsMax
         return Int(try Descriptor.check(count, "epoll_wait"))
     }
@@ -85,7 +85,7 @@ public struct Poller: ~Copyable {
     /// As ``wait(until:)``, with microsecond precision if the kernel supports it.
     public mutating func wait(preciselyUntil deadline: UInt64) throws(SystemError) -> Int {
         let now = monotonicNanoseconds()
-        let count = linux_epoll_wait_precisely(
+        let count = rast_epoll_wait_precisely(
             descriptor.raw, events, Self.eventsMax, deadline > now ? deadline - now : 0)
         isFull = count == Self.eventsMax
         return Int(try Descriptor.check(count, "epoll_pwait2"))

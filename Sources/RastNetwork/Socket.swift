@@ -27,7 +27,7 @@ extension Descriptor {
     }
 
     static func stream(for address: SocketAddress) throws(SystemError) -> Descriptor {
-        Descriptor(owning: try check(linux_stream_socket(address.family), "socket"))
+        Descriptor(owning: try check(rast_stream_socket(address.family), "socket"))
     }
 
     func bind(to address: SocketAddress) throws(SystemError) {

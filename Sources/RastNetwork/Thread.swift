@@ -24,7 +24,7 @@ public struct Thread: ~Copyable, Sendable {
             { argument in
                 guard let argument else { return nil }
                 let start = Unmanaged<ThreadStart>.fromOpaque(argument).takeRetainedValue()
-                linux_name_thread(start.name)
+                rast_name_thread(start.name)
                 start.body()
                 return nil
             }, start.toOpaque())
@@ -36,7 +36,7 @@ public struct Thread: ~Copyable, Sendable {
     }
 
     /// Reduces the timer slack of the calling thread, so that waits end on time instead of up to 50 µs late.
-    public static func reduceTimerSlack() { linux_set_timer_slack(1) }
+    public static func reduceTimerSlack() { rast_set_timer_slack(1) }
 
     /// Waits until the thread ends.
     public consuming func join() { pthread_join(id, nil) }

@@ -17,7 +17,7 @@ public struct Replay: Sendable {
 
     /// - Parameters:
     ///   - store: the store of the snapshot, or an empty one.
-    ///   - interval: see ``Replica/Settings/checkpointInterval``.
+    ///   - interval: see ``Replica/Options/checkpointInterval``.
     public init(_ store: Store = Store(), checkpointsEvery interval: UInt64 = checkpointInterval) {
         self.store = store
         checkpoints = StateHashCheckpoints(every: interval)

@@ -59,7 +59,8 @@ extension Replica {
     mutating func noteChange(_ change: MembershipChange, at index: LogIndex) {
         let (node, incarnation): (NodeID, Incarnation)
         switch change {
-        case .readmit(let id, let told), .admit(let id, let told): (node, incarnation) = (id, told)
+        case .readmit(let id, let reported), .admit(let id, let reported):
+            (node, incarnation) = (id, reported)
         case .learner, .promote, .demote, .remove, .become: return
         }
         if rolledBackPeers.contains(where: { $0.node == node && $0.incarnation == incarnation }) {

@@ -9,7 +9,7 @@ public import RastWire
 /// The shell calls any number of event methods, then ``iterationEnded()``. Then it carries out the effects of
 /// ``takeEffects(into:)`` in order. The simulator runs this same code.
 public struct Replica: Sendable {
-    public struct Settings: Sendable {
+    public struct Options: Sendable {
         public var node: NodeID
         /// The initial members, including this node.
         public var peers: [NodeID]
@@ -52,7 +52,7 @@ public struct Replica: Sendable {
         /// The number of entries between state-hash checks. A power of two, equal on all members.
         public var checkpointInterval: UInt64 = Replay.checkpointInterval
         /// The limits that this node proposes for the store as leader.
-        public var store = Store.Settings.standard
+        public var store = Store.HistoryLimits.standard
         /// The size of a snapshot chunk.
         public var chunkBytes = 1 << 20
         /// The maximum rate of a snapshot transfer to one peer. It leaves a disk of 125 MB/s enough bandwidth
@@ -116,7 +116,7 @@ public struct Replica: Sendable {
         }
     }
 
-    public let settings: Settings
+    public let settings: Options
     /// The applied state. Local reads may use it at any time, linearizable ones after `.readable`.
     public internal(set) var store: Store
     public internal(set) var applied: LogIndex
@@ -221,7 +221,7 @@ public struct Replica: Sendable {
     ///
     /// `seed` determines election timeouts and the id of a new cluster. It must differ between nodes and
     /// between starts.
-    public init(settings: Settings, recovered: RecoveredState, seed: UInt64) {
+    public init(settings: Options, recovered: RecoveredState, seed: UInt64) {
         self.settings = settings
         store = recovered.replay.store
         clusterClock = ClusterClock(store.clusterTime)
@@ -265,7 +265,7 @@ public struct Replica: Sendable {
     /// All configurations back to the last one that cannot be removed: that of the snapshot or the initial
     /// one, and then those of later entries.
     private static func configurations(
-        _ settings: Settings, _ recovered: RecoveredState
+        _ settings: Options, _ recovered: RecoveredState
     ) -> [ClusterConfiguration] {
         let named = ClusterConfiguration(index: .zero, membership: Membership(voters: settings.peers))
         var all = [recovered.snapshot?.configuration ?? named] + recovered.replay.configurations

@@ -51,7 +51,7 @@ extension Trace {
             text("read-indexed ", requestID)
             text(" at ", index.rawValue)
         case .chunk(let chunk):
-            text("piece of ", chunk.snapshot)
+            text("chunk of ", chunk.snapshot)
             text(" offset ", chunk.offset)
         case .chunkReceived(let snapshot, let next, let isInstalled):
             text("chunk-received ", snapshot)

@@ -23,8 +23,8 @@ extension SnapshotHead {
     }
 
     /// The limits of the store's history.
-    var settings: Store.Settings {
-        Store.Settings(historyEvents: Int(history.eventsMax), historyBytes: Int(history.bytesMax))
+    var settings: Store.HistoryLimits {
+        Store.HistoryLimits(historyEvents: Int(history.eventsMax), historyBytes: Int(history.bytesMax))
     }
 }
 

@@ -72,7 +72,7 @@ final class AtomicFile {
         // A folder can be writable but not readable, and some file systems cannot sync folders. Then sync the
         // whole file system.
         let isRefused = [EACCES, EPERM, EINVAL, ENOTSUP].contains(code)
-        if code != 0, !isRefused || linux_sync_file_system(descriptor) != 0 {
+        if code != 0, !isRefused || rast_sync_file_system(descriptor) != 0 {
             throw Self.failure("Cannot sync \(folder)", isRefused ? errno : code)
         }
     }

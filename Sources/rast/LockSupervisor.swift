@@ -23,7 +23,7 @@ enum LockSupervisor {
     /// - Returns: nil if the holder cannot be started, as without /proc.
     static func run(_ signals: borrowing SignalInbox, graceNanoseconds: UInt64) -> Int32? {
         // Adopt the command's processes if the holder ends before them.
-        _ = linux_become_subreaper()
+        _ = rast_become_subreaper()
         let words = CommandLine.arguments.dropFirst(2)
         guard
             let holder = try? spawn(
@@ -86,11 +86,11 @@ struct ParentProcess {
     ///
     /// - Throws: `StartFailure` if the supervisor has ended already.
     init(_ id: pid_t) throws(StartFailure) {
-        linux_name_thread("lock-holder")
+        rast_name_thread("lock-holder")
         // A background process that writes to its terminal may be stopped otherwise.
         _ = signal(SIGTTOU, SIG_IGN)
         // Wakes the holder when the supervisor ends.
-        linux_set_parent_death_signal(SIGCHLD)
+        rast_set_parent_death_signal(SIGCHLD)
         self.id = id
         group = getpgid(id)
         if hasEnded { throw StartFailure("The parent, process \(id), has ended.") }

@@ -14,7 +14,7 @@ struct ProcessTree {
 
     /// Starts the command in a process group; nil for that of this process.
     init(_ command: [String], inGroup group: pid_t?) throws(SpawnFailure) {
-        _ = linux_become_subreaper()
+        _ = rast_become_subreaper()
         self.command = try spawn(command[0], command, inGroup: group)
     }
 
@@ -23,11 +23,11 @@ struct ProcessTree {
 
     /// All running descendants of this process, parents before their children; nil without /proc.
     static func descendants() -> [pid_t]? {
-        var processes: [linux_process] = []
+        var processes: [rast_process] = []
         var capacity = 1_024
         while true {
-            processes = [linux_process](repeating: linux_process(), count: capacity)
-            let count = Int(linux_processes(&processes, Int32(capacity)))
+            processes = [rast_process](repeating: rast_process(), count: capacity)
+            let count = Int(rast_processes(&processes, Int32(capacity)))
             if count < 0 { return nil }
             if count <= capacity {
                 processes.removeLast(capacity - count)

@@ -78,12 +78,12 @@ struct ServeCommand: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             "The number of events to retain for watches. Must be equal on all nodes.", valueName: "count"))
-    var historyEvents = Store.Settings.standard.historyEvents
+    var historyEvents = Store.HistoryLimits.standard.historyEvents
     @Option(
         help: ArgumentHelp(
             "The size of the keys and values in retained events. Must be equal on all nodes.",
             valueName: "bytes"))
-    var historyBytes = Store.Settings.standard.historyBytes
+    var historyBytes = Store.HistoryLimits.standard.historyBytes
     @Option(
         help: ArgumentHelp(
             "The memory limit for keys, leases and stored responses. Without it: what the machine allows.",
@@ -255,7 +255,7 @@ struct ServeCommand: ParsableCommand {
 
     /// Makes the kernel kill this node when its parent ends. `rast dev` and tests use it.
     private func die(with parent: Int32) throws {
-        linux_set_parent_death_signal(SIGKILL)
+        rast_set_parent_death_signal(SIGKILL)
         // The parent may have ended before the line above.
         if getppid() != parent { throw StartFailure("The parent, process \(parent), has ended.") }
     }

@@ -323,7 +323,7 @@ func accept(value: String, isStream: Bool) throws {
 }
 
 @Test("a page that exceeds the available memory is refused with 429, and a small one is not")
-func noRoom() throws {
+func noSpace() throws {
     let keys = (100..<400).map { "k\($0)" }
     let store = store(keys, value: [UInt8](repeating: 0x61, count: 1_000))
     func status(_ query: String, bytesMax: Int) throws -> Int {

@@ -99,7 +99,7 @@ struct BodySinkTests {
 
     @Test("interrupts a body that pauses longer than the timeout")
     func idle() throws {
-        try withServer(.paced([String(Self.chunked.dropLast(12))], milliseconds: 0)) { server in
+        try withServer(.delayedParts([String(Self.chunked.dropLast(12))], milliseconds: 0)) { server in
             let start = secondsNow()
             let failure = try #require(failure(try client(server.url, seconds: 4), CollectingSink()))
             guard case .interrupted = failure else {
@@ -116,7 +116,7 @@ struct BodySinkTests {
         let body = Array(Self.chunked.suffix(20))
         let rest = stride(from: 0, to: body.count, by: 2).map { String(body[$0..<$0 + 2]) }
         let chunks = [String(Self.chunked.dropLast(20))] + rest
-        try withServer(.paced(chunks, milliseconds: 500)) { server in
+        try withServer(.delayedParts(chunks, milliseconds: 500)) { server in
             let sink = CollectingSink()
             var client = try client(server.url, seconds: 4)
             let start = secondsNow()

@@ -126,7 +126,7 @@ struct ClusterClientTests {
         // Its second response arrives in the last half second, in which no attempt starts. A delayed thread
         // can shift that, so one success in five attempts is enough.
         let isReported = try (0..<5).contains { _ in
-            try withServer(.paced([refusal], milliseconds: 2_350)) { slow in
+            try withServer(.delayedParts([refusal], milliseconds: 2_350)) { slow in
                 try withServer(Self.leaderless) { other in
                     let client = try client(slow.url, other.url, seconds: 5)
                     let failure = errorSending(write("x"), in: client)

@@ -18,7 +18,7 @@ final class ScriptedServer: Sendable {
         /// Reads the request, and sends nothing until the client disconnects.
         case silence
         /// Sends these parts with a delay before each, then nothing until the client disconnects.
-        case paced([String], milliseconds: Int)
+        case delayedParts([String], milliseconds: Int)
     }
 
     let port: UInt16
@@ -139,7 +139,7 @@ final class ScriptedServer: Sendable {
         case .continued(let bytes): send(bytes, chunkBytes: .max, to: connection)
         case .hangUp, .early: break
         case .silence: drain(connection)
-        case .paced(let parts, let milliseconds):
+        case .delayedParts(let parts, let milliseconds):
             for part in parts {
                 poll(nil, 0, Int32(milliseconds))
                 send(part, chunkBytes: .max, to: connection)

@@ -72,7 +72,7 @@ extension Cluster {
     /// Completes the oldest pending operation of this kind, if there is one.
     @discardableResult
     mutating func persist(
-        _ id: NodeID, vote: Bool, isReported: Bool = true, endsTurn: Bool = true
+        _ id: NodeID, vote: Bool, isReported: Bool = true, endsIteration: Bool = true
     ) -> [RaftOutput] {
         guard let at = self[id].disk.firstIndex(where: { $0.isVote == vote }) else { return [] }
         switch self[id].disk.remove(at: at) {
@@ -82,12 +82,12 @@ extension Cluster {
                 self[id].durable.hasLostData = false
                 self[id].rejoinsWith = nil
             }
-            return isReported ? step(id, .persistedVote(hardState), endsTurn: endsTurn) : []
+            return isReported ? step(id, .persistedVote(hardState), endsIteration: endsIteration) : []
         case .entries(let write, let log, let payloads, let commit):
             self[id].durable.log = log
             self[id].durable.payloads = payloads
             self[id].durable.commit = min(commit, log.lastIndex)
-            return isReported ? step(id, .persisted(write), endsTurn: endsTurn) : []
+            return isReported ? step(id, .persisted(write), endsIteration: endsIteration) : []
         case .install(let write, let snapshot, let discardsLog):
             self[id].durable.snapshot = snapshot
             if discardsLog {
@@ -96,7 +96,8 @@ extension Cluster {
                 self[id].durable.commit = snapshot.last.index
             }
             guard isReported else { return [] }
-            return step(id, .persisted(write), endsTurn: false) + finishIncoming(id, endsTurn: endsTurn)
+            return step(id, .persisted(write), endsIteration: false)
+                + finishIncoming(id, endsIteration: endsIteration)
         }
     }
 

@@ -49,11 +49,11 @@ extension Cluster {
 
     /// Removes the log up to `index`, as far as a snapshot covers it.
     @discardableResult
-    mutating func compact(_ id: NodeID, through index: LogIndex, endsTurn: Bool = true) -> [RaftOutput] {
+    mutating func compact(_ id: NodeID, through index: LogIndex, endsIteration: Bool = true) -> [RaftOutput] {
         let covered = self[id].durable.snapshot?.last.index ?? .zero
         // The disk may still need entries for an installation that is not durable yet.
         let index = min(index, covered, self[id].committed)
-        let out = step(id, .compacted(through: index), endsTurn: endsTurn)
+        let out = step(id, .compacted(through: index), endsIteration: endsIteration)
         let log = self[id].durable.log
         if index > log.base.index, let term = log.term(at: index) {
             let runs = log.runs(after: index, through: log.lastIndex)
@@ -158,15 +158,17 @@ extension Cluster {
     }
 
     /// The installed snapshot is durable, so its last chunk is answered.
-    mutating func finishIncoming(_ id: NodeID, endsTurn: Bool) -> [RaftOutput] {
+    mutating func finishIncoming(_ id: NodeID, endsIteration: Bool) -> [RaftOutput] {
         let pendingAnswer = self[id].incoming?.pendingAnswer
         self[id].incoming = nil
-        guard let pendingAnswer else { return endsTurn ? step(id, .iterationEnded, endsTurn: false) : [] }
+        guard let pendingAnswer else {
+            return endsIteration ? step(id, .iterationEnded, endsIteration: false) : []
+        }
         return step(
             id,
             .answerChunk(
                 pendingAnswer.exchange, pendingAnswer.message, next: Self.chunkCount, isInstalled: true),
-            endsTurn: endsTurn)
+            endsIteration: endsIteration)
     }
 
     // Admission --------------------------------------------------------------------------------------------

@@ -89,11 +89,11 @@ struct Cluster {
     /// Processes one input and, by default, ends the iteration. Returns all outputs in order.
     @discardableResult
     mutating func step(
-        _ id: NodeID, _ input: RaftInput, packet: Packet? = nil, endsTurn: Bool = true
+        _ id: NodeID, _ input: RaftInput, packet: Packet? = nil, endsIteration: Bool = true
     ) -> [RaftOutput] {
         var out: [RaftOutput] = []
         take(id, input, packet, &out)
-        if endsTurn { take(id, .iterationEnded, nil, &out) }
+        if endsIteration { take(id, .iterationEnded, nil, &out) }
         if self[id].raft.role != .leader { self[id].admissions = [] }
         return out
     }
@@ -129,8 +129,8 @@ struct Cluster {
         case .accepted(let first, let last):
             let missing = Int(last - first) + 1
             let payloads = packet?.payloads ?? []
-            let stand = [UInt64](repeating: 0, count: max(0, missing - payloads.count))
-            members[at].payloads += stand + payloads.suffix(missing)
+            let placeholders = [UInt64](repeating: 0, count: max(0, missing - payloads.count))
+            members[at].payloads += placeholders + payloads.suffix(missing)
         case .persist(let write, _):
             let member = members[at]
             members[at].disk.append(
@@ -196,14 +196,15 @@ struct Cluster {
     }
 
     @discardableResult
-    mutating func deliver(at position: Int, keeping: Bool = false, endsTurn: Bool = true) -> [RaftOutput] {
+    mutating func deliver(at position: Int, keeping: Bool = false, endsIteration: Bool = true) -> [RaftOutput]
+    {
         let packet = keeping ? network[position] : network.remove(at: position)
-        return receive(packet, endsTurn: endsTurn)
+        return receive(packet, endsIteration: endsIteration)
     }
 
     /// Like a replica, adds the configurations among the entries to an append.
     @discardableResult
-    mutating func receive(_ packet: Packet, endsTurn: Bool = true) -> [RaftOutput] {
+    mutating func receive(_ packet: Packet, endsIteration: Bool = true) -> [RaftOutput] {
         exchanges += 1
         var message = packet.message
         if case .append(let append) = message.body, !packet.isForged {
@@ -218,14 +219,15 @@ struct Cluster {
                 body: .append(read))
         }
         return step(
-            message.to, .received(message, exchange: Exchange(exchanges)), packet: packet, endsTurn: endsTurn)
+            message.to, .received(message, exchange: Exchange(exchanges)), packet: packet,
+            endsIteration: endsIteration)
     }
 
     @discardableResult
-    mutating func tick(_ id: NodeID, _ milliseconds: UInt64, endsTurn: Bool = true) -> [RaftOutput] {
+    mutating func tick(_ id: NodeID, _ milliseconds: UInt64, endsIteration: Bool = true) -> [RaftOutput] {
         self[id].clock += milliseconds * 1_000_000
         resumeSending(id)
-        return step(id, .tick(now: Instant(nanoseconds: self[id].clock)), endsTurn: endsTurn)
+        return step(id, .tick(now: Instant(nanoseconds: self[id].clock)), endsIteration: endsIteration)
     }
 
     @discardableResult

@@ -36,22 +36,22 @@ private struct Swarm {
     mutating func chance(_ of1000: UInt64) -> Bool { random.next(below: 1000) < of1000 }
 
     mutating func step() {
-        let endsTurn = chance(850)
+        let endsIteration = chance(850)
         // Half of the seeds have few faults, so that much work is done between them.
         let draw = random.next(below: 1000)
         guard draw < 965 || hasFrequentFaults || chance(150) else { return }
         switch draw {
-        case 0..<170: cluster.tick(anyNode, 1 + random.next(below: 60), endsTurn: endsTurn)
+        case 0..<170: cluster.tick(anyNode, 1 + random.next(below: 60), endsIteration: endsIteration)
         case 170..<700:
-            deliver(endsTurn)
-            deliver(endsTurn)
-        case 700..<850: persist(anyNode, endsTurn)
-        case 850..<920: propose(endsTurn)
+            deliver(endsIteration)
+            deliver(endsIteration)
+        case 700..<850: persist(anyNode, endsIteration)
+        case 850..<920: propose(endsIteration)
         case 920..<945: cluster.read(anyNode)
         case 945..<965: cluster.read(anyNode, isAsked: true)
         case 965..<968: change()
         case 968..<972: compact(anyNode)
-        case 972..<975: cluster.step(anyNode, .connectionLost(to: anyNode), endsTurn: endsTurn)
+        case 972..<975: cluster.step(anyNode, .connectionLost(to: anyNode), endsIteration: endsIteration)
         case 975..<980: cluster.step(cluster.leader ?? anyNode, .transfer(to: chance(500) ? nil : anyNode))
         case 980..<983: crash(anyNode)
         case 983..<986: cut()
@@ -74,7 +74,7 @@ private struct Swarm {
     }
 
     /// Delivers, drops or duplicates a random message.
-    mutating func deliver(_ endsTurn: Bool) {
+    mutating func deliver(_ endsIteration: Bool) {
         guard !cluster.network.isEmpty else { return }
         // Mostly one of the oldest messages, so that operations finish.
         let bound = chance(800) ? min(4, cluster.network.count) : cluster.network.count
@@ -83,24 +83,24 @@ private struct Swarm {
         if chance(30) || cuts.contains(message.from.rawValue * 16 + message.to.rawValue) {
             cluster.network.remove(at: at)
         } else {
-            cluster.deliver(at: at, keeping: chance(40), endsTurn: endsTurn)
+            cluster.deliver(at: at, keeping: chance(40), endsIteration: endsIteration)
         }
         if cluster.network.count > 100 { cluster.network.removeFirst(50) }
     }
 
     /// Votes and entries are in different files, so either may complete first. One completion may cover
     /// several writes.
-    mutating func persist(_ id: NodeID, _ endsTurn: Bool) {
+    mutating func persist(_ id: NodeID, _ endsIteration: Bool) {
         let isVote = chance(500) ? cluster[id].disk.first?.isVote ?? false : chance(500)
         while chance(300), cluster[id].disk.count(where: { $0.isVote == isVote }) > 1 {
             cluster.persist(id, vote: isVote, isReported: false)
         }
-        cluster.persist(id, vote: isVote, endsTurn: endsTurn)
+        cluster.persist(id, vote: isVote, endsIteration: endsIteration)
     }
 
-    mutating func propose(_ endsTurn: Bool) {
+    mutating func propose(_ endsIteration: Bool) {
         let id = chance(800) ? cluster.leader ?? anyNode : anyNode
-        cluster.step(id, .propose(count: 1 + random.next(below: 4)), endsTurn: endsTurn)
+        cluster.step(id, .propose(count: 1 + random.next(below: 4)), endsIteration: endsIteration)
     }
 
     // Rare events -------------------------------------------------------------------------------------------

@@ -79,7 +79,7 @@ func validRequests(index: Int) throws {
     let bytes = wire(request)
     #expect(try read(bytes) == expected)
     for step in [1, 2, 3, 7] {
-        #expect(try read(bytes, step: step) == expected, "in pieces of \(step)")
+        #expect(try read(bytes, step: step) == expected, "in slices of \(step)")
     }
     // A truncated request is incomplete, but not malformed.
     for end in 0..<(bytes.count - expected.rest) {
@@ -166,7 +166,7 @@ private let malformed: [(String, Flaw)] = [
 func malformedRequests(index: Int) throws {
     let (request, expected) = malformed[index]
     for step in [Int.max, 1, 2, 5] {
-        #expect(flaw(wire(request), step: step) == expected, "\(request) in pieces of \(step)")
+        #expect(flaw(wire(request), step: step) == expected, "\(request) in slices of \(step)")
     }
 }
 
@@ -188,7 +188,7 @@ func malformedChunkedContent(index: Int) throws {
     let (content, expected) = malformedChunks[index]
     let bytes = wire("PUT / HTTP/1.1|Host: a|Transfer-Encoding: chunked||" + content)
     for step in bytes.count < 1000 ? [Int.max, 1, 2] : [.max, 100_000] {
-        #expect(flaw(bytes, step: step) == expected, "\(content.prefix(40)) in pieces of \(step)")
+        #expect(flaw(bytes, step: step) == expected, "\(content.prefix(40)) in slices of \(step)")
     }
 }
 

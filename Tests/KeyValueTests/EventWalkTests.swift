@@ -36,7 +36,7 @@ struct EventWalkTests {
     }
 
     @Test("any limits and interruptions give the same events as one complete walk")
-    func pieces() {
+    func slices() {
         let store = busyStore()
         let end = Revision(store.revision.rawValue - 3)
         for keys in [WatchedKeys.prefix([]), .key(Array("k1".utf8)), .key(Array("k5".utf8)), .key([0x7A])] {

@@ -49,7 +49,7 @@ struct HistoryTests {
     private func settingsCommand(events: Int, bytes: Int, at: UInt64 = 0) -> [UInt8] {
         var out: [UInt8] = []
         Command.append(
-            Store.Settings(historyEvents: events, historyBytes: bytes),
+            Store.HistoryLimits(historyEvents: events, historyBytes: bytes),
             at: ClusterTime(milliseconds: at), to: &out)
         return out
     }
@@ -201,7 +201,7 @@ struct HistoryTests {
         #expect(one.hash == other.hash)
         let revision = one.revision
         #expect(one.apply(settingsCommand(events: 7, bytes: 1_000, at: 5)) == .none)
-        #expect(one.settings == Store.Settings(historyEvents: 7, historyBytes: 1_000))
+        #expect(one.settings == Store.HistoryLimits(historyEvents: 7, historyBytes: 1_000))
         #expect(one.history.count == 7)
         #expect(one.revision == revision)
         #expect(one.clusterTime == ClusterTime(milliseconds: 5))
@@ -285,14 +285,14 @@ struct RestoredHistoryTests {
                 key: key("a").span, value: key("old").span, contentType: Span(), revision: Revision(3),
                 createdRevision: Revision(2), version: 2)
             let new = restoration.addPut(key: key("a").span, revision: Revision(4))
-            let wasWhole = restoration.isHistoryComplete
+            let wasComplete = restoration.isHistoryComplete
             let gone = restoration.addRemoval(.expire, key: key("b").span, revision: Revision(5))
             let tooLate = restoration.add(
                 key: key("z").span, value: Span(), contentType: Span(), revision: Revision(4),
                 createdRevision: Revision(4), version: 1)
             #expect(isAdded && old && new && gone && !tooLate)
-            let (isWhole, count) = (restoration.isHistoryComplete, restoration.eventsCount)
-            #expect(!wasWhole && isWhole && count == 3)
+            let (isComplete, count) = (restoration.isHistoryComplete, restoration.eventsCount)
+            #expect(!wasComplete && isComplete && count == 3)
             let store = restoration.finish()
             guard keepsRecords else { continue }
             store.history.checkInvariants()

@@ -87,9 +87,11 @@ extension Store {
     fileprivate var madeAnew: Store? {
         var restoration = Restoration(
             revision: revision, clusterTime: clusterTime, appliedIndex: appliedIndex, hash: hash)
-        var isWhole = true
+        var isComplete = true
         forEachLease { lease in
-            if !restoration.add(lease: lease.id, ttlMilliseconds: lease.ttlMilliseconds) { isWhole = false }
+            if !restoration.add(lease: lease.id, ttlMilliseconds: lease.ttlMilliseconds) {
+                isComplete = false
+            }
             return true
         }
         forEach(in: .all) { record in
@@ -97,14 +99,14 @@ extension Store {
             let isAdded = restoration.add(
                 key: row.key.span, value: row.value.span, contentType: row.type.span, revision: row.revision,
                 createdRevision: row.createdRevision, version: row.version, expiry: record.expiry)
-            if !isAdded { isWhole = false }
+            if !isAdded { isComplete = false }
             return true
         }
         forEachStoredReply { key, answer in
-            if !restoration.add(answer, key: key) { isWhole = false }
+            if !restoration.add(answer, key: key) { isComplete = false }
             return true
         }
-        return isWhole ? restoration.finish() : nil
+        return isComplete ? restoration.finish() : nil
     }
 }
 

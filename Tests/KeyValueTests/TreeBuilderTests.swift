@@ -21,7 +21,7 @@ struct TreeBuilderTests {
         return builder.finish()
     }
 
-    private func expectWhole(_ count: Int) {
+    private func expectComplete(_ count: Int) {
         let tree = tree(count)
         tree.checkInvariants()
         #expect(tree.count == count)
@@ -36,9 +36,9 @@ struct TreeBuilderTests {
 
     @Test("a tree is complete for any number of records, also where nodes become full")
     func everyCount() {
-        for count in 0...260 { expectWhole(count) }
+        for count in 0...260 { expectComplete(count) }
         // A leaf has 63 records and there is one between two: 64 leaves fill a tree of two levels.
-        for count in 64 * 64 - 2...64 * 64 + 66 { expectWhole(count) }
+        for count in 64 * 64 - 2...64 * 64 + 66 { expectComplete(count) }
     }
 
     @Test("three full levels, and one more record")

@@ -56,7 +56,7 @@ struct DiskSpaceTests {
     }
 
     @Test("a full leader transfers leadership only to a voter that has reported free space")
-    func handsOver() {
+    func transfersLeadership() {
         var member = leader()
         heartbeatAnswer(&member, 2, isFull: false)
         member.acknowledge(by: 3)
@@ -120,7 +120,7 @@ struct DiskSpaceTests {
     }
 
     @Test("the appends of one iteration together do not exceed the free space")
-    func oneTurn() throws {
+    func oneIteration() throws {
         var member = Member(2, of: [1, 2, 3])
         member.advance(10)
         let one = lines(from: 1, count: 1, term: 1)

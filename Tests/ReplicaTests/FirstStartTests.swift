@@ -94,9 +94,9 @@ struct FirstStartTests {
         member.replica.storedIdentity()
         member.endIteration()
         effects = member.takeEffects()
-        var told: ClusterID?
-        for case .answer(Exchange(5), let body) in effects { told = try Hello(body.span).cluster }
-        #expect(told == cluster)
+        var reported: ClusterID?
+        for case .answer(Exchange(5), let body) in effects { reported = try Hello(body.span).cluster }
+        #expect(reported == cluster)
     }
 
     @Test("three empty nodes agree on one cluster, and elect one leader")

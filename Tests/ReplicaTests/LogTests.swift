@@ -8,7 +8,7 @@ import Testing
 @Suite("Log cache and peers")
 struct LogTests {
     /// A leader of three members. Node 2 has all entries, and node 3 has never answered.
-    private func leader(entries: Int, change: (inout Replica.Settings) -> Void = { _ in }) -> Member {
+    private func leader(entries: Int, change: (inout Replica.Options) -> Void = { _ in }) -> Member {
         var member = Member(1, of: [1, 2, 3], change: change)
         member.elect()
         member.acknowledge()

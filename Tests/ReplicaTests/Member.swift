@@ -24,11 +24,11 @@ struct Member {
         term: Term = Term(1), runs: [Message.Run] = [], store: Store = Store(),
         snapshot: StoredSnapshot? = nil, isCorrupted: Bool = false, hasLostData: Bool = false,
         incarnation: UInt64 = 1,
-        change: (inout Replica.Settings) -> Void = { _ in }
+        change: (inout Replica.Options) -> Void = { _ in }
     ) {
         self.id = NodeID(id)
         self.peers = peers.map { NodeID($0) }
-        var settings = Replica.Settings(node: NodeID(id), peers: self.peers, url: Array("http://\(id)".utf8))
+        var settings = Replica.Options(node: NodeID(id), peers: self.peers, url: Array("http://\(id)".utf8))
         change(&settings)
         let recovered = Replica.RecoveredState(
             incarnation: Incarnation(incarnation), cluster: known ? other ?? cluster : nil,

@@ -10,7 +10,7 @@ func urls(_ id: UInt64) -> MemberURLs { MemberURLs(client: "http://\(id)", peer:
 extension TestNetwork {
     /// A cluster whose leader is node 1, and two further nodes that are down until they `join`.
     static func led(
-        _ count: UInt64, change: @escaping (inout Replica.Settings) -> Void = { _ in }
+        _ count: UInt64, change: @escaping (inout Replica.Options) -> Void = { _ in }
     ) throws -> Self {
         var network = TestNetwork(count, change: change)
         for id in count + 1...count + 2 {

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Limits of the store")
 struct SettingsTests {
-    private static let own = Store.Settings(historyEvents: 50, historyBytes: 5_000)
+    private static let own = Store.HistoryLimits(historyEvents: 50, historyBytes: 5_000)
 
     @Test("a leader with other settings than the store's proposes them once, and all nodes apply them")
     func proposes() throws {
@@ -36,7 +36,7 @@ struct SettingsTests {
     @Test("if nodes have different settings, the leader's apply to all")
     func followsLeader() throws {
         var net = TestNetwork(3) {
-            $0.store = Store.Settings(historyEvents: Int($0.node.rawValue), historyBytes: 99)
+            $0.store = Store.HistoryLimits(historyEvents: Int($0.node.rawValue), historyBytes: 99)
         }
         net.advance(3_000)
         let first = try #require(net.leader)

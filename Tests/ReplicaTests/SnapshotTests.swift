@@ -12,7 +12,7 @@ struct SnapshotTests {
 
     /// A leader of three members that has applied this many puts. Node 2 follows, and node 3 has never
     /// answered.
-    private func leader(entries: Int, change: (inout Replica.Settings) -> Void = { _ in }) -> Member {
+    private func leader(entries: Int, change: (inout Replica.Options) -> Void = { _ in }) -> Member {
         var member = Member(1, of: [1, 2, 3]) { settings in
             settings.snapshotEntries = 10
             settings.chunkBytes = 1_000
@@ -86,7 +86,7 @@ struct SnapshotTests {
     }
 
     @Test("a snapshot that failed for lack of space is retried as soon as there is some")
-    func roomAgain() throws {
+    func spaceAgain() throws {
         var member = leader(entries: 20)
         let (metadata, _) = try #require(taken(member.takeEffects()))
         member.replica.diskSpaceLeft(1 << 20)
@@ -100,7 +100,7 @@ struct SnapshotTests {
 
     /// A leader whose log starts after entry 21, and node 3 without any entry.
     private func sender(
-        fileBytes: UInt64 = Self.fileBytes, change: (inout Replica.Settings) -> Void = { _ in }
+        fileBytes: UInt64 = Self.fileBytes, change: (inout Replica.Options) -> Void = { _ in }
     ) throws -> (member: Member, snapshot: EntryID) {
         var member = leader(entries: 20, change: change)
         let (first, _) = try #require(taken(member.takeEffects()))

@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct StalledDiskTests {
     /// The number of requests that tell a peer to campaign.
-    private func asksToStand(_ effects: [Effect]) -> Int {
+    private func campaignRequests(_ effects: [Effect]) -> Int {
         effects.count {
             if case .send(let peerRequest) = $0 { peerRequest.route == .timeoutNow } else { false }
         }
@@ -15,7 +15,7 @@ import Testing
 
     @Test(
         "a leader whose disk completes no write for 2 s replicates pending entries and transfers leadership")
-    func handsOver() {
+    func transfersLeadership() {
         var member = Member(1, of: [1, 2, 3])
         member.elect()
         member.hasQuickDisk = false
@@ -54,7 +54,7 @@ import Testing
             }
         }
         effects += member.takeEffects()
-        #expect(asksToStand(effects) >= 1)
+        #expect(campaignRequests(effects) >= 1)
     }
 
     @Test("a leader with a slow disk that still completes writes keeps leading")

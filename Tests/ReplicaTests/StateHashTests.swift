@@ -84,7 +84,7 @@ struct StateHashTests {
     }
 
     @Test("a repaired state is trusted when its snapshot is written, soon after there is disk space")
-    func noRoom() throws {
+    func noSpace() throws {
         var net = try net()
         let leader = try #require(net.leader)
         let at = (leader + 1) % 3

@@ -26,9 +26,9 @@ struct TestNetwork {
     /// The lines of all entries, by index.
     private var lines: [UInt64: [UInt8]] = [:]
     /// The changes to all members' settings.
-    private let change: (inout Replica.Settings) -> Void
+    private let change: (inout Replica.Options) -> Void
 
-    init(_ count: UInt64, change: @escaping (inout Replica.Settings) -> Void = { _ in }) {
+    init(_ count: UInt64, change: @escaping (inout Replica.Options) -> Void = { _ in }) {
         self.change = change
         members = (1...count).map {
             Member($0, of: Array(1...count), known: false, incarnation: 10 + $0, change: change)

@@ -87,7 +87,7 @@ struct CommandGenerator: RandomNumberGenerator {
             Command.appendCompact(
                 before: Revision(UInt64(below(Int(store.revision.rawValue)))), at: at, to: &out)
         case .settings:
-            let limits = Store.Settings(historyEvents: 1 + below(300), historyBytes: 1 + below(200_000))
+            let limits = Store.HistoryLimits(historyEvents: 1 + below(300), historyBytes: 1 + below(200_000))
             Command.append(limits, at: at, to: &out)
         }
         switch kind {

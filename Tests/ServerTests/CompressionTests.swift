@@ -12,22 +12,22 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
     defer { inflateEnd(&stream) }
     var out: [UInt8] = []
     var buffer = [UInt8](repeating: 0, count: 64 << 10)
-    let room = buffer.count
-    let isWhole = bytes.withUnsafeMutableBufferPointer { source in
+    let capacity = buffer.count
+    let isComplete = bytes.withUnsafeMutableBufferPointer { source in
         stream.next_in = source.baseAddress
         stream.avail_in = UInt32(source.count)
         while true {
             let code = buffer.withUnsafeMutableBufferPointer { target in
                 stream.next_out = target.baseAddress
-                stream.avail_out = UInt32(room)
+                stream.avail_out = UInt32(capacity)
                 return inflate(&stream, Z_NO_FLUSH)
             }
-            out += buffer[..<(room - Int(stream.avail_out))]
+            out += buffer[..<(capacity - Int(stream.avail_out))]
             if code == Z_STREAM_END { return stream.avail_in == 0 }
             if code != Z_OK { return false }
         }
     }
-    return isWhole ? out : nil
+    return isComplete ? out : nil
 }
 
 @Suite struct CompressionTests {
@@ -195,12 +195,12 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         let node = try TestNode()
         try write(10_000, to: node) { "value \($0)" }
         let writer = try TestClient(node.port)
-        for turn in 0..<20 {
+        for round in 0..<20 {
             let reader = try TestClient(node.port, receiveBufferBytes: 4_096)
-            let fields = turn % 2 == 0 ? Self.lines + Self.gzip : Self.gzip
+            let fields = round % 2 == 0 ? Self.lines + Self.gzip : Self.gzip
             try reader.send("GET /kv?limit=10000 HTTP/1.1\r\nHost: a\r\n\(fields)\r\n")
             // Some close before the response begins, some during it, and some close only their own side.
-            if turn % 4 >= 2 { #expect(try reader.response().status == 200) }
+            if round % 4 >= 2 { #expect(try reader.response().status == 200) }
         }
         let half = try TestClient(node.port)
         try half.send("GET /kv?limit=10000 HTTP/1.1\r\nHost: a\r\n\(Self.gzip)\r\n")

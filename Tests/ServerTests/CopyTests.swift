@@ -91,10 +91,10 @@ struct CopyTests {
         }
     }
 
-    private func decoded(_ file: [UInt8], pieceBytes: Int) throws(SnapshotError) -> SnapshotDecoder.Decoded {
+    private func decoded(_ file: [UInt8], chunkBytes: Int) throws(SnapshotError) -> SnapshotDecoder.Decoded {
         var decoder = SnapshotDecoder()
-        for start in stride(from: 0, to: file.count, by: pieceBytes) {
-            try decoder.feed(file.span.extracting(start..<min(start + pieceBytes, file.count)))
+        for start in stride(from: 0, to: file.count, by: chunkBytes) {
+            try decoder.feed(file.span.extracting(start..<min(start + chunkBytes, file.count)))
         }
         return try decoder.finish()
     }
@@ -121,7 +121,7 @@ struct CopyTests {
     func snapshots() throws {
         try compare { grown in
             let file = grown.snapshot
-            return try decoded(file, pieceBytes: 1 + grown.generator.below(file.count)).store
+            return try decoded(file, chunkBytes: 1 + grown.generator.below(file.count)).store
         }
     }
 
@@ -135,7 +135,7 @@ struct CopyTests {
         try compare { grown in
             let (file, last) = (grown.snapshot, grown.metadata.last.index)
             grown.grow(by: 1 + grown.generator.below(100))
-            return try replayed(grown.log, after: last, on: decoded(file, pieceBytes: 1 << 20).store)
+            return try replayed(grown.log, after: last, on: decoded(file, chunkBytes: 1 << 20).store)
         }
     }
 
@@ -207,7 +207,7 @@ private struct Follower {
             hardState: HardState(term: Term(1), vote: nil, count: 1), runs: [],
             commit: .zero, tail: [], replay: Replay(), isCorrupted: false, hasLostData: false)
         replica = Replica(
-            settings: Replica.Settings(node: Self.id, peers: [Self.leader, Self.id]), recovered: origin,
+            settings: Replica.Options(node: Self.id, peers: [Self.leader, Self.id]), recovered: origin,
             seed: 1)
         replica.started()
         replica.tick(Instant(nanoseconds: 1_000_000))
@@ -216,8 +216,8 @@ private struct Follower {
     /// The member's state once it has all chunks.
     mutating func install(_ file: [UInt8], _ metadata: SnapshotMetadata) throws -> Store {
         let sum = checksum(file.span, in: 0..<file.count)
-        let pieceBytes = 100_000
-        for start in stride(from: 0, to: file.count, by: pieceBytes) {
+        let chunkBytes = 100_000
+        for start in stride(from: 0, to: file.count, by: chunkBytes) {
             let chunk = Message.Chunk(
                 snapshot: metadata.last, sum: sum, bytes: UInt64(file.count), offset: UInt64(start))
             let message = Message(
@@ -225,7 +225,7 @@ private struct Follower {
                 body: .chunk(chunk))
             var body: [UInt8] = []
             Envelope(cluster: cluster, message: message).encode(into: &body)
-            body += file[start..<min(start + pieceBytes, file.count)]
+            body += file[start..<min(start + chunkBytes, file.count)]
             replica.receivedRequest(.snapshot, body: body.span, exchange: Exchange(UInt64(start) + 1))
             while try takeTurn() {}
         }

@@ -141,13 +141,13 @@ struct DirectoryWriter {
                 [ByteSlice(block.bytes)], first: index, last: last,
                 write: WriteID(term: Term(1), sequence: writes))
             _ = store.apply(command.span, index: index.rawValue)
-            try endTurn()
+            try endIteration()
         }
         // The batch states what is durable and committed.
-        for _ in 0..<2 { try endTurn(after: 100) }
+        for _ in 0..<2 { try endIteration(after: 100) }
     }
 
-    private mutating func endTurn(after milliseconds: UInt64 = 1) throws {
+    private mutating func endIteration(after milliseconds: UInt64 = 1) throws {
         now = now + .milliseconds(milliseconds)
         var operations: [DiskOperation] = []
         journal.iterationEnded(now: now, commit: last.index, into: &operations)

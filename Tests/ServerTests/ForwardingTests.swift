@@ -270,8 +270,8 @@ import Testing
         #expect(list.count > (16 << 20) + (64 << 10))
         for (method, target) in [("GET", "/leases/77"), ("POST", "/leases/77/keepalive")] {
             let answer = try caller.ask(method, "\(target)?timeout=30s")
-            let isWhole = answer.content.suffix(list.count).elementsEqual(list)
-            #expect(answer.status == 200 && isWhole)
+            let isComplete = answer.content.suffix(list.count).elementsEqual(list)
+            #expect(answer.status == 200 && isComplete)
         }
         #expect(try caller.ask("PUT", "/kv/after", [1]).status == 201)
     }

@@ -15,9 +15,9 @@ import Testing
         var seen: [String] = []
         var cursor: String?
         var revision = 101
-        for turn in 0..<1_000 {
+        for round in 0..<1_000 {
             let parameters = "prefix=k&limit=7&redirect=no&min-revision=\(revision)"
-            let page = try callers[turn % 3].ask(
+            let page = try callers[round % 3].ask(
                 "GET", "/kv?\(parameters)\(cursor.map { "&cursor=\($0)" } ?? "")")
             #expect(page.status == 200 && page.has("Vary: Accept"))
             let object = try #require(
@@ -29,11 +29,11 @@ import Testing
             cursor = object["next"] as? String
             if cursor == nil { break }
             // Other keys appear and disappear before and after the cursor.
-            for key in ["k1\(turn % 10)5x", "k0\(turn)"] {
+            for key in ["k1\(round % 10)5x", "k0\(round)"] {
                 let put = try writer.ask("PUT", "/kv/\(key)", Array(key.utf8))
                 revision = try #require(Int(put.field("Rast-Revision") ?? ""))
             }
-            _ = try writer.ask("DELETE", "/kv/k1\((turn + 5) % 10)5x")
+            _ = try writer.ask("DELETE", "/kv/k1\((round + 5) % 10)5x")
         }
         #expect(Set(seen).count == seen.count && seen == seen.sorted())
         #expect(Set(stay).isSubset(of: seen))

@@ -34,7 +34,7 @@ private struct Malformed {
         #expect(try TestClient(node.port).ask("PUT", "/kv/good", Array("fine".utf8)).status == 201)
     }
 
-    @Test("a malformed request gets its status and code, in one piece or two, and a valid one follows it")
+    @Test("a malformed request gets its status and code, in one slice or two, and a valid one follows it")
     func table() throws {
         let table = try Malformed.all()
         #expect(table.count >= 150)

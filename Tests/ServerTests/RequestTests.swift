@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test("a request is understood however its bytes are split")
-    func pieces() throws {
+    func slices() throws {
         let caller = try TestClient(node.port)
         let request = Array("PUT /kv/p HTTP/1.1\r\nHost: test\r\nContent-Length: 5\r\n\r\nhello".utf8)
         for byte in request { try caller.send([byte]) }
@@ -70,9 +70,9 @@ import Testing
         var rest = value[...]
         var size = 1
         while !rest.isEmpty {
-            let piece = rest.prefix(size)
-            try caller.send("\(String(piece.count, radix: 16))\r\n")
-            try caller.send(Array(piece) + Array("\r\n".utf8))
+            let slice = rest.prefix(size)
+            try caller.send("\(String(slice.count, radix: 16))\r\n")
+            try caller.send(Array(slice) + Array("\r\n".utf8))
             rest = rest.dropFirst(size)
             size = size * 3 % 40_009 + 1
         }

@@ -67,7 +67,7 @@ private final class Place {
                 index: LogIndex(30), membership: Membership(voters: [NodeID(1), NodeID(2), NodeID(3)])))
         var encoder = BackupEncoder(metadata, of: store)
         var decoder = BackupDecoder()
-        while let piece = encoder.next() { try decoder.feed(piece.span) }
+        while let slice = encoder.next() { try decoder.feed(slice.span) }
         return try decoder.finish()
     }
 

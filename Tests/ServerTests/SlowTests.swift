@@ -64,8 +64,8 @@ import Testing
         let value = [UInt8](repeating: 1, count: 900_000)
         try caller.send("PUT /kv/steady HTTP/1.1\r\nHost: a\r\nContent-Length: \(value.count)\r\n\r\n")
         // 50 parts in two seconds: 450 KB/s, while 16 KiB/s would be enough.
-        for piece in 0..<50 {
-            try caller.send(Array(value[piece * 18_000..<(piece + 1) * 18_000]))
+        for slice in 0..<50 {
+            try caller.send(Array(value[slice * 18_000..<(slice + 1) * 18_000]))
             usleep(40_000)
         }
         #expect(try caller.response().status == 201)

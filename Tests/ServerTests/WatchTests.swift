@@ -230,7 +230,7 @@ struct WatchTests {
         }
     }
 
-    @Test("a watcher that does not read is cut off and told so, at little cost", .timeLimit(.minutes(10)))
+    @Test("a watcher that does not read is cut off with an event, at little cost", .timeLimit(.minutes(10)))
     func lagging() throws {
         let node = try TestNode([
             "--history-events", "200", "--max-connection-memory", "16777216", "--idle-time", "600s",
@@ -246,12 +246,12 @@ struct WatchTests {
         #expect(node.grown(since: before) < 250 << 20)
         try writer.put("z")
         #expect(try quick.events(1) == ["1002 z"])
-        var toldCount = 0
+        var laggingCount = 0
         for watch in slow {
             var last = 1
             while let line = try watch.line() {
                 if line.contains("\"event\":\"lagging\"") {
-                    toldCount += 1
+                    laggingCount += 1
                     // It continues after its last id, whose successors are gone by now.
                     #expect(TestClient.part(of: line, after: "\"id\":\"") == "\(last)")
                     #expect(try watch.line() == nil)
@@ -264,7 +264,7 @@ struct WatchTests {
             #expect(last < 1_001)
         }
         // The other watchers were closed when their memory was needed.
-        #expect(toldCount > 0)
+        #expect(laggingCount > 0)
     }
 
     @Test("idle timeouts and short limits do not end a watch; a progress event comes every 15 seconds")

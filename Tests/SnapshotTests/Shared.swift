@@ -86,7 +86,7 @@ struct RecordRow: Equatable {
 extension SnapshotHead.HistorySummary {
     /// A history with the default limits.
     init(events: UInt64, after: UInt64) {
-        let limits = Store.Settings.standard
+        let limits = Store.HistoryLimits.standard
         self.init(
             events: events, after: after, eventsMax: UInt64(limits.historyEvents),
             bytesMax: UInt64(limits.historyBytes))

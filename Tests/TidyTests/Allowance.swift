@@ -6,7 +6,7 @@ struct Allowance {
     let name: String
     let count: Int
 
-    static let duplicateTypeNames = Allowance(name: "duplicateTypeNames", count: 1)
+    static let duplicateTypeNames = Allowance(name: "duplicateTypeNames", count: 0)
     static let unclearSubjects = Allowance(name: "unclearSubjects", count: 0)
     static let uncommonTerms = Allowance(name: "uncommonTerms", count: 0)
 

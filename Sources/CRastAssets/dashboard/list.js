@@ -69,7 +69,7 @@ function showItems(found) {
   const kept = new Map();
   for (const entry of found) {
     const id = `${entry.isFolder ? 'folder' : 'key'} ${entry.key}`, item = items.get(id) || newItem(entry);
-    setText(item.querySelector('.life'), entry.lease ? 'lease' : entry.ttl !== undefined ? 'expires' : '');
+    setText(item.querySelector('.expiry-kind'), entry.lease ? 'lease' : entry.ttl !== undefined ? 'expires' : '');
     kept.set(id, item);
   }
   items = kept;
@@ -81,7 +81,7 @@ function newItem({ key, isFolder }) {
   const name = make('span', { class: 'name' }, ...markedName(text, listed.search));
   const address = isFolder ? folderAddress(key) : addressOf(key);
   const kind = isFolder ? 'folder' : 'key';
-  const link = make('a', { href: address, title: key, class: kind }, name, make('span', { class: 'life' }));
+  const link = make('a', { href: address, title: key, class: kind }, name, make('span', { class: 'expiry-kind' }));
   link.dataset.key = key;
   return make('li', null, link);
 }

@@ -5,36 +5,36 @@
 #include <stdint.h>
 
 /// The event bits of epoll(7).
-extern const uint32_t linux_readable;
-extern const uint32_t linux_writable;
-extern const uint32_t linux_peer_closed;
-extern const uint32_t linux_hung_up;
-extern const uint32_t linux_edge_triggered;
+extern const uint32_t rast_readable;
+extern const uint32_t rast_writable;
+extern const uint32_t rast_peer_closed;
+extern const uint32_t rast_hung_up;
+extern const uint32_t rast_edge_triggered;
 
 /// An event of epoll_wait(2), without packing.
-struct linux_event {
+struct rast_event {
     uint64_t data;
     uint32_t readiness;
     uint32_t padding;
 };
 
 /// These functions return the result of the system call, or the negated errno.
-int linux_epoll_create(void);
-int linux_epoll_add(int epoll, int descriptor, uint32_t readiness, uint64_t data);
-int linux_epoll_remove(int epoll, int descriptor);
+int rast_epoll_create(void);
+int rast_epoll_add(int epoll, int descriptor, uint32_t readiness, uint64_t data);
+int rast_epoll_remove(int epoll, int descriptor);
 /// Waits at most `milliseconds` (-1: forever) for at most `capacity` events. Returns 0 if interrupted.
-int linux_epoll_wait(int epoll, struct linux_event *events, int capacity, int milliseconds);
-/// As linux_epoll_wait, with a timeout in nanoseconds. Before Linux 5.11 it is rounded up to milliseconds.
-int linux_epoll_wait_precisely(int epoll, struct linux_event *events, int capacity, uint64_t nanoseconds);
+int rast_epoll_wait(int epoll, struct rast_event *events, int capacity, int milliseconds);
+/// As rast_epoll_wait, with a timeout in nanoseconds. Before Linux 5.11 it is rounded up to milliseconds.
+int rast_epoll_wait_precisely(int epoll, struct rast_event *events, int capacity, uint64_t nanoseconds);
 /// Sets the timer slack of the calling thread: how late the kernel may end its waits.
-void linux_set_timer_slack(uint64_t nanoseconds);
+void rast_set_timer_slack(uint64_t nanoseconds);
 
 /// A nonblocking, close-on-exec eventfd.
-int linux_eventfd(void);
+int rast_eventfd(void);
 /// A nonblocking, close-on-exec signalfd for `count` signals. Also blocks them in the calling thread.
-int linux_signalfd(const int *signals, int count);
+int rast_signalfd(const int *signals, int count);
 /// The number of the next signal from a signalfd, or 0.
-int linux_signalfd_next(int descriptor);
+int rast_signalfd_next(int descriptor);
 
 /// Sleeps if `*word` is `value`, until it is woken or the monotonic clock reaches `deadline` nanoseconds
 /// (UINT64_MAX: never). May return early. Returns 0 or the negated errno: -ETIMEDOUT at the deadline.
@@ -43,41 +43,41 @@ int rast_futex_wait(const uint32_t *word, uint32_t value, uint64_t deadline);
 void rast_futex_wake(const uint32_t *word);
 
 /// O_DIRECT of open(2): direct I/O without the page cache.
-extern const int linux_direct;
+extern const int rast_direct;
 
 /// Reads the next names in an open folder, each with a final zero byte. Returns their size in bytes, 0 after
 /// the last name, or the negated errno. (readdir(3) reports the end and errors alike.)
-enum { linux_names_bytes = 32768 };
-int linux_read_names(int folder, char *names);
+enum { rast_names_bytes = 32768 };
+int rast_read_names(int folder, char *names);
 /// renameat2(2) without replacing: returns -EEXIST if the new name exists.
-int linux_rename_new(int from_folder, const char *from, int to_folder, const char *to);
+int rast_rename_new(int from_folder, const char *from, int to_folder, const char *to);
 
 /// accept4(2), nonblocking and close-on-exec.
-int linux_accept(int listener);
+int rast_accept(int listener);
 /// socket(2): a TCP stream, nonblocking and close-on-exec.
-int linux_stream_socket(int family);
+int rast_stream_socket(int family);
 
 /// Requests `signal` for when the parent ends. Returns 0 or the negated errno.
-int linux_set_parent_death_signal(int signal);
+int rast_set_parent_death_signal(int signal);
 /// Makes this process adopt orphaned descendants, instead of init.
-int linux_become_subreaper(void);
+int rast_become_subreaper(void);
 /// A process and its parent.
-struct linux_process {
+struct rast_process {
     int id;
     int parent;
 };
 /// Lists the running processes from /proc. Returns their number, or the negated errno. Writes at most
 /// `capacity` of them.
-int linux_processes(struct linux_process *processes, int capacity);
+int rast_processes(struct rast_process *processes, int capacity);
 /// Names the calling thread, for debuggers and top.
-void linux_name_thread(const char *name);
+void rast_name_thread(const char *name);
 /// Makes all threads share one malloc arena.
-void linux_use_one_malloc_arena(void);
+void rast_use_one_malloc_arena(void);
 /// Ignores SIGPIPE in this process.
-void linux_ignore_broken_pipes(void);
+void rast_ignore_broken_pipes(void);
 /// Syncs the file system of an open file. Returns 0, or -1 with errno.
-int linux_sync_file_system(int descriptor);
+int rast_sync_file_system(int descriptor);
 /// Ignores SIGXFSZ in this process, so that a write beyond the file size limit fails with EFBIG.
-void linux_ignore_file_size_signal(void);
+void rast_ignore_file_size_signal(void);
 
 #endif

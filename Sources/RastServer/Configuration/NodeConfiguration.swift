@@ -34,7 +34,7 @@ public struct NodeConfiguration: Sendable {
     /// The disk space that is kept free for the next snapshot. After a large snapshot it is more (rule 13).
     public var diskReserveBytes = Defaults.diskReserveBytes
     /// The limits of the store while this node leads. They must be the same on all nodes.
-    public var store = Store.Settings.standard
+    public var store = Store.HistoryLimits.standard
     /// The memory that the store may take while this node leads; nil: what the process has left for it.
     public var storeBytesMax: Int?
     public var connectionsMax = Defaults.connectionsMax
@@ -177,10 +177,10 @@ public struct NodeConfiguration: Sendable {
         if let storeBytesMax, storeBytesMax < 1 || storeBytesMax > (1 << 50) {
             throw UsageError("--max-store-bytes expects 1 to 1125899906842624 bytes.")
         }
-        if !Store.Settings.historyEventsRange.contains(store.historyEvents) {
+        if !Store.HistoryLimits.historyEventsRange.contains(store.historyEvents) {
             throw UsageError("--history-events expects 1 to 10000000.")
         }
-        if !Store.Settings.historyBytesRange.contains(store.historyBytes) {
+        if !Store.HistoryLimits.historyBytesRange.contains(store.historyBytes) {
             throw UsageError("--history-bytes expects 1 to 17179869184 bytes.")
         }
         if !ProcessSettings.ioThreadsRange.contains(process.ioThreads ?? 0) {

@@ -92,8 +92,8 @@ struct Core: ~Copyable {
         self.results = results
     }
 
-    private static func replicaSettings(_ configuration: NodeConfiguration) -> Replica.Settings {
-        var settings = Replica.Settings(
+    private static func replicaSettings(_ configuration: NodeConfiguration) -> Replica.Options {
+        var settings = Replica.Options(
             node: configuration.node, peers: configuration.peers.map(\.id),
             url: Array(configuration.advertise.description.utf8))
         settings.peerURL = configuration.peerURL.description

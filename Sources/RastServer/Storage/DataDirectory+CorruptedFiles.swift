@@ -121,19 +121,19 @@ extension DataDirectory {
 
     /// Whether this node's log is corrupted, or may be. Until the leader has repaired it, a kept file may be
     /// the only copy of some data.
-    private var isDamaged: Bool {
+    private var isCorrupted: Bool {
         var status = stat()
         return calls.status(File.corruption.location.name, in: root.raw, &status) != -ENOENT
     }
 
     /// The size of the kept files that may be removed when the disk is nearly full.
     func removableBytes() -> UInt64 {
-        guard !isDamaged, let files = try? kept() else { return 0 }
+        guard !isCorrupted, let files = try? kept() else { return 0 }
         return files.reduce(0) { $0 + $1.ownBytes }
     }
 
     private func trim(in folder: borrowing Descriptor) throws(DiskFailure) {
-        if isDamaged { return }
+        if isCorrupted { return }
         var files = try kept(in: folder)
         while files.count > 1,
             files.count > Self.keptFilesMax || files.reduce(0, { $0 + $1.bytes }) > Self.keptBytesMax
@@ -145,7 +145,7 @@ extension DataDirectory {
     /// Removes the oldest kept file that takes disk space, unless the log is corrupted. Answers whether it
     /// has removed one.
     package func removeKept() -> Bool {
-        guard !isDamaged, let oldest = (try? kept())?.first(where: { !$0.isShared }) else { return false }
+        guard !isCorrupted, let oldest = (try? kept())?.first(where: { !$0.isShared }) else { return false }
         guard unlinkat(root.raw, "\(Self.keptName)/\(oldest.name)", 0) == 0 else { return false }
         warnings.logger?.warning(
             "\(path)/\(Self.keptName)/\(oldest.name) is removed: the disk is nearly full")

@@ -108,7 +108,7 @@ public struct DirectoryCalls: Sendable {
     /// If the file system cannot guarantee that, the name is looked up first. This is sufficient, since no
     /// other process creates names in a locked directory.
     func renameNew(_ name: String, in folder: Int32, to other: String, in target: Int32) -> Int32 {
-        let result = linux_rename_new(folder, name, target, other)
+        let result = rast_rename_new(folder, name, target, other)
         guard [EINVAL, ENOSYS, EPERM].contains(-result) else { return result }
         var there = stat()
         let found = status(other, in: target, &there)

@@ -33,9 +33,9 @@ package final class PosixDisk {
     /// same offsets, before it syncs them (docs/internals/storage-format.md).
     package func carryOut(_ action: DiskAction) throws(DiskFailure) {
         switch action {
-        case .write(let file, let offset, let pieces, let isSynced):
+        case .write(let file, let offset, let slices, let isSynced):
             let raw = try descriptor(of: file)
-            try write(pieces, at: offset, to: raw, file)
+            try write(slices, at: offset, to: raw, file)
             if isSynced { try check(fdatasync(raw), "sync", file) }
         case .prepare(let file, let offset, let bytes):
             let raw = try descriptor(of: file)
@@ -106,15 +106,15 @@ package final class PosixDisk {
     }
 
     private func write(
-        _ pieces: [ByteSlice], at offset: UInt64, to raw: Int32, _ file: File
+        _ slices: [ByteSlice], at offset: UInt64, to raw: Int32, _ file: File
     ) throws(DiskFailure) {
         var place = offset
         var count = 0
-        for piece in pieces {
-            var range = piece.range
+        for slice in slices {
+            var range = slice.range
             while !range.isEmpty {
                 let part = range.prefix(buffer.count - count)
-                piece.bytes.withUnsafeBytes { bytes in
+                slice.bytes.withUnsafeBytes { bytes in
                     UnsafeMutableRawBufferPointer(rebasing: buffer[count...])
                         .copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[part]))
                 }

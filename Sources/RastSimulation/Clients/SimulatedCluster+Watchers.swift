@@ -18,8 +18,8 @@ extension SimulatedCluster {
         if !random.happens(150_000) { limits = Self.drawLimits(&random) }
     }
 
-    static func drawLimits(_ random: inout Random) -> Store.Settings {
-        var limits = Store.Settings.standard
+    static func drawLimits(_ random: inout Random) -> Store.HistoryLimits {
+        var limits = Store.HistoryLimits.standard
         // Small enough that a snapshot with the events can be sent within seconds.
         limits.historyEvents = random.happens(400_000) ? 2 + random.index(60) : 200
         if random.happens(200_000) { limits.historyBytes = 200 + random.index(8_000) }

@@ -148,12 +148,12 @@ extension SimulatedCluster {
         }
     }
 
-    private func replicaSettings(_ node: SimulatedNode) -> Replica.Settings {
+    private func replicaSettings(_ node: SimulatedNode) -> Replica.Options {
         let isJoining = node.installation.isJoining
         if node.installation.namedURLs.isEmpty || node.health != .healthy {
             node.installation.namedURLs = nodes.map { ($0.id, $0.url) }
         }
-        var settings = Replica.Settings(
+        var settings = Replica.Options(
             node: node.id, peers: isGrown && !isJoining ? nodes.map(\.id) : [node.id],
             url: Array(node.url.utf8))
         settings.namedURLs = isJoining ? [] : node.installation.namedURLs

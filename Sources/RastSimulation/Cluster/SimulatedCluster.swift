@@ -49,7 +49,7 @@ public final class SimulatedCluster {
     var watchers: [SimulatedWatcher] = []
     var model = ReferenceModel()
     /// Store limits of all nodes; nil: each start draws its own.
-    var limits: Store.Settings?
+    var limits: Store.HistoryLimits?
     /// Logical time of calls and returns. Each value is used once.
     var logicalTime: UInt64 = 0
 

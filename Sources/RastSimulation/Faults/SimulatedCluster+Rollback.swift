@@ -60,8 +60,8 @@ extension SimulatedCluster {
         return isLed
             && rest.allSatisfy { other in
                 let written = other.durable.written
-                let stands = other.process.map { $0.replica.raft.role != .follower && !$0.leads } ?? false
-                return other.isHealthy && !stands && other.durable.term == term
+                let campaigns = other.process.map { $0.replica.raft.role != .follower && !$0.leads } ?? false
+                return other.isHealthy && !campaigns && other.durable.term == term
                     && written.count >= table.committed.count
                     && written.count >= node.durable.log.count
                     && written[node.durable.log.count - 1] == last

@@ -13,9 +13,6 @@ public struct EntryLine: Hashable, Sendable {
     /// The range of the command.
     public let command: Range<Int>
 
-    /// The maximum number of bytes in a line besides the command.
-    public static let overheadMax = 80
-
     /// Reads and verifies the line that begins at `start`.
     ///
     /// - Throws: `WireError` if there is no complete and valid line.

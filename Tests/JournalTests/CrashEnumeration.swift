@@ -89,7 +89,15 @@ enum CrashEnumeration {
     }
 
     static func describe(_ member: Member, _ act: String) -> String {
-        let next = member.next(workerFirst: false).map { "\($0.action)".prefix(70) } ?? "nothing"
+        let next = member.next(workerFirst: false)?.action.summary ?? "nothing"
         return "\(act), before \(next)"
+    }
+}
+
+extension DiskAction {
+    /// Omits the bytes of a write: printing them takes longer than a recovery.
+    var summary: String {
+        guard case .write(let file, let offset, _, let isSynced) = self else { return "\(self)" }
+        return "write to \(file) at \(offset), synced: \(isSynced)"
     }
 }

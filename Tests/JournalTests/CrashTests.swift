@@ -59,7 +59,7 @@ struct CrashTests {
             var disk = member.disk
             if isBegun, let next = member.next(workerFirst: workerFirst) { disk.begin(next) }
             disk.crash(&random)
-            let next = member.next(workerFirst: workerFirst).map { "\($0.action)".prefix(60) } ?? "nothing"
+            let next = member.next(workerFirst: workerFirst)?.action.summary ?? "nothing"
             member.check(
                 try recover(disk).recovery, "\(note), \(isBegun ? "during" : "before") \(next)")
         }

@@ -35,8 +35,8 @@ static const unsigned char openapi[] = {
 // `scripts/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-itD0w42+zr36kZbOVGkSBCKXtutIX5hXv70O5w4HcBg='; "
-    "style-src 'sha256-NvLrmH8WmW+vqKc9xfiJcYvlIKBeGXnmhlYT8Z/178A='; "
+    "script-src 'sha256-d1SgzDqC9pBn1koKavFw+67Gu/VyDJE1lBgUbnoyWlM='; "
+    "style-src 'sha256-brO8+/E96bEN0TY8h3pzTBYibIA6t5agPBP3/r8iouM='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 const unsigned char *rast_asset_dashboard(size_t *count) {

@@ -48,6 +48,13 @@ extension Failures {
                 try #require(cluster.logs(leader, LogMessage.olderDisk))
                 try #require(Clock.poll(seconds: 20) { cluster.isVoter(victim) })
                 try #require(cluster.leader() == leader, "there was an election")
+                // A joint configuration needs the previous voters too.
+                try #require(
+                    Clock.poll(seconds: 20) {
+                        let lines = cluster.log(leader).split(separator: "\n")
+                        return lines.last { $0.contains("info members ") }?
+                            .contains("members are: voters 1, 2, 3 node=") == true
+                    })
                 // Without the third node, every commit needs this follower.
                 cluster.kill(other)
                 try cluster.store(leader, "e")

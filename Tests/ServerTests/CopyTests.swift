@@ -166,7 +166,7 @@ struct CopyTests {
             let restored = try restored(grown, at: revision)
             let seen = StoreTranscript(restored, asking: [])
             var expected = StoreTranscript(grown.store, asking: [])
-            expected.events = ["after \(revision), whole: true"]
+            expected.events = ["after \(revision), whole: true", "readable from \(revision)"]
             expected.counters[0] = "revision \(revision)"
             expected.counters[3] = "\(grown.store.leaseCount) leases, 0 answers"
             expected.counters[6] = "entry 1, hash \(grown.store.hash)"

@@ -126,10 +126,16 @@ extension ResponseWriter {
 
     private func appendObject(_ record: Record, to out: inout [UInt8]) {
         out.append(literal: "Content-Type: application/json\r\n")
-        var body: [UInt8] = []
-        body.append(record: record, now: now)
-        body.append(UInt8(ascii: "\n"))
-        end(body.span, to: &out)
+        // The body is written in place, because a second large buffer costs more than its escapes. It moves
+        // only if its length has more digits than the value's.
+        let start = out.count
+        end(bodyBytes: record.valueCount, to: &out)
+        let estimate = start..<out.count
+        out.append(record: record, now: now)
+        out.append(UInt8(ascii: "\n"))
+        var length: [UInt8] = []
+        end(bodyBytes: out.count - estimate.upperBound, to: &length)
+        out.replaceSubrange(options.isHead ? start..<out.count : estimate, with: length)
     }
 
     /// `410` or `400`: the keys cannot be read at the requested revision.

@@ -81,25 +81,24 @@ func write(escaping text: Span<UInt8>, at start: UnsafeMutableRawPointer) -> Uns
     unsafe escapes.withUnsafeBufferPointer { escapes in
         var target = unsafe start
         /// Stores eight bytes for every byte, and advances by the length of its escaped form.
-        func write(_ bytes: Range<Int>) {
-            for index in bytes {
-                let escape = unsafe escapes[Int(text[unchecked: index])]
-                unsafe target.storeBytes(of: escape.littleEndian, as: UInt64.self)
-                unsafe target += Int(escape &>> 56)
-            }
+        @inline(__always) func write(at index: Int) {
+            let escape = unsafe escapes[Int(text[unchecked: index])]
+            unsafe target.storeBytes(of: escape.littleEndian, as: UInt64.self)
+            unsafe target += Int(escape &>> 56)
         }
         var offset = 0
         while offset &+ 16 <= text.count {
             let next = sixteenBytes(text, at: offset)
             if needEscapes(next) {
-                write(offset..<offset &+ 16)
+                // A constant count lets the compiler unroll the loop.
+                for lane in 0..<16 { write(at: offset &+ lane) }
             } else {
                 unsafe target.storeBytes(of: next, as: SIMD16<UInt8>.self)
                 unsafe target += 16
             }
             offset &+= 16
         }
-        write(offset..<text.count)
+        for index in offset..<text.count { write(at: index) }
         return unsafe target
     }
 }

@@ -142,8 +142,8 @@ extension Replica {
     mutating func receivedHelloRequest(_ hello: Hello, _ exchange: Exchange) {
         bootstrap.recheck(hello)
         if bootstrap.peers.contains(hello.node) {
-            peerAnnouncements.removeAll { $0.node == hello.node }
-            peerAnnouncements.append(PeerIdentity(hello))
+            identities.announcements.removeAll { $0.node == hello.node }
+            identities.announcements.append(PeerIdentity(hello))
         }
         guard isStarted else {
             effects.append(.refuse(exchange, .notReady("this node is starting")))
@@ -181,7 +181,7 @@ extension Replica {
     /// The leader has made this node a learner after it lost its data. The node takes part as soon as the
     /// cluster's id is durable.
     private mutating func joinAsLearner(in cluster: ClusterID, at entry: EntryID) {
-        guard !bootstrap.isComplete, bootstrap.cluster.map({ $0 == cluster }) ?? true, !hasDiskFailed else {
+        guard !bootstrap.isComplete, bootstrap.cluster.map({ $0 == cluster }) ?? true, !disk.hasFailed else {
             return
         }
         bootstrap.admitted = entry
@@ -226,7 +226,7 @@ extension Replica {
         }
         effects.append(.report(.joinedCluster(cluster)))
         // The disk may have failed while this node waited for its peers.
-        if hasDiskFailed, isRunning { step(.retire) }
+        if disk.hasFailed, isRunning { step(.retire) }
     }
 
     private mutating func learnURL(_ hello: Hello) {

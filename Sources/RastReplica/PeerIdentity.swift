@@ -30,13 +30,24 @@ public enum ClusterIdentity: Hashable, Sendable {
     case conflicting([NodeID])
 }
 
+/// The evidence of whether all peers belong to one cluster.
+struct PeerIdentities: Sendable {
+    /// The last reports of peers about their data.
+    var reports: [PeerIdentity] = []
+    /// The last requests of named peers. They identify a peer only together with its incarnation, which other
+    /// senders do not know.
+    var announcements: [PeerIdentity] = []
+    /// Silent peers are waited for until then.
+    var checkEnds: Instant?
+}
+
 extension Replica {
     /// Stores a peer's report about its data.
     mutating func note(_ hello: Hello) {
         guard hello.node != settings.node else { return }
-        let before = peerIdentities.first { $0.node == hello.node }
-        peerIdentities.removeAll { $0.node == hello.node }
-        peerIdentities.append(PeerIdentity(hello))
+        let before = identities.reports.first { $0.node == hello.node }
+        identities.reports.removeAll { $0.node == hello.node }
+        identities.reports.append(PeerIdentity(hello))
         if let cluster = hello.cluster, let mine = bootstrap.cluster, cluster != mine,
             before?.cluster != cluster
         {
@@ -71,19 +82,19 @@ extension Replica {
         let named = peers.count
         var (foreign, silent, own): ([NodeID], [NodeID], Int) = ([], [], 1)
         for peer in peers where peer != settings.node {
-            guard let data = peerIdentities.first(where: { $0.node == peer }) else {
+            guard let data = identities.reports.first(where: { $0.node == peer }) else {
                 silent.append(peer)
                 continue
             }
             if data.cluster == mine { own += 1 } else if data.cluster != nil { foreign.append(peer) }
         }
-        let mayAsk = !silent.isEmpty && (identityCheckEnds.map { now < $0 } ?? true)
+        let mayAsk = !silent.isEmpty && (identities.checkEnds.map { now < $0 } ?? true)
         if !foreign.isEmpty, 2 * own <= named { return mayAsk ? .checking(silent) : .conflicting(foreign) }
         let members = raft.membership.voters.count { peers.contains($0) }
         guard 2 * members <= named else { return .consistent }
         // A peer gets the cluster's id after the entry that admits it. If this log lacks that entry, the disk
         // is an older one, and the peer's leader will contact this node.
-        let unknown = peerIdentities.filter {
+        let unknown = identities.reports.filter {
             $0.cluster == mine && peers.contains($0.node) && !raft.membership.contains($0.node)
         }
         if !unknown.isEmpty { return .checking(unknown.map(\.node)) }

@@ -52,7 +52,7 @@ extension Replica {
             let bytes = cache.lineBytes(at: next)
             progress.effortLeft -= 1 + bytes / ApplyProgress.bytesPerEffort + store.effort - effort
             proposalBytes = max(0, proposalBytes - bytes)
-            bytesSinceSnapshot += bytes
+            nextSnapshot.logBytes += bytes
             if leaseClock != nil { noteLease(reply, at: next) }
             if !isAwaited { continue }
             answerWaiting(for: next, reply)

@@ -205,7 +205,7 @@ extension Replica {
             effects.append(.failed(ticket, failure))
             return nil
         }
-        guard !hasNoStateMajority else {
+        guard !hashCheck.lacksMajority else {
             effects.append(.failed(ticket, .noLeader(.noStateMajority)))
             return nil
         }
@@ -231,7 +231,7 @@ extension Replica {
         return EntryID(term: term, index: index)
     }
 
-    var isServing: Bool { isRunning && !isClosing && !hasDiskFailed && stateIntegrity == .trusted }
+    var isServing: Bool { isRunning && !isClosing && !disk.hasFailed && stateIntegrity == .trusted }
 
     /// The reason why this node accepts no writes beside the named peers.
     @inline(__always)
@@ -260,7 +260,7 @@ extension Replica {
     }
 
     var unavailability: Unavailability {
-        if hasDiskFailed { return .diskFailed }
+        if disk.hasFailed { return .diskFailed }
         if isRemoved, !isClosing { return .removed }
         if bootstrap.hasLostData, !bootstrap.isComplete { return .lostData }
         if isClosing { return .closing }

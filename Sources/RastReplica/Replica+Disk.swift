@@ -2,16 +2,29 @@
 public import RaftCore
 public import RastWire
 
+/// The space and the health of this node's disk, as the journal has reported them.
+struct DiskCondition: Sendable {
+    /// The free space for entries; nil if there is plenty.
+    var bytesLeft: UInt64?
+    /// After a refusal for lack of space, all entries are refused until there is plenty again.
+    var refusesEntries = false
+    /// The last reported value of ``OperatorEvent/majorityDiskFull(_:)``.
+    var isMajorityFull = false
+    var hasFailed = false
+    /// The time since which the disk has pending writes and has completed none.
+    var busySince: Instant?
+}
+
 extension Replica {
     /// The shell has stored everything that must be durable before the first message to a peer.
     public mutating func started() {
         isStarted = true
-        identityCheckEnds = now + settings.electionTimeout + settings.electionTimeout
+        identities.checkEnds = now + settings.electionTimeout + settings.electionTimeout
         updateClusterIdentity()
     }
 
     public mutating func persisted(_ write: WriteID) {
-        diskBusySince = nil
+        disk.busySince = nil
         step(.persisted(write))
         if incomingSnapshot != nil { finishInstalling(write) }
     }
@@ -25,8 +38,8 @@ extension Replica {
     /// A write or sync has failed, so no further write becomes durable in this process (rule 10). This node
     /// neither leads nor votes nor acknowledges. It still answers local reads.
     public mutating func diskFailed() {
-        guard !hasDiskFailed else { return }
-        hasDiskFailed = true
+        guard !disk.hasFailed else { return }
+        disk.hasFailed = true
         if isRunning { step(.retire) }
     }
 

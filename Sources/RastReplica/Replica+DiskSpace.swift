@@ -6,16 +6,18 @@ extension Replica {
     /// Reports the free disk space for entries, in bytes; nil if there is plenty. Called in each iteration
     /// while the disk is full, and once after that.
     public mutating func diskSpaceLeft(_ bytes: UInt64?) {
-        let wasFull = diskBytesLeft != nil
-        diskBytesLeft = bytes
+        let wasFull = disk.bytesLeft != nil
+        disk.bytesLeft = bytes
         if bytes == nil {
-            hasRefusedEntries = false
+            disk.refusesEntries = false
             // A snapshot that failed for lack of space may succeed now.
-            if wasFull { nextSnapshotAt = now }
+            if wasFull { nextSnapshot.notBefore = now }
         }
         updateDiskSpace()
         // Removing log entries that a snapshot covers may free enough space.
-        if bytes != nil, !wasFull, bytesSinceSnapshot >= Self.snapshotWorthBytes { mustTakeSnapshot = true }
+        if bytes != nil, !wasFull, nextSnapshot.logBytes >= Self.snapshotWorthBytes {
+            nextSnapshot.isForced = true
+        }
     }
 
     /// The minimum size of removable log entries for which an extra snapshot is useful.
@@ -26,20 +28,20 @@ extension Replica {
 
     private mutating func updateDiskSpace() {
         let space: DiskSpaceLevel =
-            diskBytesLeft == nil ? .plenty : diskBytesLeft == 0 || hasRefusedEntries ? .none : .low
+            disk.bytesLeft == nil ? .plenty : disk.bytesLeft == 0 || disk.refusesEntries ? .none : .low
         if space != raft.diskSpace { step(.diskSpace(space)) }
     }
 
     /// Refuses the received entries if they may not fit.
     mutating func refuseIfTooLarge(_ block: EntryBlock) {
-        guard let diskBytesLeft, UInt64(block.bytes.count) + Self.headBytes > diskBytesLeft else { return }
-        hasRefusedEntries = true
+        guard let left = disk.bytesLeft, UInt64(block.bytes.count) + Self.headBytes > left else { return }
+        disk.refusesEntries = true
         updateDiskSpace()
     }
 
     mutating func subtractDiskSpace(_ bytes: Int) {
-        guard let diskBytesLeft else { return }
-        self.diskBytesLeft = diskBytesLeft - min(diskBytesLeft, UInt64(bytes) + Self.headBytes)
+        guard let left = disk.bytesLeft else { return }
+        disk.bytesLeft = left - min(left, UInt64(bytes) + Self.headBytes)
     }
 
     /// The maximum size of a batch without its entries: its header and padding.
@@ -47,8 +49,8 @@ extension Replica {
 
     mutating func reportFullMajority() {
         let lack = raft.role == .leader && raft.lacksDiskSpace && raft.diskSpace == .plenty
-        guard lack != majorityDiskFull else { return }
-        majorityDiskFull = lack
+        guard lack != disk.isMajorityFull else { return }
+        disk.isMajorityFull = lack
         effects.append(.report(.majorityDiskFull(lack)))
     }
 }

@@ -115,7 +115,7 @@ extension Replica {
     public mutating func opened(_ opened: OpenedSnapshot?) {
         guard let one = incomingSnapshot, case .opening = one.phase else { return }
         guard let opened, opened.head.last == one.snapshot, opened.head.cluster == bootstrap.cluster,
-            opened.sum == one.sum, opened.bytes == one.bytes, isRunning, !hasDiskFailed
+            opened.sum == one.sum, opened.bytes == one.bytes, isRunning, !disk.hasFailed
         else {
             effects.append(.report(.invalidSnapshot(one.snapshot)))
             answerChunk(next: 0, isInstalled: false)
@@ -167,7 +167,7 @@ extension Replica {
         checkpoints.forget()
         repair = nil
         applied = id.index
-        bytesSinceSnapshot = 0
+        nextSnapshot.logBytes = 0
         clusterClock.follow(store.clusterTime, at: now, leads: false)
         waiting.skip(through: id.index) { effects.append(.failed($0, .timedOut(.unknown))) }
         markDirectory(for: opened.head.configuration)
@@ -183,7 +183,7 @@ extension Replica {
         effects.append(.report(.installedSnapshot(stored.id, bytes: stored.bytes)))
         answerChunk(next: stored.bytes, isInstalled: true)
         incomingSnapshot = nil
-        mustCompact = true
+        nextSnapshot.allowsCompaction = true
         becomeTrusted()
     }
 

@@ -165,7 +165,7 @@ extension Replica {
             return id == settings.node
         }
         return peer.round > pending.round && peer.match >= pending.commit && peer.isFull != true
-            && !divergedPeers.contains(id)
+            && !hashCheck.diverged.contains(id)
     }
 
     // Responses ---------------------------------------------------------------------------------------------

@@ -43,7 +43,7 @@ extension Replica {
     mutating func continueSnapshots() {
         if outgoingSnapshots.isEmpty { return }
         // Some peers have caught up by themselves, or are no longer members.
-        outgoingSnapshots.removeAll { !raft.needsSnapshot($0.peer) && !divergedPeers.contains($0.peer) }
+        outgoingSnapshots.removeAll { !raft.needsSnapshot($0.peer) && !hashCheck.diverged.contains($0.peer) }
         for at in outgoingSnapshots.indices where outgoingSnapshots[at].resumeAt <= now {
             // A response may be lost without notice. After this time the chunk is sent again, and the peer
             // reports its position.
@@ -84,7 +84,7 @@ extension Replica {
         guard let bytes, UInt64(bytes.count) == min(chunkBytes, one.snapshot.bytes - offset) else {
             // The file is missing or too short. The leader writes a new snapshot, and sends that instead.
             outgoingSnapshots.remove(at: at)
-            mustTakeSnapshot = true
+            nextSnapshot.isForced = true
             step(.connectionLost(to: peer))
             return
         }
@@ -125,7 +125,7 @@ extension Replica {
             // The peer could not use the complete file, so the file on this node's disk may be corrupted. The
             // leader writes a new one from memory.
             outgoingSnapshots.remove(at: at)
-            mustTakeSnapshot = true
+            nextSnapshot.isForced = true
             step(.connectionLost(to: peer))
         }
     }

@@ -87,7 +87,7 @@ extension Replica {
         reportActiveFormat()
         updateClusterIdentity()
         // The quorum has changed, so the leader compares the state hashes again.
-        hashRound = nil
+        hashCheck.round = nil
         effects.append(.report(.membership(configuration.membership, isCommitted: isCommitted)))
     }
 
@@ -207,9 +207,9 @@ extension Replica {
             outgoingSnapshots.removeAll()
             admissions.removeAll()
             failMemberRequests()
-            divergedPeers.removeAll()
-            hashRound = nil
-            hasNoStateMajority = false
+            hashCheck.diverged.removeAll()
+            hashCheck.round = nil
+            hashCheck.lacksMajority = false
             stepDownIfDiverged()
         }
         effects.append(.report(.became(role, term, leader: leader)))

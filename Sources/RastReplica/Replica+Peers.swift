@@ -11,7 +11,7 @@ extension Replica {
             if route == .hello { return try receivedHelloRequest(Hello(body), exchange) }
             if route == .announce { return try receivedAnnouncement(NodeReport(body), exchange) }
             if route == .join { return try receivedJoin(JoinRequest(body), exchange) }
-            guard isRunning, !hasDiskFailed, let cluster = bootstrap.cluster else {
+            guard isRunning, !disk.hasFailed, let cluster = bootstrap.cluster else {
                 effects.append(.refuse(exchange, .notReady("this node does not take part in consensus yet")))
                 return
             }

@@ -30,7 +30,7 @@ extension Replica {
         for one in rolledBackPeers {
             // Each incarnation of a peer reports its data. A peer that knows about its loss recovers by other
             // rules.
-            let identity = (peerAnnouncements + peerIdentities).first {
+            let identity = (identities.announcements + identities.reports).first {
                 $0.node == one.node && $0.incarnation == one.incarnation
             }
             guard let identity else { continue }

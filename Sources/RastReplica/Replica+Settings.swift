@@ -9,8 +9,8 @@ extension Replica {
     /// own.
     mutating func proposeSettingsIfDue() {
         guard store.settings != settings.store, raft.leadership != nil, settingsTerm != raft.term,
-            raft.log.term(at: applied) == raft.term, !isClosing, !hasDiskFailed, stateIntegrity == .trusted,
-            !raft.lacksDiskSpace, !hasNoStateMajority, clusterIdentity == .consistent
+            raft.log.term(at: applied) == raft.term, !isClosing, !disk.hasFailed, stateIntegrity == .trusted,
+            !raft.lacksDiskSpace, !hashCheck.lacksMajority, clusterIdentity == .consistent
         else { return }
         raft.step(.propose(count: 1), into: &outputs)
         // Refused during a leadership transfer. If that fails, the leader proposes again.

@@ -32,12 +32,27 @@ struct SnapshotInProgress: Sendable {
     var tickets: [Ticket] = []
 }
 
+/// Decides when this node takes its next snapshot.
+struct SnapshotSchedule: Sendable {
+    var inProgress: SnapshotInProgress?
+    /// The bytes of the entries applied since the last snapshot.
+    var logBytes = 0
+    /// The end of the pause after a failed snapshot.
+    var notBefore = Instant(nanoseconds: 0)
+    /// A snapshot is needed even though the log is short.
+    var isForced = false
+    /// A newer snapshot allows the disk to remove log entries.
+    var allowsCompaction = false
+}
+
 extension Replica {
     /// Takes a snapshot if the log has grown enough since the last one. Only one is in progress at a time.
     mutating func takeSnapshotIfDue() {
-        guard snapshotInProgress == nil, now >= nextSnapshotAt, let index = snapshotDue else { return }
-        let isLarge = bytesSinceSnapshot >= settings.snapshotBytes
-        guard isLarge || applied - index >= settings.snapshotEntries || mustTakeSnapshot else { return }
+        guard nextSnapshot.inProgress == nil, now >= nextSnapshot.notBefore, let index = snapshotDue else {
+            return
+        }
+        let isLarge = nextSnapshot.logBytes >= settings.snapshotBytes
+        guard isLarge || applied - index >= settings.snapshotEntries || nextSnapshot.isForced else { return }
         takeSnapshot()
     }
 
@@ -46,18 +61,18 @@ extension Replica {
         let index = snapshot?.id.index ?? .zero
         // A diverged state is never written. A repaired one replaces the old snapshot, even at the same
         // index.
-        guard isRunning, !hasDiskFailed, stateIntegrity != .diverged else { return nil }
+        guard isRunning, !disk.hasFailed, stateIntegrity != .diverged else { return nil }
         return applied > index || stateIntegrity == .repaired && applied > .zero ? index : nil
     }
 
     /// Takes a snapshot of the applied state for a client. Answered by `.snapshotted` or `.failed`.
     public mutating func takeSnapshot(for ticket: Ticket) {
-        if snapshotInProgress != nil {
-            snapshotInProgress?.tickets.append(ticket)
+        if nextSnapshot.inProgress != nil {
+            nextSnapshot.inProgress?.tickets.append(ticket)
         } else if snapshotDue != nil {
             takeSnapshot()
-            snapshotInProgress?.tickets.append(ticket)
-        } else if let snapshot, !hasDiskFailed, stateIntegrity == .trusted {
+            nextSnapshot.inProgress?.tickets.append(ticket)
+        } else if let snapshot, !disk.hasFailed, stateIntegrity == .trusted {
             effects.append(.snapshotted(ticket, snapshot))
         } else {
             effects.append(.failed(ticket, .noLeader(unavailability)))
@@ -66,48 +81,50 @@ extension Replica {
 
     private mutating func takeSnapshot() {
         guard let (metadata, store) = frozen else { return }
-        snapshotInProgress = SnapshotInProgress(
-            id: metadata.last, configuration: metadata.configuration, bytes: bytesSinceSnapshot,
+        nextSnapshot.inProgress = SnapshotInProgress(
+            id: metadata.last, configuration: metadata.configuration, bytes: nextSnapshot.logBytes,
             isOfRepairedState: stateIntegrity == .repaired)
-        mustTakeSnapshot = false
+        nextSnapshot.isForced = false
         effects.append(.takeSnapshot(metadata, store))
     }
 
     /// The snapshot was written, synced, read back and verified.
     public mutating func snapshotTaken(_ id: EntryID, sum: UInt32, bytes: UInt64) {
-        guard let taken = snapshotInProgress, taken.id == id else { return }
-        snapshotInProgress = nil
+        guard let taken = nextSnapshot.inProgress, taken.id == id else { return }
+        nextSnapshot.inProgress = nil
         // A snapshot installed meanwhile may be newer.
         if snapshot.map({ $0.id.index < id.index }) ?? true
             || stateIntegrity == .repaired && snapshot?.id == id
         {
             snapshot = StoredSnapshot(id: id, configuration: taken.configuration, sum: sum, bytes: bytes)
-            bytesSinceSnapshot = max(0, bytesSinceSnapshot - taken.bytes)
+            nextSnapshot.logBytes = max(0, nextSnapshot.logBytes - taken.bytes)
             effects.append(.report(.snapshotTaken(id, bytes: bytes)))
         }
         if let snapshot { for ticket in taken.tickets { effects.append(.snapshotted(ticket, snapshot)) } }
-        mustCompact = true
+        nextSnapshot.allowsCompaction = true
         if stateIntegrity == .repaired, taken.isOfRepairedState { becomeTrusted() }
     }
 
     /// The snapshot could not be written. The log keeps its entries, and the replica retries later.
     public mutating func snapshotFailed(_ id: EntryID) {
-        guard let taken = snapshotInProgress, taken.id == id else { return }
-        snapshotInProgress = nil
+        guard let taken = nextSnapshot.inProgress, taken.id == id else { return }
+        nextSnapshot.inProgress = nil
         // A repaired node does not serve until its state is durable, so it retries sooner.
         let isRepaired = stateIntegrity == .repaired
-        nextSnapshotAt = now + (isRepaired ? settings.repairRetryTime : settings.snapshotRetryTime)
-        if isRepaired { mustTakeSnapshot = true }
+        nextSnapshot.notBefore = now + (isRepaired ? settings.repairRetryTime : settings.snapshotRetryTime)
+        if isRepaired { nextSnapshot.isForced = true }
         for ticket in taken.tickets { effects.append(.failed(ticket, .snapshotFailed)) }
     }
 
     /// Removes outdated snapshots and log segments, unless a peer is still receiving one of these snapshots.
     mutating func compactIfDue() {
-        guard mustCompact, let snapshot, !hasDiskFailed, stateIntegrity != .diverged else { return }
+        guard nextSnapshot.allowsCompaction, let snapshot, !disk.hasFailed, stateIntegrity != .diverged else {
+            return
+        }
         guard outgoingSnapshots.allSatisfy({ $0.snapshot == snapshot || !$0.isResponsive(at: now) }) else {
             return
         }
-        mustCompact = false
+        nextSnapshot.allowsCompaction = false
         effects.append(.compact(snapshot.id))
     }
 

@@ -22,6 +22,15 @@ struct StateHashRound: Sendable {
     var agreed: UInt64?
 }
 
+/// The leader's comparison of state hashes, and its results.
+struct StateHashCheck: Sendable {
+    var round: StateHashRound?
+    /// The peers whose state has diverged.
+    var diverged: [NodeID] = []
+    /// No majority has the same state.
+    var lacksMajority = false
+}
+
 extension Replica {
     // Leader ------------------------------------------------------------------------------------------------
 
@@ -29,28 +38,28 @@ extension Replica {
     /// the majority's hash.
     mutating func hashRequest(for peer: NodeID) -> StateHashExchange? {
         startHashRoundIfDue()
-        guard let hashRound else { return nil }
+        guard let round = hashCheck.round else { return nil }
         let incarnation = raft.leadership?.peers.first { $0.id == peer }?.incarnation
-        let answer = hashRound.answers.first { $0.node == peer && $0.incarnation == incarnation }
-        if let answer, hashRound.agreed == nil || answer.hash == hashRound.agreed { return nil }
-        return StateHashExchange(index: hashRound.index, hash: hashRound.agreed)
+        let answer = round.answers.first { $0.node == peer && $0.incarnation == incarnation }
+        if let answer, round.agreed == nil || answer.hash == round.agreed { return nil }
+        return StateHashExchange(index: round.index, hash: round.agreed)
     }
 
     /// Compares the newest checkpoint, once all members have answered for the previous one, or an election
     /// timeout has passed.
     private mutating func startHashRoundIfDue() {
         guard let last = checkpoints.last, let hash = checkpoints.hash(at: last),
-            last > hashRound?.index ?? .zero
+            last > hashCheck.round?.index ?? .zero
         else {
             return
         }
-        if let hashRound, hashRound.answers.count < raft.membership.all.count,
-            checkpoints.hash(at: hashRound.index) != nil,
-            now - hashRound.since < settings.electionTimeout
+        if let round = hashCheck.round, round.answers.count < raft.membership.all.count,
+            checkpoints.hash(at: round.index) != nil,
+            now - round.since < settings.electionTimeout
         {
             return
         }
-        hashRound = StateHashRound(
+        hashCheck.round = StateHashRound(
             index: last, since: now, answers: [(settings.node, raft.incarnation, hash)])
     }
 
@@ -58,21 +67,25 @@ extension Replica {
     mutating func receivedHash(
         _ hashExchange: StateHashExchange, from peer: NodeID, in incarnation: Incarnation
     ) {
-        let wasDiverged = divergedPeers.contains(peer)
+        let wasDiverged = hashCheck.diverged.contains(peer)
         if hashExchange.isDiverged != wasDiverged {
-            if wasDiverged { divergedPeers.removeAll { $0 == peer } } else { divergedPeers.append(peer) }
+            if wasDiverged {
+                hashCheck.diverged.removeAll { $0 == peer }
+            } else {
+                hashCheck.diverged.append(peer)
+            }
             if !wasDiverged { effects.append(.report(.divergedPeer(peer))) }
         }
-        guard hashExchange.index > .zero, hashRound?.index == hashExchange.index else { return }
-        hashRound?.answers.removeAll { $0.node == peer }
-        if let hash = hashExchange.hash { hashRound?.answers.append((peer, incarnation, hash)) }
+        guard hashExchange.index > .zero, hashCheck.round?.index == hashExchange.index else { return }
+        hashCheck.round?.answers.removeAll { $0.node == peer }
+        if let hash = hashExchange.hash { hashCheck.round?.answers.append((peer, incarnation, hash)) }
         evaluateHashes()
     }
 
     private mutating func evaluateHashes() {
-        guard var hashRound, hashRound.agreed == nil else { return }
+        guard var round = hashCheck.round, round.agreed == nil else { return }
         // A peer may have another state after a restart.
-        hashRound.answers.removeAll { answer in
+        round.answers.removeAll { answer in
             answer.node != settings.node
                 && raft.leadership?.peers.contains {
                     $0.id == answer.node && $0.incarnation == answer.incarnation
@@ -80,38 +93,38 @@ extension Replica {
         }
         func isQuorum(of hash: UInt64?, withSilent: Bool) -> Bool {
             raft.membership.isQuorum { voter in
-                guard let answer = hashRound.answers.first(where: { $0.node == voter }) else {
+                guard let answer = round.answers.first(where: { $0.node == voter }) else {
                     return withSilent
                 }
                 return answer.hash == hash
             }
         }
-        let agreed = hashRound.answers.first { isQuorum(of: $0.hash, withSilent: false) }
+        let agreed = round.answers.first { isQuorum(of: $0.hash, withSilent: false) }
         if let agreed {
-            self.hashRound?.agreed = agreed.hash
-            hasNoStateMajority = false
-            let own = hashRound.answers.first { $0.node == settings.node }
-            if own?.hash != agreed.hash { becomeDiverged(at: hashRound.index) }
+            hashCheck.round?.agreed = agreed.hash
+            hashCheck.lacksMajority = false
+            let own = round.answers.first { $0.node == settings.node }
+            if own?.hash != agreed.hash { becomeDiverged(at: round.index) }
             return
         }
         // Whether the members that have not answered could still complete a majority.
         let isOpen =
             isQuorum(of: nil, withSilent: true)
-            || hashRound.answers.contains { isQuorum(of: $0.hash, withSilent: true) }
-        if !isOpen, !hasNoStateMajority { effects.append(.report(.noStateMajority(at: hashRound.index))) }
-        hasNoStateMajority = !isOpen
+            || round.answers.contains { isQuorum(of: $0.hash, withSilent: true) }
+        if !isOpen, !hashCheck.lacksMajority { effects.append(.report(.noStateMajority(at: round.index))) }
+        hashCheck.lacksMajority = !isOpen
     }
 
     /// Sends this node's snapshot to peers whose state has diverged.
     mutating func sendToDivergedPeers() {
-        guard !divergedPeers.isEmpty, raft.role == .leader, stateIntegrity == .trusted,
-            snapshotInProgress == nil
+        guard !hashCheck.diverged.isEmpty, raft.role == .leader, stateIntegrity == .trusted,
+            nextSnapshot.inProgress == nil
         else { return }
-        guard snapshot != nil, !mustTakeSnapshot else {
-            mustTakeSnapshot = true
+        guard snapshot != nil, !nextSnapshot.isForced else {
+            nextSnapshot.isForced = true
             return
         }
-        for peer in divergedPeers where !outgoingSnapshots.contains(where: { $0.peer == peer }) {
+        for peer in hashCheck.diverged where !outgoingSnapshots.contains(where: { $0.peer == peer }) {
             beginSnapshot(to: peer)
         }
     }
@@ -145,10 +158,11 @@ extension Replica {
         // The result of these writes in a diverged state is not a valid response.
         waiting.skip(through: raft.log.lastIndex) { effects.append(.failed($0, .timedOut(.unknown))) }
         if raft.role == .leader {
-            let agreed = hashRound?.agreed
+            let agreed = hashCheck.round?.agreed
             step(
                 .transfer(
-                    to: hashRound?.answers.first { $0.hash == agreed && $0.node != settings.node }?.node))
+                    to: hashCheck.round?.answers.first { $0.hash == agreed && $0.node != settings.node }?.node
+                ))
         } else {
             step(.stateTrusted(false))
         }
@@ -245,7 +259,7 @@ extension Replica {
         stateIntegrity = .repaired
         answerRepaired()
         // A restart would still begin with the diverged snapshot.
-        if snapshot == nil { becomeTrusted() } else { mustTakeSnapshot = true }
+        if snapshot == nil { becomeTrusted() } else { nextSnapshot.isForced = true }
     }
 }
 

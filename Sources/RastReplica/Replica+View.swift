@@ -60,9 +60,9 @@ extension Replica {
             firstIndex: raft.log.base.index.next, lastIndex: raft.log.lastIndex,
             unavailability: unavailability,
             votingStatus: raft.votingStatus, stateIntegrity: stateIntegrity,
-            hasNoStateMajority: hasNoStateMajority, clusterIdentity: clusterIdentity,
+            hasNoStateMajority: hashCheck.lacksMajority, clusterIdentity: clusterIdentity,
             isRunning: isRunning,
-            hasLostData: bootstrap.hasLostData, hasDiskFailed: hasDiskFailed,
+            hasLostData: bootstrap.hasLostData, hasDiskFailed: disk.hasFailed,
             diskSpace: raft.diskSpace, lacksDiskSpace: raft.lacksDiskSpace,
             members: latestMembership.all.map { member($0, asLeader: leads) })
     }
@@ -88,7 +88,7 @@ extension Replica {
 
     /// Whether this node knows the leader, and has applied almost all committed entries.
     public var isReady: Bool {
-        knownLeader != nil && raft.commit.rawValue <= applied.rawValue + 1_000 && !hasDiskFailed
+        knownLeader != nil && raft.commit.rawValue <= applied.rawValue + 1_000 && !disk.hasFailed
             && !isClosing && stateIntegrity == .trusted && clusterIdentity == .consistent
     }
 

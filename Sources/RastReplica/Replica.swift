@@ -1,7 +1,7 @@
 // One complete member of the cluster without input and output: consensus, store, log cache, waiting clients.
 public import RaftCore
 public import RastKeyValue
-public import RastWire
+internal import RastWire
 
 /// A member of the cluster as a deterministic state machine. Events come in by its methods, and ``Effect``s
 /// go out.
@@ -9,113 +9,6 @@ public import RastWire
 /// The shell calls any number of event methods, then ``iterationEnded()``. Then it carries out the effects of
 /// ``takeEffects(into:)`` in order. The simulator runs this same code.
 public struct Replica: Sendable {
-    public struct Options: Sendable {
-        public var node: NodeID
-        /// The initial members, including this node.
-        public var peers: [NodeID]
-        /// The URL at which clients reach this node. Peers redirect clients to it.
-        public var url: [UInt8]
-        /// The URL at which peers reach this node, if it is not `url`.
-        public var peerURL: String?
-        /// The URLs in `--peers`.
-        public var namedURLs: [(id: NodeID, url: String)] = []
-        /// This node belongs to an existing cluster, and never starts a new one.
-        public var isJoining = false
-        /// The members in the response to this node's `join`.
-        public var joinedMembers: ReportedMembers?
-        /// The newest format that this node reads. The simulator lowers it for nodes of older versions.
-        public var newestFormat = FormatVersion.newest
-        /// No newer format is activated while this node is a member.
-        public var heldFormat: FormatVersion?
-        public var heartbeat = Raft.Settings.defaultHeartbeat
-        /// The minimum election timeout. The actual one is random, up to twice as long.
-        public var electionTimeout = Raft.Settings.defaultElectionTimeout
-        /// See `Raft.Settings.readRoundTimeout`.
-        public var readRoundTimeout: Interval?
-        public var appendBytesMax = 1 << 20
-        public var appendsInFlightMax = Raft.Settings.defaultAppendsInFlightMax
-        public var cacheBytesMax = 64 << 20
-        public var proposalsMax = 10_000
-        public var proposalBytesMax = 64 << 20
-        /// The store's memory limit while this node leads; see ``Store/memoryBytes``.
-        public var storeBytesMax = Int.max
-        public var readsMax = 20_000
-        /// The time without a completed write after which a leader transfers leadership (rule 13).
-        public var stallTime: Interval = .milliseconds(2_000)
-        /// A snapshot is taken when the log has grown by this many bytes or entries since the last one.
-        public var snapshotBytes = 256 << 20
-        public var snapshotEntries: UInt64 = 1_000_000
-        /// The time after which a failed snapshot is tried again.
-        public var snapshotRetryTime: Interval = .milliseconds(30_000)
-        /// The same for the snapshot of a repaired state.
-        public var repairRetryTime: Interval = .milliseconds(5_000)
-        /// The number of entries between state-hash checks. A power of two, equal on all members.
-        public var checkpointInterval: UInt64 = Replay.checkpointInterval
-        /// The limits that this node proposes for the store as leader.
-        public var store = Store.HistoryLimits.standard
-        /// The size of a snapshot chunk.
-        public var chunkBytes = 1 << 20
-        /// The maximum rate of a snapshot transfer to one peer. It leaves a disk of 125 MB/s enough bandwidth
-        /// for the syncs of the log.
-        public var snapshotBytesPerSecond: UInt64 = 32 << 20
-        public init(node: NodeID, peers: [NodeID], url: [UInt8] = []) {
-            self.node = node
-            self.peers = peers.sorted()
-            self.url = url
-        }
-
-        var allowedFormat: FormatVersion { min(newestFormat, heldFormat ?? newestFormat) }
-
-        var urls: MemberURLs {
-            let client = String(decoding: url, as: UTF8.self)
-            return MemberURLs(client: client, peer: peerURL ?? client)
-        }
-
-        func namedURL(of id: NodeID) -> String? { namedURLs.first { $0.id == id }?.url }
-    }
-
-    /// The state that recovery found on disk.
-    public struct RecoveredState: Sendable {
-        /// The number of this incarnation. It is new, and durable when ``Replica/started()`` is called.
-        public var incarnation: Incarnation
-        public var cluster: ClusterID?
-        /// Term and vote, or nil if this node never voted.
-        public var hardState: HardState?
-        /// The newest valid snapshot.
-        public var snapshot: StoredSnapshot?
-        /// The entry before the first one of `runs`. It is not after the snapshot's last entry.
-        public var base: EntryID
-        public var runs: [Message.Run]
-        /// The highest commit index on disk, at most the log's last index.
-        public var commit: LogIndex
-        /// All entries after `commit`.
-        public var tail: [EntryBlock]
-        /// The state after the snapshot and the entries up to `commit`.
-        public var replay: Replay
-        /// The log lacks entries that were durable.
-        public var isCorrupted: Bool
-        /// Term and vote are lost.
-        public var hasLostData: Bool
-        public init(
-            incarnation: Incarnation, cluster: ClusterID?, hardState: HardState?,
-            snapshot: StoredSnapshot? = nil,
-            base: EntryID = .zero, runs: [Message.Run], commit: LogIndex, tail: [EntryBlock], replay: Replay,
-            isCorrupted: Bool, hasLostData: Bool
-        ) {
-            self.incarnation = incarnation
-            self.cluster = cluster
-            self.hardState = hardState
-            self.snapshot = snapshot
-            self.base = base
-            self.runs = runs
-            self.commit = commit
-            self.tail = tail
-            self.replay = replay
-            self.isCorrupted = isCorrupted
-            self.hasLostData = hasLostData
-        }
-    }
-
     public let settings: Options
     /// The applied state. Local reads may use it at any time, linearizable ones after `.readable`.
     public internal(set) var store: Store
@@ -137,29 +30,16 @@ public struct Replica: Sendable {
     var proposalBytes = 0
     /// Blocks that were read from disk for a peer, until they are sent.
     var loadedBlocks: [LoadedBlock] = []
-    /// The last durable snapshot, and the one that is being written.
+    /// The last durable snapshot.
     public internal(set) var snapshot: StoredSnapshot?
-    var snapshotInProgress: SnapshotInProgress?
-    /// The bytes of the entries applied since the last snapshot.
-    var bytesSinceSnapshot: Int
-    var nextSnapshotAt = Instant(nanoseconds: 0)
-    /// A snapshot is needed even though the log is short.
-    var mustTakeSnapshot = false
-    /// A newer snapshot allows the disk to remove log entries.
-    var mustCompact = false
+    var nextSnapshot = SnapshotSchedule()
     /// Snapshots that are being sent to peers, and the one that is being received.
     var outgoingSnapshots: [OutgoingSnapshotTransfer] = []
     var incomingSnapshot: IncomingSnapshotTransfer?
     /// The received snapshot, while consensus decides whether to install it.
     var opened: OpenedSnapshot?
-    /// The last reports of peers about their data, and whether all belong to one cluster. Silent peers are
-    /// waited for until `identityCheckEnds`.
-    var peerIdentities: [PeerIdentity] = []
-    /// The last requests of named peers. They identify a peer only together with its incarnation, which other
-    /// senders do not know.
-    var peerAnnouncements: [PeerIdentity] = []
+    var identities = PeerIdentities()
     public internal(set) var clusterIdentity = ClusterIdentity.consistent
-    var identityCheckEnds: Instant?
     /// On the leader: peers that started from an older state of their disks.
     var rolledBackPeers: [RolledBackPeer] = []
     var nextReadmission = Instant(nanoseconds: 0)
@@ -177,11 +57,7 @@ public struct Replica: Sendable {
     public internal(set) var stateIntegrity = StateIntegrity.trusted
     /// A correct state, while this member applies its own log to it.
     var repair: Repair?
-    /// On the leader: the current comparison of state hashes, the peers whose state has diverged, and whether
-    /// no majority has the same state.
-    var hashRound: StateHashRound?
-    var divergedPeers: [NodeID] = []
-    var hasNoStateMajority = false
+    var hashCheck = StateHashCheck()
     /// The hash request in the heartbeat that is being processed.
     var requestedHash: StateHashExchange?
     /// The term in which this leader has proposed its limits of the store.
@@ -189,16 +65,8 @@ public struct Replica: Sendable {
     var bootstrap: Bootstrap
     var isStarted = false
     var isClosing = false
-    /// The free disk space for entries in bytes; nil if there is plenty.
-    var diskBytesLeft: UInt64?
-    /// After a refusal for lack of space, all entries are refused until there is plenty again.
-    var hasRefusedEntries = false
+    var disk = DiskCondition()
     var storeWarnings = StoreWarnings()
-    /// The last reported value of ``OperatorEvent/majorityDiskFull(_:)``.
-    var majorityDiskFull = false
-    var hasDiskFailed = false
-    /// The time since which the disk has pending writes and has completed none.
-    var diskBusySince: Instant?
     var clusterClock: ClusterClock
     /// Deadlines of leases, on a leader that has applied its first entry.
     var leaseClock: LeaseClock?
@@ -227,7 +95,7 @@ public struct Replica: Sendable {
         clusterClock = ClusterClock(store.clusterTime)
         checkpoints = recovered.replay.checkpoints
         snapshot = recovered.snapshot
-        bytesSinceSnapshot = recovered.replay.bytes
+        nextSnapshot.logBytes = recovered.replay.bytes
         applied = recovered.commit
         cache = LogCache(recovered.tail)
         let log = LogShape(base: recovered.base, runs: recovered.runs)
@@ -310,13 +178,13 @@ public struct Replica: Sendable {
     /// has all of them. If there is none, it stays, and tries again after the same time.
     private mutating func transferIfDiskStalls() {
         guard raft.role == .leader, raft.isWriting else {
-            diskBusySince = nil
+            disk.busySince = nil
             return
         }
-        let since = diskBusySince ?? now
-        diskBusySince = since
+        let since = disk.busySince ?? now
+        disk.busySince = since
         guard now - since >= settings.stallTime else { return }
-        diskBusySince = now
+        disk.busySince = now
         effects.append(.report(.diskStalls))
         step(.transfer(to: nil))
     }

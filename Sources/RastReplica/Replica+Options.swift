@@ -1,0 +1,113 @@
+// The inputs that a replica starts with: its options, and the state on its disk.
+public import RaftCore
+public import RastKeyValue
+public import RastWire
+
+extension Replica {
+    public struct Options: Sendable {
+        public var node: NodeID
+        /// The initial members, including this node.
+        public var peers: [NodeID]
+        /// The URL at which clients reach this node. Peers redirect clients to it.
+        public var url: [UInt8]
+        /// The URL at which peers reach this node, if it is not `url`.
+        public var peerURL: String?
+        /// The URLs in `--peers`.
+        public var namedURLs: [(id: NodeID, url: String)] = []
+        /// This node belongs to an existing cluster, and never starts a new one.
+        public var isJoining = false
+        /// The members in the response to this node's `join`.
+        public var joinedMembers: ReportedMembers?
+        /// The newest format that this node reads. The simulator lowers it for nodes of older versions.
+        public var newestFormat = FormatVersion.newest
+        /// No newer format is activated while this node is a member.
+        public var heldFormat: FormatVersion?
+        public var heartbeat = Raft.Settings.defaultHeartbeat
+        /// The minimum election timeout. The actual one is random, up to twice as long.
+        public var electionTimeout = Raft.Settings.defaultElectionTimeout
+        /// See `Raft.Settings.readRoundTimeout`.
+        public var readRoundTimeout: Interval?
+        public var appendBytesMax = 1 << 20
+        public var appendsInFlightMax = Raft.Settings.defaultAppendsInFlightMax
+        public var cacheBytesMax = 64 << 20
+        public var proposalsMax = 10_000
+        public var proposalBytesMax = 64 << 20
+        /// The store's memory limit while this node leads; see ``Store/memoryBytes``.
+        public var storeBytesMax = Int.max
+        public var readsMax = 20_000
+        /// The time without a completed write after which a leader transfers leadership (rule 13).
+        public var stallTime: Interval = .milliseconds(2_000)
+        /// A snapshot is taken when the log has grown by this many bytes or entries since the last one.
+        public var snapshotBytes = 256 << 20
+        public var snapshotEntries: UInt64 = 1_000_000
+        /// The time after which a failed snapshot is tried again.
+        public var snapshotRetryTime: Interval = .milliseconds(30_000)
+        /// The same for the snapshot of a repaired state.
+        public var repairRetryTime: Interval = .milliseconds(5_000)
+        /// The number of entries between state-hash checks. A power of two, equal on all members.
+        public var checkpointInterval: UInt64 = Replay.checkpointInterval
+        /// The limits that this node proposes for the store as leader.
+        public var store = Store.HistoryLimits.standard
+        /// The size of a snapshot chunk.
+        public var chunkBytes = 1 << 20
+        /// The maximum rate of a snapshot transfer to one peer. It leaves a disk of 125 MB/s enough bandwidth
+        /// for the syncs of the log.
+        public var snapshotBytesPerSecond: UInt64 = 32 << 20
+        public init(node: NodeID, peers: [NodeID], url: [UInt8] = []) {
+            self.node = node
+            self.peers = peers.sorted()
+            self.url = url
+        }
+
+        var allowedFormat: FormatVersion { min(newestFormat, heldFormat ?? newestFormat) }
+
+        var urls: MemberURLs {
+            let client = String(decoding: url, as: UTF8.self)
+            return MemberURLs(client: client, peer: peerURL ?? client)
+        }
+
+        func namedURL(of id: NodeID) -> String? { namedURLs.first { $0.id == id }?.url }
+    }
+
+    /// The state that recovery found on disk.
+    public struct RecoveredState: Sendable {
+        /// The number of this incarnation. It is new, and durable when ``Replica/started()`` is called.
+        public var incarnation: Incarnation
+        public var cluster: ClusterID?
+        /// Term and vote, or nil if this node never voted.
+        public var hardState: HardState?
+        /// The newest valid snapshot.
+        public var snapshot: StoredSnapshot?
+        /// The entry before the first one of `runs`. It is not after the snapshot's last entry.
+        public var base: EntryID
+        public var runs: [Message.Run]
+        /// The highest commit index on disk, at most the log's last index.
+        public var commit: LogIndex
+        /// All entries after `commit`.
+        public var tail: [EntryBlock]
+        /// The state after the snapshot and the entries up to `commit`.
+        public var replay: Replay
+        /// The log lacks entries that were durable.
+        public var isCorrupted: Bool
+        /// Term and vote are lost.
+        public var hasLostData: Bool
+        public init(
+            incarnation: Incarnation, cluster: ClusterID?, hardState: HardState?,
+            snapshot: StoredSnapshot? = nil,
+            base: EntryID = .zero, runs: [Message.Run], commit: LogIndex, tail: [EntryBlock], replay: Replay,
+            isCorrupted: Bool, hasLostData: Bool
+        ) {
+            self.incarnation = incarnation
+            self.cluster = cluster
+            self.hardState = hardState
+            self.snapshot = snapshot
+            self.base = base
+            self.runs = runs
+            self.commit = commit
+            self.tail = tail
+            self.replay = replay
+            self.isCorrupted = isCorrupted
+            self.hasLostData = hasLostData
+        }
+    }
+}

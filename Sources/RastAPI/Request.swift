@@ -13,7 +13,11 @@ public struct RequestLimits: Sendable {
     /// The accepted origins and hosts; nil for the node's own origin, and any host.
     public var originPolicy: OriginPolicy?
 
-    public init(valueBytesMax: Int = 1 << 20, peerBytesMax: Int = 16 << 20, mayRedirect: Bool = true) {
+    public static let defaultValueBytesMax = 1 << 20
+
+    public init(
+        valueBytesMax: Int = defaultValueBytesMax, peerBytesMax: Int = 16 << 20, mayRedirect: Bool = true
+    ) {
         self.valueBytesMax = valueBytesMax
         self.peerBytesMax = peerBytesMax
         self.mayRedirect = mayRedirect

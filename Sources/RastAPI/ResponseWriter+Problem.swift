@@ -61,12 +61,6 @@ extension NoLeader {
     }
 }
 
-/// Whether a write that has timed out may still take effect.
-public enum WriteOutcome: String, Sendable {
-    case unknown
-    case notApplied = "not_applied"
-}
-
 extension ResponseWriter {
     /// Writes an error as a problem object.
     public func append(_ refusal: Refusal, storeRevision: Revision? = nil, to out: inout [UInt8]) {

@@ -1,7 +1,7 @@
 // Comparison of byte strings, eight bytes at a time.
 
 /// Negative, zero or positive, as the first bytes sort before the second ones, equal them, or sort after.
-func compareBytes(_ one: Span<UInt8>, _ other: Span<UInt8>) -> Int {
+public func compareBytes(_ one: Span<UInt8>, _ other: Span<UInt8>) -> Int {
     unsafe one.withUnsafeBytes { a in
         unsafe other.withUnsafeBytes { b in
             guard let first = a.baseAddress, let second = b.baseAddress else { return a.count - b.count }

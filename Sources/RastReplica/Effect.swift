@@ -39,9 +39,6 @@ public struct PeerRequest: Sendable {
     public var count: Int { body.reduce(head.count) { $0 + $1.count } }
 }
 
-/// Whether a write without a response may still take effect.
-public enum TimeoutOutcome: Hashable, Sendable { case unknown, notApplied }
-
 /// The reason why no leader can accept a request.
 public enum Unavailability: Hashable, Sendable {
     /// An election is in progress.
@@ -75,7 +72,7 @@ public enum RequestFailure: Error, Hashable, Sendable {
     /// No leader is known.
     case noLeader(Unavailability)
     /// The deadline has passed.
-    case timedOut(TimeoutOutcome)
+    case timedOut(WriteOutcome)
     /// Too many requests are in progress.
     case overloaded
     /// The disk of this node or of a majority is full.

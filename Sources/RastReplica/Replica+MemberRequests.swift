@@ -1,5 +1,6 @@
 // The leader checks requested changes of the members against their present health (rule 30).
 public import RaftCore
+internal import RastKeyValue
 internal import RastWire
 
 /// A request to change the members, until it is answered.

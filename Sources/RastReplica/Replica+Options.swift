@@ -5,6 +5,10 @@ public import RastWire
 
 extension Replica {
     public struct Options: Sendable {
+        public static let defaultCacheBytesMax = 64 << 20
+        public static let defaultSnapshotBytes = 256 << 20
+        public static let defaultSnapshotEntries = 1_000_000
+
         public var node: NodeID
         /// The initial members, including this node.
         public var peers: [NodeID]
@@ -29,17 +33,17 @@ extension Replica {
         public var readRoundTimeout: Interval?
         public var appendBytesMax = 1 << 20
         public var appendsInFlightMax = Raft.Settings.defaultAppendsInFlightMax
-        public var cacheBytesMax = 64 << 20
+        public var cacheBytesMax = defaultCacheBytesMax
         public var proposalsMax = 10_000
-        public var proposalBytesMax = 64 << 20
+        public var proposalBytesMax = defaultCacheBytesMax
         /// The store's memory limit while this node leads; see ``Store/memoryBytes``.
         public var storeBytesMax = Int.max
         public var readsMax = 20_000
         /// The time without a completed write after which a leader transfers leadership (rule 13).
         public var stallTime: Interval = .milliseconds(2_000)
         /// A snapshot is taken when the log has grown by this many bytes or entries since the last one.
-        public var snapshotBytes = 256 << 20
-        public var snapshotEntries: UInt64 = 1_000_000
+        public var snapshotBytes = defaultSnapshotBytes
+        public var snapshotEntries = UInt64(defaultSnapshotEntries)
         /// The time after which a failed snapshot is tried again.
         public var snapshotRetryTime: Interval = .milliseconds(30_000)
         /// The same for the snapshot of a repaired state.

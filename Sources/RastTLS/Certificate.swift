@@ -35,8 +35,6 @@ public final class Certificate: @unchecked Sendable {
     public var isAuthority: Bool { X509_check_ca(raw) != 0 }
     /// Whether its key usages permit a TLS server.
     public var isForServers: Bool { X509_check_purpose(raw, X509_PURPOSE_SSL_SERVER, 0) == 1 }
-    /// Whether its key usages permit a TLS client.
-    public var isForClients: Bool { X509_check_purpose(raw, X509_PURPOSE_SSL_CLIENT, 0) == 1 }
 
     /// The DNS names and IP addresses among the subject alternative names.
     public var hosts: [String] {

@@ -3,6 +3,7 @@ internal import Glibc
 internal import Logging
 internal import RastAPI
 internal import RastKeyValue
+internal import RastReplica
 
 /// The parts of a process's memory.
 ///
@@ -17,7 +18,7 @@ public struct MemoryPlan: Hashable, Sendable {
 
     /// The memory of a node without keys.
     private static let programBytes = 24 << 20
-    private static let logCacheBytesMax = 64 << 20
+    private static let logCacheBytesMax = Replica.Options.defaultCacheBytesMax
     /// The most memory that a full store takes, in tenths of its size.
     ///
     /// There are two copies while all keys are overwritten during a snapshot, and while a follower reads a

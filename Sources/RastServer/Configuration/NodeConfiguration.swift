@@ -1,8 +1,10 @@
 // A node's settings and their checks: `rast serve` sets them from its flags (Interface §12).
 public import RaftCore
 internal import RastAPI
+internal import RastJournal
 public import RastKeyValue
 public import RastNetwork
+internal import RastReplica
 internal import RastWire
 
 /// A node's settings.
@@ -35,13 +37,13 @@ public struct NodeConfiguration: Sendable {
     public var diskReserveBytes = Defaults.diskReserveBytes
     /// The limits of the store while this node leads. They must be the same on all nodes.
     public var store = Store.HistoryLimits.standard
-    /// The memory that the store may take while this node leads; nil: what the process has left for it.
+    /// The memory that the store may take while this node leads; nil: the rest of the process's memory.
     public var storeBytesMax: Int?
     public var connectionsMax = Defaults.connectionsMax
     /// The memory that bodies and responses of all connections may take together.
     public var connectionBytesMax = Defaults.connectionBytesMax
     /// The end of the log that stays in memory, in bytes.
-    var logCacheBytes = 64 << 20
+    var logCacheBytes = Replica.Options.defaultCacheBytesMax
     /// How long a request's head may take to arrive. A body may take as long, and a second more for each
     /// 16 KiB.
     public var headTime = Defaults.headTime
@@ -64,10 +66,10 @@ public struct NodeConfiguration: Sendable {
     public enum Defaults {
         public static let heartbeat = Raft.Settings.defaultHeartbeat
         public static let electionTimeout = Raft.Settings.defaultElectionTimeout
-        public static let valueBytesMax = 1 << 20
-        public static let segmentBytes = 64 << 20
-        public static let snapshotBytes = 256 << 20
-        public static let snapshotEntries = 1_000_000
+        public static let valueBytesMax: Int = RequestLimits.defaultValueBytesMax
+        public static let segmentBytes = Int(JournalSettings().segmentBytes)
+        public static let snapshotBytes: Int = Replica.Options.defaultSnapshotBytes
+        public static let snapshotEntries: Int = Replica.Options.defaultSnapshotEntries
         public static let logTailBytes = 64 << 20
         public static let diskReserveBytes = 64 << 20
         public static let connectionsMax = 10_000

@@ -137,7 +137,7 @@ extension Core {
             let isRestart = replica.raft.term > .zero
             let reason = NoLeaderReason(unavailability)
             return .noLeader(noLeader(reason == .starting && isRestart ? .election : reason))
-        case .timedOut(let outcome): return .timedOut(WriteOutcome(outcome))
+        case .timedOut(let outcome): return .timedOut(outcome)
         case .overloaded: return .refused(.overloaded)
         case .diskFull: return .refused(.diskFull)
         case .storeFull(let bytes, let bytesMax): return .storeFull(bytes: bytes, bytesMax: bytesMax)
@@ -186,15 +186,6 @@ extension NoLeaderReason {
         case .otherCluster: self = .otherCluster
         case .diskFailed: self = .diskFailed
         case .removed: self = .removed
-        }
-    }
-}
-
-extension WriteOutcome {
-    init(_ outcome: TimeoutOutcome) {
-        switch outcome {
-        case .unknown: self = .unknown
-        case .notApplied: self = .notApplied
         }
     }
 }

@@ -3,6 +3,7 @@ internal import Logging
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
+internal import RastKeyValue
 internal import RastNetwork
 internal import RastWire
 internal import Synchronization

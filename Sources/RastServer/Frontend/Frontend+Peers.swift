@@ -4,6 +4,7 @@ internal import RaftCore
 internal import RastAPI
 internal import RastEtcdAPI
 internal import RastHTTP
+internal import RastKeyValue
 internal import RastNetwork
 internal import RastTLS
 internal import RastWire

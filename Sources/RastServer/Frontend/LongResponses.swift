@@ -1,6 +1,7 @@
 // Long responses that another thread writes: two at once, so that no short one waits for many of them.
 internal import RaftCore
 internal import RastAPI
+internal import RastKeyValue
 internal import RastNetwork
 
 /// Connections whose long responses wait for others to be written.

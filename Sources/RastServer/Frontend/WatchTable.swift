@@ -171,7 +171,7 @@ struct WatchTable {
         let place = Self.place(after: key, in: prefixes)
         var next = place > 0 ? prefixes[place - 1] : nil
         while let topic = next {
-            if Self.begins(key, with: topic.bytes) {
+            if Self.compare(topic.bytes, key.extracting(first: topic.bytes.count)) == 0 {
                 body(topic)
                 for range in topic.ranges where range.keys.range.contains(key) { body(range) }
             }
@@ -197,15 +197,5 @@ struct WatchTable {
         return low
     }
 
-    private static func compare(_ a: [UInt8], _ b: Span<UInt8>) -> Int {
-        let shared = min(a.count, b.count)
-        for index in 0..<shared where a[index] != b[index] { return a[index] < b[index] ? -1 : 1 }
-        return a.count - b.count
-    }
-
-    private static func begins(_ key: Span<UInt8>, with prefix: [UInt8]) -> Bool {
-        guard key.count >= prefix.count else { return false }
-        for index in prefix.indices where key[index] != prefix[index] { return false }
-        return true
-    }
+    private static func compare(_ topic: [UInt8], _ key: Span<UInt8>) -> Int { compareBytes(topic.span, key) }
 }

@@ -1629,7 +1629,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Length Required, status: 411, detail: 'A PUT needs content, with Content-Length or chunked; it may be empty.', code: length_required }
+          example: { type: 'about:blank', title: Length Required, status: 411, detail: 'A PUT needs a body, with Content-Length or chunked; it may be empty.', code: length_required }
     ConditionFailed:
       description: >-
         `If-Match` or `If-None-Match` does not hold. The request had no effect. `ETag` is the current tag, if the key
@@ -1644,7 +1644,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Content Too Large, status: 413, detail: The content is larger than the 1048576 bytes that this node takes., code: too_large }
+          example: { type: 'about:blank', title: Content Too Large, status: 413, detail: The body is larger than the 1048576 bytes that this node takes., code: too_large }
     UnsupportedEncoding:
       description: Values are stored unchanged, so requests must not have a `Content-Encoding`.
       headers: { Accept-Encoding: { schema: { type: string, const: identity } } }

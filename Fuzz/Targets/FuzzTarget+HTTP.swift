@@ -165,7 +165,7 @@ extension ParsedMessage {
         var position = start
         while true {
             switch try decoder.next(bytes.extracting(0..<arrived), at: &position) {
-            case .content(let range):
+            case .data(let range):
                 for position in range { body.append(bytes[position]) }
             case .needMore:
                 guard arrived < bytes.count else { return }

@@ -89,11 +89,11 @@ public struct PeerProgress: Hashable, Sendable {
         guard !isRolledBack, message.incarnation > incarnation else { return false }
         // Incarnations from before and after a loss of data are not comparable. Only close numbers belong to
         // the same disk.
-        return !isReadmitted || message.incarnation.rawValue - incarnation.rawValue < Self.bootStepMax
+        return !isReadmitted || message.incarnation.rawValue - incarnation.rawValue < Self.incarnationStepMax
     }
 
     /// Restarts within the term of one leader never raise the incarnation by this much.
-    private static let bootStepMax: UInt64 = 1 << 20
+    private static let incarnationStepMax: UInt64 = 1 << 20
 
     /// ``match``, if the leader has learned it from this incarnation. A new leader does not know how far a
     /// silent peer is.

@@ -169,7 +169,7 @@ public struct Refusal: Error, Equatable, Sendable {
 
     /// `413`: the body is too large.
     public static func tooLarge(bytesMax: Int) -> Refusal {
-        Refusal(413, .tooLarge, "The content is larger than the \(bytesMax) bytes that this node takes.")
+        Refusal(413, .tooLarge, "The body is larger than the \(bytesMax) bytes that this node takes.")
     }
 
     /// `409`: a peer's message that is meant for another cluster or another receiver.

@@ -12,10 +12,10 @@ extension Request {
     /// - Parameters:
     ///   - head: the request's head.
     ///   - bytes: the bytes that contain the head.
-    ///   - content: the decoded body.
+    ///   - body: the decoded body.
     /// - Returns: the key with the fingerprint; nil if the request has no key.
     public func idempotencyKey(
-        _ head: borrowing RequestHead, in bytes: Span<UInt8>, content: Span<UInt8>
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>, body: Span<UInt8>
     ) -> IdempotencyKey? {
         guard let idempotencyKey else { return nil }
         var key: [UInt8] = []
@@ -41,7 +41,7 @@ extension Request {
             }
             hash.end()
         }
-        hash.mix(content)
+        hash.mix(body)
         return IdempotencyKey(key: key, request: hash.value)
     }
 }

@@ -83,7 +83,7 @@ struct ResponseReader {
         var offset = 0
         while true {
             switch try decoder.next(unread.span, at: &offset) {
-            case .content(let range):
+            case .data(let range):
                 if isStreaming, let sink {
                     guard sink.take(unread[range]) else { return .cancelled }
                 } else {

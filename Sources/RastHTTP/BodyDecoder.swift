@@ -9,7 +9,7 @@ public struct BodyDecoder: Sendable {
     /// The result of one call.
     public enum Output: Sendable, Equatable {
         /// A part of the body. More may follow in the same bytes.
-        case content(Range<Int>)
+        case data(Range<Int>)
         /// All bytes were used, and the message continues.
         case needMore
         /// The message has ended. The following bytes belong to the next one.
@@ -21,7 +21,7 @@ public struct BodyDecoder: Sendable {
         case firstDigit, digits, sizeFeed
         case extensionName(isEmpty: Bool)
         case extensionValueStart, extensionValue, quoted, quotedPair, quotedEnd
-        case content, contentReturn, contentFeed
+        case data, dataReturn, dataFeed
         case trailerStart, trailerName, trailerValue, trailerFeed, lastFeed
     }
 
@@ -58,7 +58,7 @@ public struct BodyDecoder: Sendable {
     /// The bytes before `offset` are not needed again.
     public mutating func next(_ bytes: Span<UInt8>, at offset: inout Int) throws(MessageError) -> Output {
         while state != .complete {
-            if state == .counted || state == .content {
+            if state == .counted || state == .data {
                 guard offset < bytes.count else { return .needMore }
                 return try takeContent(bytes, at: &offset)
             }
@@ -78,8 +78,8 @@ public struct BodyDecoder: Sendable {
         offset += count
         remaining -= count
         bodyBytesLeft -= count
-        if remaining == 0 { state = state == .counted ? .complete : .contentReturn }
-        return .content(part)
+        if remaining == 0 { state = state == .counted ? .complete : .dataReturn }
+        return .data(part)
     }
 
     /// Handles a byte that is not part of the body.
@@ -90,14 +90,14 @@ public struct BodyDecoder: Sendable {
         case .extensionName, .extensionValueStart, .extensionValue, .quoted, .quotedPair, .quotedEnd:
             try countOverhead(at: offset)
             try takeExtension(byte, at: offset)
-        case .contentReturn:
-            try expect(byte, 0x0D, or: .badChunkEnd, then: .contentFeed, at: offset)
-        case .contentFeed:
+        case .dataReturn:
+            try expect(byte, 0x0D, or: .badChunkEnd, then: .dataFeed, at: offset)
+        case .dataFeed:
             try expect(byte, 0x0A, or: .badChunkEnd, then: .firstDigit, at: offset)
         case .trailerStart, .trailerName, .trailerValue, .trailerFeed, .lastFeed:
             try countOverhead(at: offset)
             try takeTrailer(byte, at: offset)
-        case .counted, .content, .complete:
+        case .counted, .data, .complete:
             break
         }
     }
@@ -105,7 +105,7 @@ public struct BodyDecoder: Sendable {
     private mutating func takeSize(_ byte: UInt8, at offset: Int) throws(MessageError) {
         if state == .sizeFeed {
             try expect(
-                byte, 0x0A, or: .badChunkSize, then: remaining == 0 ? .trailerStart : .content, at: offset)
+                byte, 0x0A, or: .badChunkSize, then: remaining == 0 ? .trailerStart : .data, at: offset)
             return
         }
         if let digit = hexadecimalValue(byte) {

@@ -68,8 +68,8 @@ public enum MessageWriter {
         out.add("\r\n")
     }
 
-    /// The content of a chunk that ``appendChunk(_:to:)`` has written.
-    public static func content(ofChunk chunk: [UInt8]) -> Range<Int> {
+    /// The data of a chunk that ``appendChunk(_:to:)`` has written.
+    public static func data(ofChunk chunk: [UInt8]) -> Range<Int> {
         guard let end = chunk.firstIndex(of: 0x0A), end + 1 <= chunk.count - 2 else { return 0..<0 }
         return end + 1..<chunk.count - 2
     }
@@ -77,7 +77,7 @@ public enum MessageWriter {
     /// Appends the last chunk. It must not be sent after a stream has failed.
     public static func appendLastChunk(to out: inout [UInt8]) { out.add("0\r\n\r\n") }
 
-    /// Appends `HTTP/1.1 100 Continue`, which asks the client for the content.
+    /// Appends `HTTP/1.1 100 Continue`, which asks the client for the body.
     public static func appendContinue(to out: inout [UInt8]) { out.add("HTTP/1.1 100 Continue\r\n\r\n") }
 
     /// Appends the line `Date: Sun, 06 Nov 1994 08:49:37 GMT` with its end, for a time since 1970.

@@ -35,7 +35,7 @@ struct ResolvedNode: Sendable, Equatable {
 /// Finds the node for writes in successive views of a cluster.
 ///
 /// This is the leader. If the client cannot reach it for a while, though another node still hears it, it is
-/// the other node, which forwards the writes. A leader that has just stopped is not heard for so long.
+/// the other node, which forwards the writes. A leader that has just stopped is not heard for this long.
 struct LeaderSearch {
     private var firstContactAt: UInt64?
     private static let patienceNanoseconds: UInt64 = 1_500_000_000

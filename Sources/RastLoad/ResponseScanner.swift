@@ -18,7 +18,7 @@ public struct ResponseScanner: Sendable {
 
     private enum ScannerState {
         case head
-        case content(left: Int)
+        case body(left: Int)
         case chunks(BodyDecoder)
     }
 
@@ -41,12 +41,12 @@ public struct ResponseScanner: Sendable {
             switch state {
             case .head:
                 if let step = takeHead(bytes, at: &offset) { return step }
-            case .content(let left):
+            case .body(let left):
                 let count = min(left, bytes.count - offset)
                 keep(bytes, offset..<offset + count)
                 offset += count
                 if count < left {
-                    state = .content(left: left - count)
+                    state = .body(left: left - count)
                     return .needMore
                 }
                 state = .head
@@ -83,7 +83,7 @@ public struct ResponseScanner: Sendable {
         do throws(MessageError) {
             while true {
                 switch try decoder.next(span.span, at: &used) {
-                case .content(let range): keep(bytes, range.lowerBound + offset..<range.upperBound + offset)
+                case .data(let range): keep(bytes, range.lowerBound + offset..<range.upperBound + offset)
                 case .needMore: return .needMore
                 case .complete: return .answer(status: status)
                 }
@@ -169,7 +169,7 @@ public struct ResponseScanner: Sendable {
         // A body that ends with the connection could be incomplete without notice.
         guard let length = head.length else { return .malformed }
         if length == 0 { return .answer(status: status) }
-        state = .content(left: length)
+        state = .body(left: length)
         return .needMore
     }
 }

@@ -79,7 +79,7 @@ struct BackupCommand: ParsableCommand {
         do throws(BackupError) {
             backup = try writer.finish()
         } catch {
-            throw failed("\(response.endpoint): what it sent is not a complete backup: it is \(error).")
+            throw failed("\(response.endpoint): its response is not a complete backup: it is \(error).")
         }
         try writer.commit()
         return backup

@@ -77,16 +77,16 @@ struct ServeCommand: ParsableCommand {
     var diskReserve = NodeConfiguration.Defaults.diskReserveBytes
     @Option(
         help: ArgumentHelp(
-            "The number of events to retain for watches. Must be equal on all nodes.", valueName: "count"))
+            "The number of events to retain for watches. The leader's value applies.", valueName: "count"))
     var historyEvents = Store.HistoryLimits.standard.historyEvents
     @Option(
         help: ArgumentHelp(
-            "The size of the keys and values in retained events. Must be equal on all nodes.",
+            "The size of the keys and values in retained events. The leader's value applies.",
             valueName: "bytes"))
     var historyBytes = Store.HistoryLimits.standard.historyBytes
     @Option(
         help: ArgumentHelp(
-            "The memory limit for keys, leases and stored responses. Without it: what the machine allows.",
+            "The memory limit for keys, leases and stored responses. Without it: the machine's limit.",
             valueName: "bytes"))
     var maxStoreBytes: Int?
     @Option(help: ArgumentHelp("The maximum number of client connections.", valueName: "count"))

@@ -10,7 +10,7 @@ private func idempotencyKey(
 ) throws -> IdempotencyKey? {
     let parsed = try ParsedRequest(line, fields)
     return parsed.request.idempotencyKey(
-        parsed.head, in: parsed.bytes.span, content: Array(content.utf8).span)
+        parsed.head, in: parsed.bytes.span, body: Array(content.utf8).span)
 }
 
 private func answer(
@@ -58,8 +58,8 @@ struct LeaseTests {
             (#"{"ttl":0.864E5}"#, nil, 86_400_000), (#"{"ttl":30.00099999999}"#, nil, 30_000),
             (#" { "id" : "7" , "ttl" : 1 } "#, 7, 1_000),
         ] {
-            let wish = try LeaseRequest(reading: Array(text.utf8).span)
-            #expect(wish.id == id && wish.ttlMilliseconds == ttl, "\(text)")
+            let grant = try LeaseRequest(reading: Array(text.utf8).span)
+            #expect(grant.id == id && grant.ttlMilliseconds == ttl, "\(text)")
         }
         for (text, place) in [
             ("", "byte 0"), ("[]", "byte 0"), ("{}", "ttl is missing"), (#"{"ttl":"1s"}{}"#, "byte 12"),

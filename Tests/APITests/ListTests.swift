@@ -250,7 +250,7 @@ func stream() throws {
     var decoder = BodyDecoder(.chunked, bodyBytesMax: .max)
     var plain: [UInt8] = []
     var offset = 0
-    while case .content(let range) = try decoder.next(content.span, at: &offset) { plain += content[range] }
+    while case .data(let range) = try decoder.next(content.span, at: &offset) { plain += content[range] }
     #expect(decoder.isComplete && offset == content.count)
     let objects = try String(decoding: plain, as: UTF8.self).split(separator: "\n").map {
         try #require(JSONSerialization.jsonObject(with: Foundation.Data($0.utf8)) as? [String: Any])

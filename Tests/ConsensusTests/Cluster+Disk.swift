@@ -142,7 +142,7 @@ extension Cluster {
 
     /// Removes everything from the disk, including term and vote. The new incarnation is unrelated to the
     /// earlier ones (rule 2).
-    mutating func wipe(_ id: NodeID, incarnation: UInt64) {
+    mutating func eraseData(_ id: NodeID, incarnation: UInt64) {
         self[id].durable = Durable()
         self[id].durable.hasLostData = true
         self[id].diskGeneration += 1

@@ -16,7 +16,7 @@ import RaftCore
 /// - Snapshots: `snapshot N`, durable at once; `compact N through 5`; `install N 1.5 with 0: voters 1`. After
 ///   `chunks by hand`, only `chunk 1→2 at 0` sends a chunk.
 /// - `copy N` copies the disk, and `roll back N incarnation 7` restarts from that copy.
-/// - `wipe N incarnation 7` removes all data; `hello 2→1` asks to be readmitted; `admitted N at 1.5`.
+/// - `erase N incarnation 7` removes all data; `hello 2→1` asks to be readmitted; `admitted N at 1.5`.
 /// - `persisted N` completes all disk work; `persisted N vote` and `persisted N entries` only the oldest of
 ///   that kind.
 /// - `deliver` and `drop` apply to all messages in flight, `deliver 1→2` to those on a link, `deliver 1→2
@@ -93,10 +93,10 @@ struct ScenarioRunner {
             try tokens.expect("by")
             try tokens.expect("hand")
             cluster.sendsChunks = false
-        case "wipe":
+        case "erase":
             let id = try tokens.node()
             try tokens.expect("incarnation")
-            cluster.wipe(id, incarnation: try tokens.number())
+            cluster.eraseData(id, incarnation: try tokens.number())
         default: return false
         }
         return true

@@ -170,7 +170,7 @@ private struct Swarm {
             return cluster.restart(id)
         }
         if chance(400), canCorrupt(id) {
-            cluster.wipe(id, incarnation: 1 + random.next(below: 1 << 50))
+            cluster.eraseData(id, incarnation: 1 + random.next(below: 1 << 50))
         } else if !cluster[id].durable.hasLostData {
             let length = cluster[id].durable.log.lastIndex.rawValue
             cluster.corrupt(id, after: LogIndex(random.next(below: length + 1)))

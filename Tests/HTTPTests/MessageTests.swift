@@ -121,7 +121,7 @@ func chunks() throws {
         var decoder = BodyDecoder(.chunked, bodyBytesMax: 2 * size)
         var offset = 0
         var back: [UInt8] = []
-        while case .content(let range) = try decoder.next(out.span, at: &offset) { back += out[range] }
+        while case .data(let range) = try decoder.next(out.span, at: &offset) { back += out[range] }
         #expect(decoder.isComplete)
         #expect(offset == out.count)
         #expect(back == content + content)
@@ -135,7 +135,7 @@ private func flaw(
     var decoder = BodyDecoder(.chunked, bodyBytesMax: bodyBytesMax)
     var offset = 0
     do {
-        while case .content(let range) = try decoder.next(message.span, at: &offset) {
+        while case .data(let range) = try decoder.next(message.span, at: &offset) {
             content += message[range]
         }
     } catch {

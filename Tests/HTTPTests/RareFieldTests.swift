@@ -62,7 +62,7 @@ func chunkContents() {
     for content in ["a", "\n", "\r\n\r\n", String(repeating: "x\r\n", count: 5_000)] {
         var chunk: [UInt8] = []
         MessageWriter.appendChunk(Array(content.utf8).span, to: &chunk)
-        #expect(text(MessageWriter.content(ofChunk: chunk), of: chunk) == content)
+        #expect(text(MessageWriter.data(ofChunk: chunk), of: chunk) == content)
     }
-    #expect(MessageWriter.content(ofChunk: []).isEmpty)
+    #expect(MessageWriter.data(ofChunk: []).isEmpty)
 }

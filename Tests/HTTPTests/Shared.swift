@@ -50,7 +50,7 @@ private func readContent(
     while true {
         let part = Array(bytes[..<end])
         switch try decoder.next(part.span, at: &offset) {
-        case .content(let range): content += bytes[range]
+        case .data(let range): content += bytes[range]
         case .complete:
             return Reading(
                 method: head.method, path: text(head.path, of: bytes),

@@ -266,7 +266,7 @@ struct CorruptionTests {
         #expect(throws: RecoveryError.inconsistent(segment: 2, offset: 0)) { _ = try recover(disk) }
     }
 
-    @Test("a missing log is corruption if the node was damaged before")
+    @Test("a missing log is corruption if the log was corrupted before")
     func missingLog() throws {
         var member = try member()
         var operations: [DiskOperation] = []

@@ -35,7 +35,7 @@ struct AdmissionTests {
         let leader = try #require(net.leader)
         let at = (leader + 1) % net.members.count
         let id = net.members[at].id
-        net.wipe(at, incarnation: 1 << 40)
+        net.eraseData(at, incarnation: 1 << 40)
         var wasLearner = false
         for _ in 0..<600 {
             net.advance(10)
@@ -89,7 +89,7 @@ struct AdmissionTests {
         let leader = try #require(net.leader)
         let at = (leader + 1) % 3
         net.isDown = [(leader + 2) % 3]
-        net.wipe(at, incarnation: 1 << 40)
+        net.eraseData(at, incarnation: 1 << 40)
         net.advance(10_000)
         #expect(net.members[at].replica.raft.log.lastIndex == .zero)
         #expect(net.members[at].replica.view.isRunning == false)
@@ -107,7 +107,7 @@ struct AdmissionTests {
         // The incarnation of an empty directory is random, so it may be lower than earlier ones.
         for incarnation: UInt64 in [1 << 40, 1 << 30, 1 << 50] {
             let before = net.members[leader].replica.raft.configuration.index
-            net.wipe(at, incarnation: incarnation)
+            net.eraseData(at, incarnation: incarnation)
             net.advance(10_000)
             #expect(net.members[at].replica.raft.votingStatus == .healthy)
             #expect(net.members[at].replica.store.count == 3)

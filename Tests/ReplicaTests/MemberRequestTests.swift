@@ -114,7 +114,7 @@ struct MemberRequestTests {
         #expect(network.change(.remove(three)) == .success(.done))
         #expect(network.change(.remove(two)) == .success(.done))
         network.advance(1_000)
-        if losesData { network.wipe(2, incarnation: 77) }
+        if losesData { network.eraseData(2, incarnation: 77) }
         network.isDown.remove(2)
         network.advance(4_000)
         #expect(network.membership.all == [one] && network.members[0].replica.isReady)
@@ -157,7 +157,7 @@ struct MemberRequestTests {
     func supersededDisk() throws {
         var network = try TestNetwork.led(3)
         let earlier = network.members[2]
-        network.wipe(2, incarnation: 1 << 50)
+        network.eraseData(2, incarnation: 1 << 50)
         network.advance(4_000)
         try #require(network.membership.voters.count == 3)
         network.members[2] = earlier

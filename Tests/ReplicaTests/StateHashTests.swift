@@ -103,7 +103,7 @@ struct StateHashTests {
     }
 
     @Test("a diverged member never leads, but its vote counts")
-    func stands() throws {
+    func campaigns() throws {
         var net = try net()
         let leader = try #require(net.leader)
         let at = (leader + 1) % 3
@@ -210,7 +210,7 @@ struct StateHashTests {
         var net = try net()
         let leader = try #require(net.leader)
         let (emptied, other) = ((leader + 1) % 3, (leader + 2) % 3)
-        net.wipe(emptied, incarnation: 1 << 40)
+        net.eraseData(emptied, incarnation: 1 << 40)
         for _ in 0..<200 where net.members[leader].replica.raft.membership.learners.isEmpty {
             net.advance(10)
         }

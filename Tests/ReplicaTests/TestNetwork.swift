@@ -181,7 +181,7 @@ struct TestNetwork {
     }
 
     /// Restarts a member without data, as the given incarnation.
-    mutating func wipe(_ at: Int, incarnation: UInt64) {
+    mutating func eraseData(_ at: Int, incarnation: UInt64) {
         let peers = members[at].peers.map(\.rawValue)
         members[at] = Member(
             members[at].id.rawValue, of: peers, known: false, incarnation: incarnation, change: change)

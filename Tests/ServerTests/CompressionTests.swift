@@ -126,8 +126,8 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         let node = try TestNode()
         let caller = try TestClient(node.port)
         for id in 1...300 {
-            let wish = Array(#"{"ttl":"24h","id":"\#(id)"}"#.utf8)
-            #expect(try caller.ask("POST", "/leases", wish).status == 201)
+            let grant = Array(#"{"ttl":"24h","id":"\#(id)"}"#.utf8)
+            #expect(try caller.ask("POST", "/leases", grant).status == 201)
         }
         let coded = try caller.ask("GET", "/leases?limit=300", nil, Self.gzip)
         #expect(coded.status == 200 && coded.has("Content-Encoding: gzip"))

@@ -254,8 +254,8 @@ import Testing
         let cluster = try TestCluster(["--redirect", "no"], electionTimeout: 4_000)
         let (_, follower) = try cluster.leaderAndFollower()
         let caller = try TestClient(follower.port)
-        let wish = Array(#"{"ttl":"1h","id":"77"}"#.utf8)
-        #expect(try caller.ask("POST", "/leases", wish).status == 201)
+        let grant = Array(#"{"ttl":"1h","id":"77"}"#.utf8)
+        #expect(try caller.ask("POST", "/leases", grant).status == 201)
         // JSON escapes each of these bytes with six.
         let tail = String(repeating: "\\u0001", count: 1_020)
         let keys = (1_000..<4_000).map { "\"\($0)\(tail)\"" }

@@ -12,7 +12,7 @@ import Testing
         return stat(path, &status) == 0 ? status.st_mode & 0o777 : 0
     }
 
-    @Test("corrupted files are removed for space, but not while the node is damaged")
+    @Test("corrupted files are removed for space, but not while the log is corrupted")
     func kept() throws {
         let folder = try ScratchFolder()
         let directory = try DataDirectory.open(folder.path)

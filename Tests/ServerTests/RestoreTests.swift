@@ -11,7 +11,7 @@ import Testing
 private let newCluster = ClusterID(high: 3, low: 4)
 
 /// A folder that is removed with its owner.
-private final class Place {
+private final class RestoreFolder {
     let path: String
 
     init() throws {
@@ -78,7 +78,7 @@ private final class Place {
     }
 
     /// The data that a start finds in the directory.
-    private func verify(_ place: Place, keys: Int) throws {
+    private func verify(_ place: RestoreFolder, keys: Int) throws {
         let directory = try DataDirectory.open(place.data)
         let ids = try Journal.snapshots(in: directory)
         #expect(ids == [EntryID(term: Term(1), index: LogIndex(1))])
@@ -102,16 +102,16 @@ private final class Place {
     @Test("a node finds a complete snapshot, a log after it, no vote in term 1, and no corruption")
     func ordinary() throws {
         for keys in [0, 1, 3_000] {
-            let place = try Place()
+            let place = try RestoreFolder()
             try restore(keys, at: place.data)
-            #expect(Place.names(place.data) == ["lock", "log", "rast.json", "snapshot", "vote"])
+            #expect(RestoreFolder.names(place.data) == ["lock", "log", "rast.json", "snapshot", "vote"])
             try verify(place, keys: keys)
         }
     }
 
     @Test("a snapshot with another one's name is not taken for that one")
     func renamed() throws {
-        let place = try Place()
+        let place = try RestoreFolder()
         try restore(3, at: place.data)
         try #require(
             rename("\(place.data)/snapshot/1-1.ndjson", "\(place.data)/snapshot/9-1.ndjson") == 0)
@@ -126,7 +126,7 @@ private final class Place {
     func interrupted() throws {
         let steps = ["restoring", "rast.json", "vote", "log/1.ndjson"]
         for count in 1...steps.count {
-            let place = try Place()
+            let place = try RestoreFolder()
             _ = try DataDirectory.open(place.data)
             for name in steps[..<count] { try place.write(name, Array(repeating: 0x7B, count: 5_000)) }
             do {
@@ -142,13 +142,13 @@ private final class Place {
 
     @Test("a restore that is not completed leaves nothing, not even the folder that it created")
     func abandoned() throws {
-        let place = try Place()
+        let place = try RestoreFolder()
         do { _ = try RestoredDirectory(at: place.data) }
-        #expect(Place.names(place.path) == [])
+        #expect(RestoreFolder.names(place.path) == [])
         mkdir(place.data, 0o755)
         mkdir(place.data + "/lost+found", 0o755)
         do { _ = try RestoredDirectory(at: place.data) }
-        #expect(Place.names(place.data) == ["lost+found"])
+        #expect(RestoreFolder.names(place.data) == ["lost+found"])
         try restore(3, at: place.data)
         try verify(place, keys: 3)
     }
@@ -159,7 +159,7 @@ private final class Place {
             "rast.json", "vote", "log/1.ndjson", "log/7.spare", "snapshot/9-1.new", "damaged", "mine",
         ])
     func notEmpty(name: String) throws {
-        let place = try Place()
+        let place = try RestoreFolder()
         _ = try DataDirectory.open(place.data)
         try place.write(name)
         for isMarked in [false, true] {
@@ -178,11 +178,11 @@ private final class Place {
 
     @Test("a directory that a node uses is refused, and so is one with a restore under way")
     func inUse() throws {
-        let place = try Place()
+        let place = try RestoreFolder()
         let held = try DataDirectory.open(place.data)
         #expect(throws: StartFailure.self) { try RestoredDirectory(at: place.data) }
         withExtendedLifetime(held) {}
-        let other = try Place()
+        let other = try RestoreFolder()
         let first = try RestoredDirectory(at: other.data)
         #expect(throws: StartFailure.self) { try RestoredDirectory(at: other.data) }
         #expect(throws: StartFailure.self) { try DataDirectory.open(other.data) }

@@ -111,7 +111,7 @@ final class TestClient {
             let held = bytes
             let step = try decoder.next(held.span, at: &offset)
             switch step {
-            case .content(let range): content += bytes[range]
+            case .data(let range): content += bytes[range]
             case .needMore:
                 bytes.removeFirst(offset)
                 offset = 0
@@ -160,7 +160,7 @@ final class TestClient {
         let held = bytes
         while true {
             switch try decoder.next(held.span, at: &offset) {
-            case .content(let range):
+            case .data(let range):
                 streamed += held[range]
                 continue
             case .complete: throw TestError(description: "the stream ended as if it were whole")

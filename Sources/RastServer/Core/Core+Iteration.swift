@@ -1,4 +1,4 @@
-// One iteration of the core: time passes, and what the replica decides is carried out.
+// One iteration of the core: time passes, and the replica's effects are carried out.
 internal import Logging
 internal import RaftCore
 internal import RastAPI

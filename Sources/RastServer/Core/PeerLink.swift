@@ -110,7 +110,7 @@ struct PeerLink: ~Copyable {
     /// lost, and clients get an error.
     private static let unsentBytesMax = 8 << 20
     private static let flightsMax = 256
-    /// Requests are written until so many bytes are ready to be sent together.
+    /// Requests are written until this many bytes are ready to be sent together.
     private static let togetherBytesMax = 64 << 10
 
     init(peer: NodeID, purpose: Purpose, url: BaseURL) {
@@ -302,7 +302,7 @@ struct PeerLink: ~Copyable {
         }
     }
 
-    /// Whether nothing has come for so long, though the oldest response was due.
+    /// Whether nothing has come for this long, though the oldest response was due.
     func isSilent(for patience: UInt64, at now: UInt64) -> Bool {
         guard let oldest = flights.first else { return false }
         return max(oldest.dueAt, timing.lastBytesAt) + patience <= now

@@ -26,7 +26,7 @@ package struct PeerLocation {
 
     /// How long a connection waits for the addresses if earlier ones are known.
     package static let lookupTime: UInt64 = 200_000_000
-    /// A name may be unknown for so long before the log has it: the peer may be starting, too.
+    /// A name may be unknown for this long before the log has it: the peer may be starting, too.
     private static let unknownTime: UInt64 = 1_000_000_000
 
     package init(_ place: HostPort) {

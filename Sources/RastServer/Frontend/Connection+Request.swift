@@ -18,7 +18,7 @@ extension Connection {
         if flush == .sent { outbound.shrink() }
         return flush
     }
-    /// The kernel copies so much in a fraction of a millisecond.
+    /// The kernel copies this many bytes in a fraction of a millisecond.
     private static let flushedBytesMax = 512 << 10
 
     /// Continues to read a head. Answers whether it is complete.
@@ -49,7 +49,7 @@ extension Connection {
         while true {
             guard let step = try current.decoder?.next(unread, at: &offset) else { return true }
             switch step {
-            case .content(let range):
+            case .data(let range):
                 current.decodedBody.append(
                     contentsOf: bytes[start + range.lowerBound..<start + range.upperBound])
             case .needMore: return false
@@ -131,7 +131,7 @@ extension Connection {
         guard current.hasRequest, current.request.idempotencyKey != nil, let head else { return nil }
         let (bytes, bodyBytes) = (inbound.bytes, body.bytes)
         var key = current.request.idempotencyKey(
-            head, in: bytes.span.extracting(inbound.unread), content: bodyBytes.span.extracting(body.range))
+            head, in: bytes.span.extracting(inbound.unread), body: bodyBytes.span.extracting(body.range))
         if let name = security?.token?.name, let own = key?.key {
             // One token must neither replay nor block the writes of another.
             key?.key = Hexadecimal.digits(of: Crypto.sha256(Array(name.utf8) + [0] + own))

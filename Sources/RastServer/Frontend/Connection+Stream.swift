@@ -25,7 +25,7 @@ extension Connection {
     mutating func append(_ large: LargeEvent) {
         let chunk = large.chunk ?? []
         if isCloseDelimited {
-            outbound.append(chunk, MessageWriter.content(ofChunk: chunk))
+            outbound.append(chunk, MessageWriter.data(ofChunk: chunk))
         } else {
             outbound.append(reference: chunk)
         }

@@ -54,7 +54,7 @@ struct Connection: ~Copyable {
     var mayRead = true
     /// How often it may still be read from in this iteration.
     var readsLeft = 0
-    /// The other end sends no more; what it sent before may still be unread.
+    /// The other end sends no more; its earlier bytes may still be unread.
     var isEnding = false
     /// It is in ``Schedule/unflushed``.
     var isUnflushed = false
@@ -147,7 +147,7 @@ struct ConnectionTimer {
 struct ConnectionLoad {
     /// The bytes that are in the frontend's sum.
     var bytesCounted = 0
-    /// It is in ``ConnectionMemory/starved``, and waits for so much memory; nil: it does not.
+    /// It is in ``ConnectionMemory/starved``, and waits for this much memory; nil: it does not.
     var bytesAwaited: Int?
     /// Since when the kernel takes no more bytes; nil: it does.
     var blockedSince: UInt64?

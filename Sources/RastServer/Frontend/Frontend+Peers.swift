@@ -121,7 +121,7 @@ extension Frontend {
         let status = answer(slot).append(
             forwarded: bytes.span.extracting(response.range), to: &connections[slot].outbound.bytes)
         if status == nil {
-            // The leader has executed the request, and what it says of that is not HTTP.
+            // The leader has executed the request, and its response is not HTTP.
             lostForwarded(slot, wasSent: true, nil)
         } else {
             endResponse(slot, from: start)

@@ -137,8 +137,8 @@ extension Frontend {
             if connections[slot].isEnding && !connections[slot].mayRead { endInput(slot) }
             return .read
         }
-        // A client that does not read its responses is not read from. A peer may have only so many requests
-        // under way.
+        // A client that does not read its responses is not read from. A peer may have a limited number of
+        // requests under way.
         if connections[slot].closesWhenSent || connections[slot].peerRequests.isFull { return .wait }
         if connections[slot].outbound.count >= Connection.unsentBytesMax { return .wait }
         do throws(MessageError) {

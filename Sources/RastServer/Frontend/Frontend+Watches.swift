@@ -7,7 +7,8 @@ internal import RastKeyValue
 internal import RastNetwork
 
 extension Frontend {
-    /// A watcher with so many unsent bytes gets no further events. It is behind, and continues at its cursor.
+    /// A watcher with this many unsent bytes gets no further events. It is behind, and continues at its
+    /// cursor.
     private static let watcherBytesMax = 64 << 10
     private static let progressTime = Interval.milliseconds(15_000)
 

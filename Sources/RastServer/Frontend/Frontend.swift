@@ -9,8 +9,9 @@ internal import RastNetwork
 
 /// Reads requests, and sends responses, lists and events. The core's thread and each I/O thread have one.
 ///
-/// It knows neither the replica nor the journal nor peers. It hands requests to the core as ``CoreRequest``s,
-/// and gets ``CoreReply``s. A connection's functions take its slot in ``connections``.
+/// It knows neither the replica nor the journal, and does not interpret messages of peers. It passes requests
+/// to the core as ``CoreRequest``s, and gets ``CoreReply``s. A connection's functions take its slot in
+/// ``connections``.
 struct Frontend: ~Copyable {
     private(set) var configuration: NodeConfiguration
     let log: Logger

@@ -16,7 +16,7 @@ final class LargeEvent {
     fileprivate let encodedAt: ClusterTime
     /// Nil while it is encoded.
     fileprivate(set) var chunk: [UInt8]?
-    /// The memory that it takes. Until it is encoded, what it is going to take.
+    /// The memory that it takes. Until it is encoded, an estimate.
     fileprivate var bytes: Int
     /// The feeds that continue once it is encoded.
     fileprivate(set) var feeds: [WatchFeed] = []
@@ -123,7 +123,7 @@ struct LargeEvents {
         return nil
     }
 
-    /// Adds an event that is not known, and is going to take so many bytes.
+    /// Adds an event that is not known, and is going to take this many bytes.
     mutating func add(
         _ event: Event, isLast: Bool, _ form: WatchFormat, bytes: Int, at now: UInt64, _ time: ClusterTime
     ) -> LargeEvent {

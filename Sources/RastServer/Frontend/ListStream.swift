@@ -43,9 +43,9 @@ struct ListThrottle {
     private var logBatches: UInt64 = 0
     private var writtenAt: UInt64 = 0
 
-    /// A pause takes so many times the processor time of the chunk before it.
+    /// A pause takes this many times the processor time of the chunk before it.
     private static let pauseRatio: UInt64 = 7
-    /// Between two writes of one client, the log is idle for so long.
+    /// Between two writes of one client, the log is idle for this long.
     private static let idleTimeMax: UInt64 = 2_000_000
 
     /// Whether the log is being written, by its number of batches so far.
@@ -55,7 +55,7 @@ struct ListThrottle {
         return now < writtenAt + Self.idleTimeMax
     }
 
-    /// A chunk took so much processor time.
+    /// A chunk took this much processor time.
     mutating func pause(after time: UInt64, now: UInt64) {
         // An iteration that began late shortens the next pause.
         resumesAt = max(resumesAt, now - min(now, Self.idleTimeMax)) + (1 + Self.pauseRatio) * time

@@ -13,7 +13,7 @@ struct LongResponses {
 
     /// The second one follows without a pause.
     private static let begunMax = 2
-    /// A body of so many bytes takes long to compress.
+    /// A body of this many bytes takes long to compress.
     static let bodyBytesMin = 256 << 10
 
     fileprivate var isFull: Bool { begun >= Self.begunMax }

@@ -81,16 +81,16 @@ struct TimeBudget {
     private(set) var isOver = false
 
     private static let largeTime: UInt64 = 2_000_000
-    /// An iteration sends parts of large responses for so long.
+    /// An iteration sends parts of large responses for this long.
     static let sendingTime: UInt64 = 2_000_000
     private static let time: UInt64 = 10_000_000
     /// A request takes about three steps.
     private static let stepsPerCheck = 8
-    /// A value of so many bytes makes a response large. Lists and metrics always do.
+    /// A value of this many bytes makes a response large. Lists and metrics always do.
     static let largeBytes = 64 << 10
     /// Another thread copies larger values into their responses.
     static let copiedBytesMax = 1 << 20
-    /// Another thread writes pages of so many entries.
+    /// Another thread writes pages of this many entries.
     static let largePageEntries = 2_000
 
     init() {}

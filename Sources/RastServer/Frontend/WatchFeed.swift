@@ -176,7 +176,7 @@ final class WatchFeed {
     func appendContent(_ range: Range<Int>, to outbound: inout SendBuffer) {
         for index in range {
             guard case .events(let chunk) = chunks[index - first].content else { continue }
-            outbound.append(chunk, MessageWriter.content(ofChunk: chunk))
+            outbound.append(chunk, MessageWriter.data(ofChunk: chunk))
         }
     }
 

@@ -81,7 +81,7 @@ struct Watches {
     private var encoded: [(id: EventID, bytes: [UInt8])?] =
         Array(repeating: nil, count: 2 * WatchFormat.allCases.count)
 
-    /// No further events are written while the feeds hold so much.
+    /// No further events are written while the feeds hold this many bytes.
     private static let heldBytesMax = 256 << 10
 
     /// Adds a watcher. Answers its topic.
@@ -261,7 +261,7 @@ struct Watches {
     /// When live watchers are served next though nothing else happens.
     var serveAt: UInt64? { active.isEmpty ? nil : repaidAt - min(repaidAt, Self.aheadTime) }
 
-    /// A slice took so much processor time: serving pauses until that is made up for.
+    /// A slice took this much processor time: serving pauses until that is made up for.
     ///
     /// - Parameters:
     ///   - spent: the processor time of the slice.
@@ -275,15 +275,16 @@ struct Watches {
 
     // All times are nanoseconds.
 
-    /// An iteration writes events for so long.
+    /// An iteration writes events for this long.
     private static let writingTime: UInt64 = 2_000_000
-    /// One slice takes so long, or as long as the rest of the iteration before it.
+    /// One slice takes this long, or as long as the rest of the iteration before it.
     static let sliceTime: UInt64 = 500_000
-    /// Serving takes one part in so many of the loop's time. If a round over all watchers would take longer
+    /// Serving takes one part in this many of the loop's time. If a round over all watchers would take longer
     /// than `roundTime`, it takes more, up to one half.
     private static let timeParts: UInt64 = 5
     private static let roundTime: UInt64 = 12_000_000
-    /// Serving may begin so long before the last slice is made up for, so that a single event is not delayed.
+    /// Serving may begin this long before the last slice is made up for, so that a single event is not
+    /// delayed.
     private static let aheadTime: UInt64 = 10_000_000
 
     mutating func deactivateFeeds() {

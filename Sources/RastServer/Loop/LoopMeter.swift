@@ -39,7 +39,7 @@ struct LoopMeter {
     /// The iteration ends with this work.
     ///
     /// - Parameters:
-    ///   - work: what the time since the last call went to.
+    ///   - work: the work since the last call.
     ///   - applying: the time that went to applying entries. Other work includes it.
     /// - Returns: a message for the log if the iteration took long.
     mutating func end(with work: LoopWork, applying: UInt64) -> String? {

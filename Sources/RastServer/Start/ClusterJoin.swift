@@ -92,18 +92,19 @@ struct ClusterJoin {
         }
         request += "Content-Type: application/json\r\nContent-Length: \(body.count)\r\n\r\n".utf8
         let (head, bytes) = try connection.exchange(request + body)
-        let content = Array(bytes[head.count...])
+        let responseBody = Array(bytes[head.count...])
         if head.status == 404 {
             throw HandshakeFailure(reason: "it runs an older version: upgrade all members")
         }
         guard head.status == 200 else {
             throw HandshakeFailure(
-                reason: PeerHandshake.detail(content, status: head.status),
+                reason: PeerHandshake.detail(responseBody, status: head.status),
                 isRejection: [400, 403, 409].contains(head.status))
         }
         guard
-            session?.verify(.response(status: 200), head.fields, in: bytes.span, body: content[...]) ?? true,
-            let response = try? JoinResponse(content.span)
+            session?.verify(.response(status: 200), head.fields, in: bytes.span, body: responseBody[...])
+                ?? true,
+            let response = try? JoinResponse(responseBody.span)
         else { throw HandshakeFailure(reason: "its response is not valid") }
         return response
     }

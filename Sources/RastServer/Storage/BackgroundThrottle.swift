@@ -15,7 +15,7 @@ final class BackgroundThrottle {
     /// How long all further pauses may take together.
     private var left: UInt64
 
-    /// A pause takes so many times the processor time of the step before it: the task gets a quarter of a
+    /// A pause takes this many times the processor time of the step before it: the task gets a quarter of a
     /// core.
     private static let pauseRatio: UInt64 = 3
     /// Shorter steps are put together.

@@ -27,7 +27,7 @@ public final class SimulatedCluster {
     var cutLinks: [Bool]
     var partitionCount: UInt64 = 0
     var exchanges: [PeerExchange] = []
-    /// By sender, receiver and lane: when the last message arrives.
+    /// By sender, receiver and channel: when the last message arrives.
     var lastArrival: [UInt64]
     /// A violation found where the code could not throw it; the next step throws it.
     var pendingViolation: Violation?

@@ -74,7 +74,7 @@ struct PersistenceTests {
     )
     func rejoins() throws {
         var cluster = try ScenarioCluster(
-            "nodes 3", "leader 1", "wipe 3 incarnation 3000000", "tick 3 1ms", "tick 3 3000ms")
+            "nodes 3", "leader 1", "erase 3 incarnation 3000000", "tick 3 1ms", "tick 3 3000ms")
         #expect(cluster[3].role == .follower && cluster[3].votingStatus == .lostData(until: nil))
         #expect(
             try cluster("message 2→3 term 7: vote last 9.9") == [
@@ -88,7 +88,7 @@ struct PersistenceTests {
     @Test("If a majority lost its state, entries may be lost, and no membership change is possible")
     func majorityLost() throws {
         var cluster = try ScenarioCluster(
-            "nodes 3", "leader 1", "wipe 2 incarnation 2000000", "wipe 3 incarnation 3000000")
+            "nodes 3", "leader 1", "erase 2 incarnation 2000000", "erase 3 incarnation 3000000")
         try cluster("tick 2 1ms", "tick 3 1ms")
         try cluster("propose 1 \"x\"")
         for _ in 0..<9 { try cluster("hello 2→1", "hello 3→1", "tick 1 100ms", "settle") }

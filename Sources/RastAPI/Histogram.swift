@@ -21,6 +21,13 @@ public struct Histogram: Sendable {
         sumNanoseconds &+= nanoseconds
     }
 
+    /// Counts all durations of another histogram.
+    public mutating func add(_ other: Histogram) {
+        for bucket in counts.indices { counts[bucket] &+= other.counts[bucket] }
+        count &+= other.count
+        sumNanoseconds &+= other.sumNanoseconds
+    }
+
     /// A bound in nanoseconds. `index` must be less than ``boundsCount``.
     public static func bound(_ index: Int) -> UInt64 { firstBoundNanoseconds << UInt64(index) }
 

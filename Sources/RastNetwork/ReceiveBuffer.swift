@@ -6,17 +6,18 @@ public import RastTLS
 public struct BufferPool: Sendable {
     /// The size of a pooled buffer. One read gets the head and small body of a request.
     public static let bufferBytes = 16 << 10
-    private static let buffersMax = 1_024
+    private let buffersMax: Int
     private var free: [[UInt8]] = []
 
-    public init() {}
+    /// Creates one of `count` pools, which together keep at most 16 MiB.
+    public init(oneOf count: Int = 1) { buffersMax = 1_024 / count }
 
     mutating func take() -> [UInt8] {
         free.popLast() ?? [UInt8](repeating: 0, count: Self.bufferBytes)
     }
 
     mutating func give(_ buffer: consuming [UInt8]) {
-        if buffer.count == Self.bufferBytes && free.count < Self.buffersMax { free.append(buffer) }
+        if buffer.count == Self.bufferBytes && free.count < buffersMax { free.append(buffer) }
     }
 }
 

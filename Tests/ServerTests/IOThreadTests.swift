@@ -26,6 +26,30 @@ import Testing
         try until { node.ioThreadSleeps.count == ProcessSettings.ioThreads(forCores: usableCores()) }
     }
 
+    @Test("auto starts fewer threads if connections have little memory")
+    func littleMemory() throws {
+        let configuration = try NodeConfiguration(
+            node: NodeConfiguration.nodeID("1", for: "--id"), listen: HostPort(host: "127.0.0.1", port: 0),
+            advertise: nil, peers: [], data: "unused")
+        let sizes: [UInt64] = [64 << 20, 512 << 20, 1 << 30, .max]
+        #expect(sizes.map { configuration.automaticIOThreads(cores: 64, memory: $0) } == [1, 4, 8, 8])
+    }
+
+    @Test("all threads share the threads that write large responses, which bounds their memory")
+    func sharedWriters() throws {
+        let node = try TestNode(["--io-threads", "8"])
+        let all = try clients(8, of: node)
+        let value = [UInt8](repeating: 0x61, count: 300_000)
+        #expect(try all[0].ask("PUT", "/kv/a", value).status == 201)
+        let body = #"{"key":"YQ==","range_end":"Yg=="}"#
+        let head = "POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
+        for client in all { try client.send(head + body) }
+        for client in all { #expect(try client.response().content.count > 400_000) }
+        try until {
+            node.sleeps(ofThreads: "long").count == 1 && node.sleeps(ofThreads: "compressor").count == 1
+        }
+    }
+
     @Test("a number outside of the range is refused", arguments: [-1, 65])
     func range(count: Int) throws {
         var configuration = try NodeConfiguration(

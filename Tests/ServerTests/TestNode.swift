@@ -118,13 +118,16 @@ final class TestNode {
     }
 
     /// How often each I/O thread has gone to sleep.
-    var ioThreadSleeps: [Int] {
+    var ioThreadSleeps: [Int] { sleeps(ofThreads: "io-") }
+
+    /// The same for the threads whose names have a prefix.
+    func sleeps(ofThreads prefix: String) -> [Int] {
         var found = glob_t()
         defer { globfree(&found) }
         guard glob("/proc/\(process)/task/*/status", 0, nil, &found) == 0 else { return [] }
         return (0..<Int(found.gl_pathc)).compactMap { index in
             let status = found.gl_pathv[index].map { Self.text(String(cString: $0)) } ?? ""
-            guard status.hasPrefix("Name:\tio-") else { return nil }
+            guard status.hasPrefix("Name:\t\(prefix)") else { return nil }
             let words = status.split { $0.isWhitespace }.drop { $0 != "voluntary_ctxt_switches:" }
             return words.dropFirst().first.flatMap { Int($0) }
         }

@@ -22,7 +22,18 @@ public struct ProcessSettings: Sendable {
 
 extension NodeConfiguration {
     /// The start fixes it, because the usable cores can change.
-    var ioThreadCount: Int { process.ioThreads ?? ProcessSettings.ioThreads(forCores: usableCores()) }
+    var ioThreadCount: Int {
+        // Under `ulimit -v`, the stacks of threads would lower the limit of the store.
+        process.ioThreads
+            ?? (MemoryLimit.ofAddresses() != nil
+                ? 0 : automaticIOThreads(cores: usableCores(), memory: MemoryLimit.ofMemory()?.bytes ?? .max))
+    }
+
+    /// Each thread encodes large events for its own watchers, so each needs memory for 16 largest values.
+    package func automaticIOThreads(cores: Int, memory: UInt64) -> Int {
+        let affordable = MemoryPlan(memory: memory, for: self).connectionBytes / 16 / max(1, valueBytesMax)
+        return min(ProcessSettings.ioThreads(forCores: cores), max(1, affordable))
+    }
 
     /// A flag whose value can differ when the configuration is read again.
     private struct Flag: Sendable {

@@ -25,6 +25,8 @@ final class CompressedResponse {
     let bytesHeld: Int
     /// Whether a chunk is being made.
     var isBusy = false
+    /// It is one of the ``LongResponses``. Set before the first chunk, because it selects the thread.
+    var isLong = false
 
     /// The memory of a zlib stream.
     static let deflaterBytes = 256 << 10

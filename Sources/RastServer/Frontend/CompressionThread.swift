@@ -14,11 +14,17 @@ struct CompressedChunk: Sendable {
     let receiver: Receiver
 }
 
+/// Receives the chunks for one frontend, and wakes its loop.
+struct ChunkInbox: Sendable {
+    let chunks = Mailbox<CompressedChunk>()
+    let wake: LoopWaker
+}
+
 /// Makes the next chunk of each response whose client has taken the last one. So a slow client slows down its
 /// own response only, and memory is bounded.
 final class CompressionThread: Sendable {
     private enum CompressionTask: Sendable {
-        case next(any ChunkSource, for: CompressedChunk.Receiver)
+        case next(any ChunkSource, for: CompressedChunk.Receiver, ChunkInbox)
         case release(any ChunkSource)
     }
     private let tasks = Mailbox<CompressionTask>()
@@ -27,12 +33,9 @@ final class CompressionThread: Sendable {
     ///   - name: the thread's.
     ///   - niceness: how far its priority is lowered.
     ///   - log: while this is written, the thread is throttled; nil: it never is.
-    ///   - chunks: where the chunks go.
-    ///   - wake: is rung for each.
     /// - Throws: `SystemError` if the thread cannot be started.
     init(
-        named name: String, niceness: Int32, throttledBy log: DiskThread? = nil,
-        chunks: Mailbox<CompressedChunk>, wake: LoopWaker
+        named name: String, niceness: Int32, throttledBy log: DiskThread? = nil
     ) throws(SystemError) {
         let tasks = tasks
         try Thread(named: name) {
@@ -40,21 +43,21 @@ final class CompressionThread: Sendable {
             _ = nice(niceness)
             let throttle = log.map { BackgroundThrottle(for: $0) }
             var taken: [CompressionTask] = []
-            var waiting: Deque<(source: any ChunkSource, receiver: CompressedChunk.Receiver)> = []
+            var waiting: Deque<(any ChunkSource, CompressedChunk.Receiver, ChunkInbox)> = []
             while !waiting.isEmpty || tasks.take(into: &taken) {
                 // Responses may have been cut off while the last chunk was made.
                 if taken.isEmpty { tasks.takeNow(into: &taken) }
                 for task in taken {
                     switch task {
-                    case .next(let source, let receiver): waiting.append((source, receiver))
+                    case .next(let source, let receiver, let inbox): waiting.append((source, receiver, inbox))
                     // This may release the last reference to an old state of the store, which takes a while.
                     case .release(let source): source.cancel()
                     }
                 }
                 taken.removeAll()
-                guard let (source, receiver) = waiting.popFirst() else { continue }
-                chunks.put(CompressedChunk(bytes: source.next(), receiver: receiver))
-                wake.notify()
+                guard let (source, receiver, inbox) = waiting.popFirst() else { continue }
+                inbox.chunks.put(CompressedChunk(bytes: source.next(), receiver: receiver))
+                inbox.wake.notify()
                 throttle?.pause()
             }
         }.detach()
@@ -62,34 +65,37 @@ final class CompressionThread: Sendable {
 
     deinit { tasks.close() }
 
-    func makeNext(of source: any ChunkSource, for receiver: CompressedChunk.Receiver) {
-        tasks.put(.next(source, for: receiver))
+    func makeNext(of source: any ChunkSource, for receiver: CompressedChunk.Receiver, to inbox: ChunkInbox) {
+        tasks.put(.next(source, for: receiver, inbox))
     }
 
     /// Releases the source of a response that is complete or cut off.
     func release(_ source: any ChunkSource) { tasks.put(.release(source)) }
 }
 
-/// The threads that compress for a frontend, and where their chunks arrive.
+/// The threads that make chunks for all frontends of a node.
+///
+/// A response counts against the memory limit only once it is written, so few may be written at a time.
 struct Compression: Sendable {
-    let chunks: Mailbox<CompressedChunk>
     /// Pages, documents and lists.
-    let responses: CompressionThread
+    private let responses: CompressionThread
+    /// Separate if there are I/O threads, so that no short response waits for the long ones of all frontends.
+    private let longResponses: CompressionThread
     /// Separate, so that no list waits for a backup's chunk.
-    let backups: CompressionThread
+    private let backups: CompressionThread
     /// Encodes large events. Separate, so that watchers do not wait for large responses.
     let events: CompressionThread
 
-    init(throttledBy log: DiskThread, wake: LoopWaker) throws(SystemError) {
-        chunks = Mailbox()
-        events = try CompressionThread(named: "events", niceness: 0, chunks: chunks, wake: wake)
-        responses = try CompressionThread(named: "compressor", niceness: 5, chunks: chunks, wake: wake)
-        backups = try CompressionThread(
-            named: "backup", niceness: 10, throttledBy: log, chunks: chunks, wake: wake)
+    init(throttledBy log: DiskThread, ioThreads: Int) throws(SystemError) {
+        events = try CompressionThread(named: "events", niceness: 0)
+        responses = try CompressionThread(named: "compressor", niceness: 5)
+        longResponses = ioThreads == 0 ? responses : try CompressionThread(named: "long", niceness: 5)
+        backups = try CompressionThread(named: "backup", niceness: 10, throttledBy: log)
     }
 
-    /// The thread that makes the chunks of a response.
-    func thread(for kind: CompressedResponse.ResponseKind) -> CompressionThread {
-        if case .backup = kind { backups } else { responses }
+    /// The thread that makes all chunks of a response, and releases its source.
+    func thread(for response: CompressedResponse) -> CompressionThread {
+        if case .backup = response.kind { return backups }
+        return response.isLong ? longResponses : responses
     }
 }

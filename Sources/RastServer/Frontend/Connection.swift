@@ -65,7 +65,7 @@ struct Connection: ~Copyable {
     /// The connection ends when the peer's requests are answered.
     var closesAfterPeerRequests = false
     /// It is beyond the limit of connections: only peers and probes are served.
-    let isReserved: Bool
+    var isReserved: Bool
     /// A peer has used it, so it may be idle for longer.
     var isPeer = false
     var timer: ConnectionTimer

@@ -65,15 +65,26 @@ extension Frontend {
         if number > 0 { return entrance.accepted[number - 1].append(Moved(connection)) }
         let token = insert(connection, polledBy: poller)
         guard isReserved else { return }
-        entrance.reserve.tokens.removeAll { !connections.contains($0) }
+        entrance.reserve.tokens.removeAll {
+            !connections.contains($0) || !connections[Int($0.slot)].isReserved
+        }
         entrance.reserve.tokens.append(token)
+    }
+
+    /// Makes a reserved connection a normal one, if others have ended since. A client's next connection can
+    /// be accepted before an I/O thread has closed its last one.
+    mutating func leavesReserve(_ slot: Int) -> Bool {
+        guard seat.group.connections <= configuration.connectionsMax else { return false }
+        connections[slot].isReserved = false
+        return true
     }
 
     /// Closes the oldest reserved connection that has sent nothing. Answers whether there is one.
     private mutating func closeSilent(of reserve: ReservedConnections) -> Bool {
         let silent = reserve.tokens.first { token in
             let slot = Int(token.slot)
-            guard connections.contains(token), case .head = connections[slot].state, !connections[slot].isPeer
+            guard connections.contains(token), case .head = connections[slot].state,
+                !connections[slot].isPeer, connections[slot].isReserved
             else { return false }
             return connections[slot].inbound.isEmpty && connections[slot].outbound.isEmpty
         }

@@ -269,6 +269,7 @@ extension Frontend {
         var metrics = metrics
         shareCounts()
         metrics.requests = seat.group.requestCounts.withLock { $0 }
+        for share in seat.group.shares { share.loops.withLock { metrics.loops.add($0) } }
         metrics.watchers = UInt64(seat.group.watchers)
         metrics.connections = UInt64(seat.group.connections)
         metrics.connectionBytes = UInt64(max(0, memory.bytesHeld))

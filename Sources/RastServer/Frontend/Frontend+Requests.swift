@@ -25,7 +25,7 @@ extension Frontend {
                 in: bytes.span.extracting(connections[slot].inbound.unread),
                 limits: isForwarded ? limits.forwardedRequests : limits.requests, scratch: &scratch)
             if let caller { try authorize(slot, caller) }
-            if connections[slot].isReserved,
+            if connections[slot].isReserved, !leavesReserve(slot),
                 !connections[slot].current.request.action.isServedBeyondLimit
             {
                 throw .tooManyConnections

@@ -230,6 +230,7 @@ extension Frontend {
     }
 
     mutating func compress(_ response: CompressedResponse, _ slot: Int) {
+        response.isLong = connections[slot].current.isLong
         connections[slot].state = .compressing(response)
         streams.count += 1
         updateMemory(slot)
@@ -244,8 +245,8 @@ extension Frontend {
             guard connections[slot].outbound.isEmpty, hasStreamMemory(for: response.chunkBytes, slot)
             else { return }
         }
-        streams.compression.thread(for: response.kind).makeNext(
-            of: response.source, for: .connection(connections.token(at: slot)))
+        seat.group.compression.thread(for: response).makeNext(
+            of: response.source, for: .connection(connections.token(at: slot)), to: streams.inbox)
         response.isBusy = true
     }
 
@@ -256,7 +257,7 @@ extension Frontend {
     /// Takes the chunks that other threads have made.
     mutating func takeChunks() {
         var chunks: [CompressedChunk] = []
-        streams.compression.chunks.takeNow(into: &chunks)
+        streams.inbox.chunks.takeNow(into: &chunks)
         for chunk in chunks {
             guard case .connection(let token) = chunk.receiver else {
                 takeLargeEvent(chunk)
@@ -305,7 +306,7 @@ extension Frontend {
         case .compressing(let response):
             streams.count -= 1
             if case .backup = response.kind { seat.group.endBackup() }
-            streams.compression.thread(for: response.kind).release(response.source)
+            seat.group.compression.thread(for: response).release(response.source)
         case .head, .body, .discarding, .waiting, .submitting, .forwarded, .polling, .watching, .following,
             .closing:
             return
@@ -349,7 +350,8 @@ extension Frontend {
     /// Has another thread encode large events that watchers need.
     mutating func encodeLargeEvents() {
         for (number, source) in watches.large.takeUnencoded() {
-            streams.compression.events.makeNext(of: source, for: .watchers(ofEvent: number))
+            seat.group.compression.events.makeNext(
+                of: source, for: .watchers(ofEvent: number), to: streams.inbox)
         }
         updateLargeEventMemory()
     }

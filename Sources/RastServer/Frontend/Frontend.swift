@@ -27,7 +27,7 @@ struct Frontend: ~Copyable {
     var phase = ServicePhase()
     var schedule = Schedule()
     var budget = TimeBudget()
-    var pool = BufferPool()
+    var pool: BufferPool
     var memory: ConnectionMemory
     var streams: OpenStreams
     var watches = Watches()
@@ -37,7 +37,7 @@ struct Frontend: ~Copyable {
     var scratch: [UInt8] = []
 
     init(
-        _ configuration: NodeConfiguration, _ seat: FrontendSeat, _ compression: Compression,
+        _ configuration: NodeConfiguration, _ seat: FrontendSeat, _ wake: LoopWaker,
         _ security: NodeSecurity, _ log: Logger
     ) {
         self.configuration = configuration
@@ -45,7 +45,8 @@ struct Frontend: ~Copyable {
         self.seat = seat
         memory = ConnectionMemory(seat)
         access = AccessControl(configuration.security, security)
-        streams = OpenStreams(compression: compression)
+        streams = OpenStreams(inbox: ChunkInbox(wake: wake))
+        pool = BufferPool(oneOf: max(1, configuration.ioThreadCount))
         responses = ResponseContext(node: configuration.node)
         limits = FrontendLimits(configuration)
     }
@@ -136,9 +137,7 @@ struct ResponseContext {
 
 /// Responses that are sent in chunks.
 struct OpenStreams {
-    let compression: Compression
+    let inbox: ChunkInbox
     var count = 0
     var throttle = ListThrottle()
-
-    init(compression: Compression) { self.compression = compression }
 }

@@ -12,6 +12,8 @@ final class FrontendShare: Sendable {
     let bytesHeld = Atomic(0)
     /// Another frontend needs the memory of all connections to fall to this size; `Int.max`: none does.
     let wantedBytesMax = Atomic(Int.max)
+    /// The durations of an I/O thread's iterations.
+    let loops = Locked(Histogram())
     /// Wakes the frontend's thread.
     let bell: Doorbell
 
@@ -21,6 +23,7 @@ final class FrontendShare: Sendable {
 /// All frontends of a node. Number 0 runs on the core's thread, the others on I/O threads.
 final class FrontendGroup: Sendable {
     let shares: [FrontendShare]
+    let compression: Compression
     let requestCounts = Locked(RequestCounts())
     /// The sum of all shares, which is needed too often to add them up.
     let bytesHeld = Atomic(0)
@@ -29,7 +32,8 @@ final class FrontendGroup: Sendable {
     /// Each backup holds a state of the store.
     private static let backupsMax = 4
 
-    init(ioThreads: Int) throws(SystemError) {
+    init(ioThreads: Int, _ disk: DiskThread) throws(SystemError) {
+        compression = try Compression(throttledBy: disk, ioThreads: ioThreads)
         var shares: [FrontendShare] = []
         for _ in 0...ioThreads { shares.append(try FrontendShare()) }
         self.shares = shares

@@ -8,7 +8,7 @@ internal import RastNetwork
 struct FrontendLoop: ~Copyable {
     private var frontend: Frontend
     private var poller: Poller
-    /// For the frontend's compression threads.
+    /// For the compression threads.
     private let wake: LoopWaker
     private let channel: FrontendChannel
     private var reloads: Reloads
@@ -22,19 +22,16 @@ struct FrontendLoop: ~Copyable {
     private static let sleepMax: UInt64 = 200_000_000
     /// The poller, the doorbell and the waker.
     static let descriptors = 3
-    /// Its own, and those of ``Compression``.
-    static let threads = 4
 
     init(
         _ seat: FrontendSeat, _ channel: FrontendChannel, _ configuration: NodeConfiguration,
-        _ reloader: ConfigurationReloader, _ disk: DiskThread, _ log: Logger
+        _ reloader: ConfigurationReloader, _ log: Logger
     ) throws(SystemError) {
         let wake = try LoopWaker()
         let poller = try Poller()
         try poller.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
         try poller.add(channel.frontendBell.descriptor, as: EventSource.doorbell.token, for: .arrivals)
-        let compression = try Compression(throttledBy: disk, wake: wake)
-        frontend = Frontend(configuration, seat, compression, reloader.security, log)
+        frontend = Frontend(configuration, seat, wake, reloader.security, log)
         reloads = Reloads(reloader)
         self.poller = poller
         self.wake = wake
@@ -74,6 +71,8 @@ struct FrontendLoop: ~Copyable {
         if let message = meter.end(with: .watchers, applying: 0) {
             frontend.log.log(.warning, message, limitedAs: .longIterations)
         }
+        let duration = meter.duration
+        frontend.seat.share.loops.withLock { $0.observe(nanoseconds: duration) }
     }
 
     /// When the next iteration is due though no event comes.

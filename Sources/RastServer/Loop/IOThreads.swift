@@ -36,12 +36,12 @@ struct IOThreads: ~Copyable {
 
     mutating func start(
         _ group: FrontendGroup, _ configuration: NodeConfiguration, _ reloader: ConfigurationReloader,
-        _ disk: DiskThread, _ log: Logger
+        _ log: Logger
     ) throws(SystemError) {
         for number in 1..<group.shares.count {
             let seat = FrontendSeat(number, in: group)
             let channel = FrontendChannel(frontendBell: seat.share.bell, coreBell: bell)
-            let moved = Moved(try FrontendLoop(seat, channel, configuration, reloader, disk, log))
+            let moved = Moved(try FrontendLoop(seat, channel, configuration, reloader, log))
             let thread = try Thread(named: "io-\(number)") {
                 var loop = moved.take()
                 loop?.run()

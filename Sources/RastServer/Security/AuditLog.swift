@@ -3,7 +3,6 @@ internal import Glibc
 internal import Logging
 internal import RastAccess
 internal import RastNetwork
-internal import Synchronization
 
 /// Appends lines to a file. A slow or full disk does not stop the event loop: lines wait in memory, and those
 /// beyond the limit are counted in the file.
@@ -15,7 +14,7 @@ final class AuditLog: Sendable {
 
     private let path: String
     private let log: Logger
-    private let backlog = Mutex(Backlog())
+    private let backlog = Locked(Backlog())
     /// Has an element if the file is to be opened again. It is closed when the node ends.
     private let hangUps = Mailbox<Bool>(capacity: 1)
     private let ended = Mailbox<Bool>()

@@ -70,7 +70,7 @@ extension Node {
         configuration.process.ioThreads = configuration.ioThreadCount
         fitDescriptorLimit(&configuration, mayRaise: embedding == nil, log)
         configuration.fitMemory(
-            threads: threads + configuration.ioThreadCount * FrontendLoop.threads
+            threads: threads + configuration.ioThreadCount + min(1, configuration.ioThreadCount)
                 + (configuration.security.isActive ? securityThreads : 0), log)
         let entrance: Entrance
         do throws(SystemError) {
@@ -116,19 +116,18 @@ extension Node {
         let poller = try Poller()
         let urgent = try Poller()
         let disk = DiskThread(wake: wake)
-        let compression = try Compression(throttledBy: disk, wake: wake)
         var isStarted = false
         defer { if !isStarted { disk.close() } }
         let core = try Core(
             configuration, in: directory, recovered, disk, reloader.security.credentials, wake, log)
-        let group = try FrontendGroup(ioThreads: configuration.ioThreadCount)
+        let group = try FrontendGroup(ioThreads: configuration.ioThreadCount, disk)
         var ioThreads = IOThreads(group)
-        try ioThreads.start(group, configuration, reloader, disk, log)
+        try ioThreads.start(group, configuration, reloader, log)
         if !ioThreads.isEmpty { log.info("I/O threads that serve clients: \(configuration.ioThreadCount)") }
         log.notice(
             "listening at \(entrance.listener.addresses.map(\.description).joined(separator: " and "))")
         for error in entrance.listener.missing { log.info("this machine has no such address: \(error)") }
-        frontend = Frontend(configuration, FrontendSeat(0, in: group), compression, reloader.security, log)
+        frontend = Frontend(configuration, FrontendSeat(0, in: group), wake, reloader.security, log)
         reloads = Reloads(reloader)
         self.entrance = entrance
         self.ioThreads = ioThreads
@@ -183,7 +182,7 @@ extension Node {
         return settings
     }
 
-    /// The number of threads beside the loop's, at most.
+    /// The number of threads beside the loop's, at most. I/O threads add one for long responses.
     private static let threads = 8
     /// Further ones for handshakes, credentials and the audit log.
     private static let securityThreads = 4

@@ -48,6 +48,8 @@ struct SnapshotSchedule: Sendable {
 extension Replica {
     /// Takes a snapshot if the log has grown enough since the last one. Only one is in progress at a time.
     mutating func takeSnapshotIfDue() {
+        // Until a received snapshot is durable, its entries would count as growth of the log.
+        if case .installing = incomingSnapshot?.phase { return }
         guard nextSnapshot.inProgress == nil, now >= nextSnapshot.notBefore, let index = snapshotDue else {
             return
         }

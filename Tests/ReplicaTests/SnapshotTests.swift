@@ -312,7 +312,7 @@ struct SnapshotTests {
 
     /// A follower with four uncommitted entries of term 1 that has received all chunks.
     private func receiver() throws -> (member: Member, last: Exchange) {
-        var member = Member(2, of: [1, 2, 3])
+        var member = Member(2, of: [1, 2, 3]) { $0.snapshotEntries = 5 }
         member.request(
             by: 1, term: 1, append(after: 0, of: 0, [(1, 4)]), lines: lines(from: 1, count: 4, term: 1))
         var last = Exchange(0)
@@ -351,6 +351,7 @@ struct SnapshotTests {
         }
         let (id, discardsLog, write) = try #require(install)
         #expect(id == Self.snapshot && discardsLog)
+        #expect(taken(effects) == nil, "the received snapshot is not written a second time")
         #expect(try effects.answer(to: last, .snapshot) == nil)
         #expect(member.replica.applied == LogIndex(9) && member.replica.store.count == 1)
         #expect(member.replica.raft.log.base == Self.snapshot)

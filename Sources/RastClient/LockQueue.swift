@@ -23,6 +23,15 @@ struct LockQueue {
     func hold<Value: Sendable>(
         ttl: Duration, wait: Duration?, _ body: @escaping @Sendable (RastLock) async throws -> Value
     ) async throws -> Value {
+        // The body's errors pass unchanged: its `leaseLost` is about another lease.
+        try await whileHeld(ttl: ttl, wait: wait) { lock -> Result<Value, any Error> in
+            do { return .success(try await body(lock)) } catch { return .failure(error) }
+        }.get()
+    }
+
+    private func whileHeld<Value: Sendable>(
+        ttl: Duration, wait: Duration?, _ body: @escaping @Sendable (RastLock) async -> Value
+    ) async throws -> Value {
         let deadline = wait.flatMap { $0 < Self.waitMax ? CallDeadline.now + max($0, .zero) : nil }
         let hasBegun = Atomic(false)
         while true {
@@ -32,14 +41,15 @@ struct LockQueue {
                     try Task.checkCancellation()
                     hasBegun.store(true, ordering: .sequentiallyConsistent)
                     return try await firstResult {
-                        try await body(lock)
+                        await body(lock)
                     } orFailure: {
                         try await monitor(lock, pause: ttl / 20)
                     }
                 }
             } catch RastError.leaseLost {
-                // A client that was only waiting joins the queue again.
                 if hasBegun.load(ordering: .sequentiallyConsistent) { throw RastError.lockLost }
+                // A client that was only waiting joins the queue again, if it has time left.
+                if let deadline, deadline <= .now { throw RastError.leaseLost }
             }
         }
     }

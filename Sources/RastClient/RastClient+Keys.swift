@@ -1,11 +1,11 @@
 // Reads, writes and deletions of keys (Interface §2).
-internal import NIOCore
 internal import NIOHTTP1
 
 /// The freshness of a read.
 ///
 /// ```swift
 /// let flag = try await client.get("flags/new-ui", consistency: .local(maxStaleness: .seconds(1)))
+/// let stock = try await client.get("stock", consistency: .linearizable)
 /// ```
 public enum RastConsistency: Hashable, Sendable {
     /// The read sees every write that was acknowledged before it.
@@ -25,6 +25,7 @@ public enum RastConsistency: Hashable, Sendable {
 /// ```swift
 /// let revision = try await client.put("owner", "me", if: .absent)
 /// try await client.delete("owner", if: .revision(revision))
+/// try await client.put("session/7", "active", ttl: .seconds(30), if: .exists)
 /// ```
 public enum RastPrecondition: Hashable, Sendable {
     /// The key does not exist.
@@ -46,11 +47,17 @@ public enum RastPrecondition: Hashable, Sendable {
 extension RastClient {
     /// Reads a key. Returns nil if it is absent.
     ///
+    /// With `revision`, it reads the past. A revision before the history throws ``RastError/compacted``.
+    ///
     /// ```swift
     /// let greeting = try await client.get("greeting")?.value.text
+    /// let earlier = try await client.get("greeting", at: 7)
     /// ```
-    public func get(_ key: String, consistency: RastConsistency = .linearizable) async throws -> RastEntry? {
+    public func get(
+        _ key: String, at revision: UInt64? = nil, consistency: RastConsistency = .linearizable
+    ) async throws -> RastEntry? {
         var call = try ClusterCall(.GET, key: key)
+        call.add("at", revision)
         consistency.apply(to: &call)
         let response = try await transport.send(call)
         if response.status == 404, response.problem.code == "key_not_found" { return nil }
@@ -63,9 +70,10 @@ extension RastClient {
     /// let limits = try await client.get("limits", as: [String: Int].self)
     /// ```
     public func get<Value: Decodable>(
-        _ key: String, as type: Value.Type, consistency: RastConsistency = .linearizable
+        _ key: String, as type: Value.Type, at revision: UInt64? = nil,
+        consistency: RastConsistency = .linearizable
     ) async throws -> Value? {
-        try await get(key, consistency: consistency)?.value.decode(type)
+        try await get(key, at: revision, consistency: consistency)?.value.decode(type)
     }
 
     /// Writes a key, and returns its new revision. It expires after `ttl`, or with `lease`, or else never.
@@ -78,15 +86,8 @@ extension RastClient {
         _ key: String, _ value: RastValue, ttl: Duration? = nil, lease: RastLease? = nil,
         if condition: RastPrecondition? = nil
     ) async throws -> UInt64 {
-        guard value.contentType.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) else {
-            throw RastError.invalidArgument("A content type must not contain control characters.")
-        }
-        var call = try ClusterCall(.PUT, key: key)
-        call.add("ttl", ttl?.parameter)
-        call.add("lease", lease?.id)
-        call.headers.add(name: "Content-Type", value: value.contentType)
-        call.body = ByteBuffer(bytes: value.bytes)
-        condition?.apply(to: &call)
+        var call = try ClusterCall(.PUT, key: key, ttl: ttl, lease: lease, if: condition)
+        try call.attach(value)
         return try await transport.send(call).decoded(as: WriteDocument.self).revision
     }
 
@@ -123,8 +124,7 @@ extension RastClient {
     /// ```
     @discardableResult
     public func delete(_ key: String, if condition: RastPrecondition? = nil) async throws -> Bool {
-        var call = try ClusterCall(.DELETE, key: key)
-        condition?.apply(to: &call)
+        let call = try ClusterCall(.DELETE, key: key, if: condition)
         return try await transport.send(call).decoded(as: DeletionDocument.self).deleted > 0
     }
 

@@ -7,6 +7,7 @@ internal import NIOHTTP1
 /// ```swift
 /// let lease = try await client.grantLease(ttl: .seconds(30))
 /// try await client.put("services/a", "10.0.0.7", lease: lease)
+/// print("see /leases/\(lease.id)")
 /// ```
 public struct RastLease: Hashable, Sendable {
     /// The number by which other clients know the lease, as in `/leases/7`.

@@ -1,15 +1,15 @@
-// Lists of keys, complete or in pages (Interface §2).
+// Lists of keys, complete or in pages, and their counts (Interface §2).
 internal import NIOHTTP1
 
 /// A part of a list, from one revision.
 ///
 /// ```swift
-/// var cursor: String?
+/// var page: RastPage?
 /// repeat {
-///     let page = try await client.page(prefix: "users/", limit: 100, cursor: cursor)
-///     print(page.entries.map(\.key))
-///     cursor = page.next
-/// } while cursor != nil
+///     let next = try await client.page(delimiter: "/", limit: 100, cursor: page?.next, at: page?.revision)
+///     print("keys:", next.entries.map(\.key), "folders:", next.prefixes)
+///     page = next
+/// } while page?.next != nil
 /// ```
 public struct RastPage: Hashable, Sendable {
     /// The entries in the order of their keys' bytes, such as `a/1`, `a/10`, `a/2`.
@@ -29,30 +29,61 @@ private struct PageDocument: Decodable {
     let next: String?
 }
 
+struct CountDocument: Decodable { let count: Int }
+
 extension RastClient {
-    /// Reads all keys with a prefix, in order.
+    /// Reads all keys with a prefix, in order, at the current revision or a past one.
     ///
-    /// Beyond 10,000 keys or 4 MiB it reads several pages, each at its own revision. A watch from
-    /// ``RastWatchStart/snapshot`` gives one revision at any size.
+    /// Beyond 10,000 keys or 4 MiB it reads several pages at that revision. The cluster may not keep it that
+    /// long, and before format 3 keeps none. Then further pages show newer states, or with `revision` the
+    /// call throws ``RastError/compacted``.
     ///
     /// ```swift
     /// for entry in try await client.list(prefix: "config/") { print(entry.key, entry.value.text) }
     /// ```
-    public func list(prefix: String, consistency: RastConsistency = .linearizable) async throws -> [RastEntry]
-    {
-        var entries: [RastEntry] = []
-        var cursor: String?
-        repeat {
-            let page = try await page(prefix: prefix, limit: 10_000, cursor: cursor, consistency: consistency)
+    public func list(
+        prefix: String, at revision: UInt64? = nil, consistency: RastConsistency = .linearizable
+    ) async throws -> [RastEntry] {
+        var page = try await page(prefix: prefix, limit: 10_000, at: revision, consistency: consistency)
+        var entries = page.entries
+        var pinned: UInt64? = page.revision
+        while let cursor = page.next {
+            var call = ClusterCall(prefix: prefix, at: pinned, consistency)
+            call.add("limit", 10_000)
+            call.add("cursor", cursor)
+            // Another node may serve this page, and may be behind.
+            if consistency != .linearizable { call.add("min-revision", pinned) }
+            let response = try await transport.send(call)
+            let lacksRevision =
+                !response.isSuccess && ["compacted", "unknown_parameter"].contains(response.problem.code)
+            if lacksRevision, revision == nil, pinned != nil {
+                pinned = nil
+                continue
+            }
+            page = try RastPage(response)
             entries += page.entries
-            cursor = page.next
-        } while cursor != nil
+        }
         return entries
+    }
+
+    /// Counts the keys with a prefix, or those from `start` up to but excluding `end`, without reading them.
+    ///
+    /// ```swift
+    /// let waiting = try await client.count(prefix: "queue/")
+    /// ```
+    public func count(
+        prefix: String? = nil, start: String? = nil, end: String? = nil, at revision: UInt64? = nil,
+        consistency: RastConsistency = .linearizable
+    ) async throws -> Int {
+        var call = ClusterCall(prefix: prefix, start: start, end: end, at: revision, consistency)
+        call.add("count", true)
+        return try await transport.send(call).decoded(as: CountDocument.self).count
     }
 
     /// Reads one page of the keys with a prefix, or of those from `start` up to but excluding `end`.
     ///
-    /// A `delimiter` folds keys into folders. With `keysOnly`, all values are empty.
+    /// A `delimiter` folds keys into folders. With `keysOnly`, all values are empty. With the `revision` of
+    /// the first page, further pages show the same state.
     ///
     /// ```swift
     /// let newest = try await client.page(prefix: "jobs/", limit: 1, reverse: true).entries.first
@@ -61,20 +92,37 @@ extension RastClient {
     public func page(
         prefix: String? = nil, start: String? = nil, end: String? = nil, delimiter: String? = nil,
         limit: Int? = nil, reverse: Bool = false, keysOnly: Bool = false, cursor: String? = nil,
-        consistency: RastConsistency = .linearizable
+        at revision: UInt64? = nil, consistency: RastConsistency = .linearizable
     ) async throws -> RastPage {
-        var call = ClusterCall(.GET, "/kv")
-        call.add("prefix", prefix)
-        call.add("start", start)
-        call.add("end", end)
+        var call = ClusterCall(prefix: prefix, start: start, end: end, at: revision, consistency)
         call.add("delimiter", delimiter)
         call.add("limit", limit)
         call.add("reverse", reverse)
         call.add("keys", keysOnly)
         call.add("cursor", cursor)
-        consistency.apply(to: &call)
-        let page = try await transport.send(call).decoded(as: PageDocument.self)
-        return RastPage(
+        return try await RastPage(transport.send(call))
+    }
+}
+
+extension ClusterCall {
+    /// A read of a range.
+    fileprivate init(
+        prefix: String?, start: String? = nil, end: String? = nil, at revision: UInt64?,
+        _ consistency: RastConsistency
+    ) {
+        self.init(.GET, "/kv")
+        add("prefix", prefix)
+        add("start", start)
+        add("end", end)
+        add("at", revision)
+        consistency.apply(to: &self)
+    }
+}
+
+extension RastPage {
+    fileprivate init(_ response: CallResponse) throws {
+        let page = try response.decoded(as: PageDocument.self)
+        self.init(
             entries: try page.entries.map(RastEntry.init), prefixes: page.prefixes, revision: page.revision,
             next: page.next)
     }

@@ -7,6 +7,7 @@
 ///
 /// ```swift
 /// try await client.withLock("nightly") { lock in
+///     try await client.put("status", "working under \(lock.key)", lease: lock.lease)
 ///     try await client.transaction(if: [lock.isHeld], then: [.put("report", "by \(lock.fencingToken)")])
 /// }
 /// ```

@@ -5,7 +5,9 @@ internal import NIOHTTP1
 /// A condition of a transaction. The numbers of an absent key are 0.
 ///
 /// ```swift
-/// let conditions: [RastCondition] = [.absent("a"), .version("b", .less, 3), .value("c", .equal, "on")]
+/// let mayStart: [RastCondition] = [.exists("job"), .absent("owner"), .value("mode", .equal, "on")]
+/// let isStillMine: [RastCondition] = [.createdRevision("owner", .equal, 7), .lease("owner", lease)]
+/// let mayRetry: [RastCondition] = [.revision("job", .equal, 5), .version("attempt", .less, 3)]
 /// ```
 public enum RastCondition: Hashable, Sendable {
     /// The key exists.
@@ -27,7 +29,10 @@ public enum RastCondition: Hashable, Sendable {
 /// The relation of the stored number or value to the given one.
 ///
 /// ```swift
-/// let isUnchanged = RastCondition.revision("stock", .lessOrEqual, 7)
+/// let isFirstWrite = RastCondition.version("job", .equal, 1)
+/// let isUnfinished = RastCondition.value("job", .notEqual, "done")
+/// let isIn2030: [RastCondition] = [.value("date", .greaterOrEqual, "2030"), .value("date", .less, "2031")]
+/// let existsUnchanged: [RastCondition] = [.revision("job", .greater, 0), .revision("job", .lessOrEqual, 7)]
 /// ```
 public enum RastRelation: String, Sendable {
     /// `stored == given`
@@ -47,13 +52,19 @@ public enum RastRelation: String, Sendable {
 /// A step of a transaction. It sees the writes of earlier steps. A branch may write each key once.
 ///
 /// ```swift
-/// let steps: [RastOperation] = [.delete("queue/1"), .put("taken/1", "job"), .list(prefix: "taken/")]
+/// let claim: [RastOperation] = [.get("queue/1"), .delete("queue/1"), .put("taken/1", "me", lease: lease)]
+/// let finish: [RastOperation] = [.deleteAll(prefix: "scratch/1/"), .add(1, to: "finished")]
+/// let overview: [RastOperation] = [.count(prefix: "queue/"), .list(prefix: "taken/", limit: 10)]
 /// ```
 public enum RastOperation: Hashable, Sendable {
     /// Reads a key.
     case get(String)
     /// Reads the first keys with a prefix: by default 1,000, at most 10,000.
     case list(prefix: String, limit: Int? = nil)
+    /// Counts the keys with a prefix.
+    case count(prefix: String)
+    /// Adds to a counter, as ``RastClient/add(_:to:ttl:lease:if:)`` does.
+    case add(Int64, to: String, ttl: Duration? = nil, lease: RastLease? = nil)
     /// Writes a key.
     case put(String, RastValue, ttl: Duration? = nil, lease: RastLease? = nil)
     /// Deletes a key.
@@ -65,14 +76,25 @@ public enum RastOperation: Hashable, Sendable {
 /// The result of one ``RastOperation``.
 ///
 /// ```swift
-/// let outcome = try await client.transaction(then: [.get("a"), .get("b")])
-/// for case .get(let entry?) in outcome.results { print(entry.value.text) }
+/// for result in try await client.transaction(then: [.get("a"), .add(1, to: "reads")]).results {
+///     switch result {
+///     case .get(let entry): print(entry?.value.text ?? "absent")
+///     case .list(let entries, let hasMore): print(entries.map(\.key), hasMore ? "and more" : "")
+///     case .count(let count), .delete(let count): print(count, "keys")
+///     case .add(let sum): print("now", sum)
+///     case .put(let revision): print("written at", revision)
+///     }
+/// }
 /// ```
 public enum RastOperationResult: Hashable, Sendable {
     /// The entry, or nil if the key is absent.
     case get(RastEntry?)
     /// The entries, and whether the limit has cut off others.
     case list([RastEntry], hasMore: Bool)
+    /// The number of keys.
+    case count(Int)
+    /// The counter's new number.
+    case add(sum: Int64)
     /// The key's new revision.
     case put(revision: UInt64)
     /// The number of deleted keys.
@@ -96,8 +118,6 @@ public struct RastTransactionResult: Hashable, Sendable {
 
 extension RastClient {
     /// Evaluates the conditions and runs one branch, atomically and at one revision.
-    ///
-    /// If a branch writes, the results may have 64 KiB, because the nodes keep them for retries.
     ///
     /// ```swift
     /// try await client.transaction(

@@ -31,7 +31,7 @@ public struct RastClient: Sendable {
     ///   - maxConcurrentRequests: further requests wait. Open watches and renewals of leases do not count.
     ///   - usesIdempotencyKeys: a cluster accepts a million such writes in ten minutes. Without them, a write
     ///     is repeated only if it was certainly not applied.
-    ///   - eventLoopGroup: a group of NIOPosix; by default its shared one.
+    ///   - eventLoopGroup: a group of NIOPosix that outlives all requests; by default its shared one.
     /// - Throws: ``RastError/invalidArgument(_:)``.
     public init(
         endpoints: [String], credentials: RastCredentials = RastCredentials(),

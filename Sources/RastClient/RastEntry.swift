@@ -6,7 +6,10 @@ internal import NIOHTTP1
 ///
 /// ```swift
 /// if let entry = try await client.get("greeting") {
-///     try await client.put(entry.key, entry.value.text + "!", if: .revision(entry.revision))
+///     print("written \(entry.version) times since revision \(entry.createdRevision)")
+///     try await client.put(
+///         entry.key, entry.value.text + "!", ttl: entry.ttl, lease: entry.lease,
+///         if: .revision(entry.revision))
 /// }
 /// ```
 public struct RastEntry: Hashable, Sendable {

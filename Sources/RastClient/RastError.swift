@@ -6,10 +6,15 @@
 /// ```swift
 /// do {
 ///     try await client.put("owner", "me", if: .absent)
-/// } catch RastError.conditionFailed {
-///     print("the key exists")
-/// } catch RastError.refused(_, code: "forbidden", let detail) {
-///     print(detail)
+/// } catch let error as RastError {
+///     switch error {
+///     case .conditionFailed, .lockHeld: print("another client was first")
+///     case .unavailable: print("safe to repeat")
+///     case .outcomeUnknown, .invalidResponse: print("read the key before another attempt")
+///     case .leaseLost, .lockLost, .compacted: print("begin again")
+///     case .refused(_, code: "forbidden", let detail): print("the token lacks a grant:", detail)
+///     case .refused, .invalidArgument, .tls: print(error.description)
+///     }
 /// }
 /// ```
 public enum RastError: Error, Hashable, CustomStringConvertible {
@@ -25,7 +30,7 @@ public enum RastError: Error, Hashable, CustomStringConvertible {
     case outcomeUnknown(String)
     /// TLS failed with every node, for example because a certificate is not trusted.
     case tls(String)
-    /// The cluster no longer has the next events of a watch.
+    /// The cluster no longer has the next events of a watch, or the revision of a read.
     case compacted
     /// The lease has ended, or could not be renewed in time.
     case leaseLost
@@ -45,7 +50,7 @@ public enum RastError: Error, Hashable, CustomStringConvertible {
         case .unavailable(let text): "No node served the request: \(text)"
         case .outcomeUnknown(let text): "The write may have been applied: \(text)"
         case .tls(let text): "TLS failed: \(text)"
-        case .compacted: "The next events are no longer in the history: watch from a snapshot."
+        case .compacted: "The revision is not in the history: read the current one, or watch from a snapshot."
         case .leaseLost: "The lease has ended, or could not be renewed in time."
         case .lockHeld: "Another client holds the lock."
         case .lockLost: "The lock is lost: its key was deleted, or its lease could not be renewed."

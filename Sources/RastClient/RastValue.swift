@@ -5,6 +5,7 @@ public import FoundationEssentials
 ///
 /// ```swift
 /// let values: [RastValue] = ["hello", RastValue(bytes: [0, 255]), try .json(["retries": 3])]
+/// for value in values { print(value.contentType.hasPrefix("text/") ? value.text : "\(value.bytes)") }
 /// ```
 public struct RastValue: Hashable, Sendable, ExpressibleByStringInterpolation {
     /// The exact bytes, such as `[104, 105]`.
@@ -28,6 +29,7 @@ public struct RastValue: Hashable, Sendable, ExpressibleByStringInterpolation {
     ///
     /// ```swift
     /// let address: RastValue = "10.0.0.7:\(8080)"
+    /// let values = ["a", "b"].map { RastValue(stringLiteral: $0) }
     /// ```
     public init(stringLiteral text: String) {
         self.init(bytes: text.utf8, contentType: "text/plain; charset=utf-8")

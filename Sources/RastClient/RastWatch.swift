@@ -29,11 +29,14 @@ public enum RastEvent: Hashable, Sendable {
 /// ```swift
 /// let revision = try await client.put("job", "queued")
 /// let changes = try await client.watch(key: "job", from: .after(revision: revision))
+/// let newJobs = try await client.watch(prefix: "jobs/", from: .now)
+/// let allJobs = try await client.watch(prefix: "jobs/", from: .snapshot)
 /// ```
 public enum RastWatchStart: Hashable, Sendable {
     /// The changes after the call of `watch`, however late the iteration begins.
     case now
-    /// The changes after this revision.
+    /// The changes after this revision. A consumer that may have stopped amid the events of a transaction
+    /// continues after the revision before it.
     case after(revision: UInt64)
     /// The current keys, and then their changes. If events are no longer in the history, another snapshot
     /// comes instead of ``RastError/compacted``.
@@ -51,9 +54,11 @@ public enum RastWatchStart: Hashable, Sendable {
 /// ```
 public struct RastWatch: AsyncSequence, Sendable {
     let transport: ClusterTransport
-    let call: ClusterCall
+    var call: ClusterCall
     /// Nil begins with a snapshot.
     let revision: UInt64?
+    /// Whether the cluster is known to have reached the revision.
+    var isReached = false
 
     /// Reads the events of a watch over one connection at a time.
     ///
@@ -61,7 +66,7 @@ public struct RastWatch: AsyncSequence, Sendable {
     /// var events: RastWatch.AsyncIterator = try await client.watch(key: "job").makeAsyncIterator()
     /// ```
     public struct AsyncIterator: AsyncIteratorProtocol {
-        var reader: WatchReader?
+        var changes: WatchWithPrevious.AsyncIterator
 
         /// Waits for the next event. It returns nil only after it has thrown.
         ///
@@ -70,12 +75,7 @@ public struct RastWatch: AsyncSequence, Sendable {
         /// let change = try await events.next()
         /// ```
         public nonisolated(nonsending) mutating func next() async throws -> RastEvent? {
-            do {
-                return try await reader?.next()
-            } catch {
-                reader = nil
-                throw error
-            }
+            try await changes.next()?.event
         }
     }
 
@@ -84,7 +84,9 @@ public struct RastWatch: AsyncSequence, Sendable {
     /// ```swift
     /// var events = try await client.watch(prefix: "jobs/").makeAsyncIterator()
     /// ```
-    public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(reader: WatchReader(self)) }
+    public func makeAsyncIterator() -> AsyncIterator {
+        AsyncIterator(changes: .init(reader: WatchReader(self)))
+    }
 }
 
 extension RastClient {
@@ -116,7 +118,9 @@ extension RastClient {
         case .now:
             let response = try await transport.send(call)
             guard response.isSuccess else { throw response.error }
-            return RastWatch(transport: transport, call: call, revision: try response.number("Rast-Revision"))
+            return RastWatch(
+                transport: transport, call: call, revision: try response.number("Rast-Revision"),
+                isReached: true)
         case .after(let revision): return RastWatch(transport: transport, call: call, revision: revision)
         case .snapshot: return RastWatch(transport: transport, call: call, revision: nil)
         }

@@ -43,8 +43,8 @@ extension RastCondition {
 extension RastOperation {
     var isWrite: Bool {
         switch self {
-        case .get, .list: false
-        case .put, .delete, .deleteAll: true
+        case .get, .list, .count: false
+        case .add, .put, .delete, .deleteAll: true
         }
     }
 
@@ -52,6 +52,9 @@ extension RastOperation {
         switch self {
         case .get(let key): ["get": ["key": key]]
         case .list(let prefix, let limit): ["list": ["prefix": prefix, "limit": limit]]
+        case .count(let prefix): ["count": ["prefix": prefix]]
+        case .add(let amount, let key, let ttl, let lease):
+            ["add": ["key": key, "by": amount, "ttl": ttl?.parameter, "lease": lease?.id.description]]
         case .put(let key, let value, let ttl, let lease):
             [
                 "put": [
@@ -74,11 +77,15 @@ struct TransactionDocument: Decodable {
     struct ResultDocument: Decodable {
         let get: EntryDocument?
         let list: ListDocument?
+        let count: CountDocument?
+        let add: CounterDocument?
         let put: WriteDocument?
         let delete: DeletionDocument?
 
         func result() throws -> RastOperationResult {
             if let list { return .list(try list.entries.map(RastEntry.init), hasMore: list.more) }
+            if let count { return .count(count.count) }
+            if let add { return .add(sum: add.value) }
             if let put { return .put(revision: put.revision) }
             if let delete { return .delete(count: delete.deleted) }
             return .get(try get.map(RastEntry.init))

@@ -10,13 +10,14 @@ actor WatchReader {
         let id: String
         let revision: UInt64
         let key: String?
+        let previous: EntryDocument?
     }
 
     private let watch: RastWatch
     private var connection: NodeConnection?
     private var lines = CircularBuffer<Data>()
     private var incompleteLine = Data()
-    /// The id of the last event; nil while the watch is at its start.
+    /// The id of the last event; nil until the cluster is known to have reached the start of the watch.
     private var position: String?
     /// The part of a snapshot that has arrived.
     private var snapshot: [RastEntry] = []
@@ -25,15 +26,20 @@ actor WatchReader {
     /// A node sends `progress` every 15 s.
     private static let silenceMax = Duration.seconds(35)
 
-    init(_ watch: RastWatch) { self.watch = watch }
+    init(_ watch: RastWatch) {
+        self.watch = watch
+        if watch.isReached { position = watch.revision?.description }
+    }
 
     private var awaitsSnapshot: Bool { watch.revision == nil && position == nil }
 
-    func next() async throws -> RastEvent {
+    func next() async throws -> (event: RastEvent, previous: RastEntry?) {
         while true {
             try Task.checkCancellation()
             if let line = lines.popFirst() {
-                if let event = try event(in: line) { return event }
+                let document = try CallResponse.decode(EventDocument.self, from: line)
+                guard let event = try event(document, in: line) else { continue }
+                return (event, try document.previous.map(RastEntry.init))
             } else if let connection {
                 if await receive(from: connection) { continue }
                 if !Task.isCancelled { watch.transport.avoid(connection.endpoint) }
@@ -59,6 +65,11 @@ actor WatchReader {
         do {
             let response = try await watch.transport.send(call)
             guard response.isSuccess else { throw response.error }
+            if position == nil, let start = watch.revision,
+                let reached = try? response.number("Rast-Revision")
+            {
+                if start <= reached { position = "\(start)" }
+            }
             connection = response.stream
             append(response.body)
         } catch RastError.unavailable {
@@ -94,8 +105,7 @@ actor WatchReader {
         incompleteLine += rest
     }
 
-    private func event(in line: Data) throws -> RastEvent? {
-        let document = try CallResponse.decode(EventDocument.self, from: line)
+    private func event(_ document: EventDocument, in line: Data) throws -> RastEvent? {
         guard document.id.utf8.allSatisfy("0123456789.".utf8.contains) else {
             throw RastError.invalidResponse("An event has an invalid id.")
         }

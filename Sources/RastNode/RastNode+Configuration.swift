@@ -8,11 +8,23 @@ extension RastNode {
     /// The settings of a node. Each names the flag of `rast serve` with the same meaning.
     ///
     /// ```swift
-    /// var configuration = RastNode.Configuration(dataDirectory: "data", host: "10.0.0.2", port: 8001)
-    /// configuration.id = 2
-    /// configuration.peers = [1: "http://a:8001", 2: "http://b:8001", 3: "http://c:8001"]
-    /// configuration.peerSecretFile = "/etc/app/peer-secret"
-    /// configuration.maxStoreBytes = 256 << 20
+    /// var member = RastNode.Configuration()
+    /// (member.id, member.dataDirectory) = (2, "data")
+    /// (member.host, member.port, member.advertisedURL) = ("10.0.0.2", 8001, "https://b:8001")
+    /// member.peers = [1: "https://a:8001", 2: "https://b:8001", 3: "https://c:8001"]
+    /// member.tls = .init(certificate: "node.pem", key: "node-key.pem")
+    /// member.peerTLS = .init(certificate: "node.pem", key: "node-key.pem", ca: "ca.pem")
+    /// (member.tokensFile, member.auditLogFile) = ("tokens.json", "audit.ndjson")
+    /// (member.maxStoreBytes, member.maxValueBytes) = (256 << 20, 4 << 20)
+    /// (member.maxConnections, member.ioThreads) = (10_000, 2)
+    ///
+    /// var replica = RastNode.Configuration(dataDirectory: "replica", port: 8002)
+    /// (replica.join, replica.joinsAsLearner, replica.peerSecretFile) = ([node.url], true, "peer-secret")
+    ///
+    /// var forTests = RastNode.Configuration()
+    /// (forTests.heartbeat, forTests.electionTimeout) = (.milliseconds(10), .milliseconds(50))
+    /// forTests.allowsInsecurePeers = true
+    /// forTests.logger.logLevel = .error
     /// ```
     public struct Configuration: Sendable {
         /// `--data`, such as `"data/1"`. Nil means a temporary directory, which is deleted at the stop.
@@ -99,6 +111,7 @@ extension RastNode.Configuration {
         if !(1...1_000_000).contains(maxConnections) {
             throw UsageError("maxConnections expects 1 to 1000000.")
         }
+        if joinsAsLearner, join.isEmpty { throw UsageError("joinsAsLearner needs join: peers names voters.") }
         let members = peers.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         var checked = try NodeConfiguration(
             node: NodeConfiguration.nodeID("\(id ?? 1)", for: "id"), listen: HostPort(host: host, port: port),

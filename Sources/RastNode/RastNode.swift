@@ -9,7 +9,7 @@ internal import RastServer
 ///
 /// ```swift
 /// let node = try await RastNode.start()
-/// print("rast listens at \(node.url), and writes to \(node.dataDirectory)")
+/// print("rast listens at \(node.url) (port \(node.port)), and writes to \(node.dataDirectory)")
 /// try await node.stop()
 /// ```
 public struct RastNode: Sendable {

@@ -23,9 +23,23 @@ struct ClusterCall {
         isWrite = method != .GET && method != .HEAD
     }
 
-    init(_ method: HTTPMethod, key: String) throws {
+    init(
+        _ method: HTTPMethod, key: String, ttl: Duration? = nil, lease: RastLease? = nil,
+        if condition: RastPrecondition? = nil
+    ) throws {
         if key.isEmpty { throw RastError.invalidArgument("A key must not be empty.") }
         self.init(method, "/kv/" + Self.escaped(key))
+        add("ttl", ttl?.parameter)
+        add("lease", lease?.id)
+        condition?.apply(to: &self)
+    }
+
+    mutating func attach(_ value: RastValue) throws {
+        guard value.contentType.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) else {
+            throw RastError.invalidArgument("A content type must not contain control characters.")
+        }
+        headers.add(name: "Content-Type", value: value.contentType)
+        body = ByteBuffer(bytes: value.bytes)
     }
 
     /// Adds a query parameter, unless the value is nil.
@@ -81,6 +95,10 @@ struct CallResponse {
     var problem: ProblemDocument {
         (try? JSONDecoder().decode(ProblemDocument.self, from: body)) ?? ProblemDocument()
     }
+
+    /// Whether nodes keep this response for an idempotency key. Any other says nothing about an earlier
+    /// attempt, which may still be on its way.
+    var isRecorded: Bool { isSuccess || ["condition_failed", "lease_not_found"].contains(problem.code) }
 
     var error: RastError {
         let problem = problem

@@ -42,7 +42,8 @@ final class ClusterTransport: Sendable {
 
     func send(_ call: ClusterCall) async throws -> CallResponse {
         var call = call
-        if call.isWrite, usesIdempotencyKeys { call.headers.add(name: "Idempotency-Key", value: "\(UUID())") }
+        var hasKey = call.isWrite && usesIdempotencyKeys
+        if hasKey { call.headers.add(name: "Idempotency-Key", value: "\(UUID())") }
         let deadline = call.deadline ?? .now + timeout
         let patience = min(attemptTime, (deadline - .now) / 4)
         if call.deadline == nil { try await pool.acquireSlot() }
@@ -52,13 +53,18 @@ final class ClusterTransport: Sendable {
         while .now < deadline {
             try Task.checkCancellation()
             if let response = try await attempt(call, patience: patience, until: deadline, &attempts) {
-                // Nodes record only these responses. Any other says nothing about an earlier attempt.
-                let isRecorded = response.isSuccess || [404, 409, 412].contains(response.status)
-                if attempts.mayBeApplied, !isRecorded { throw RastError.outcomeUnknown("\(response.error)") }
-                return response
+                if attempts.mayBeApplied, !response.isRecorded {
+                    throw RastError.outcomeUnknown("\(response.error)")
+                }
+                guard hasKey, response.status == 400, response.problem.code == "answer_too_large" else {
+                    return response
+                }
+                // Nodes keep no response over 64 KiB for a key. No attempt was applied, so the key can go.
+                call.headers.remove(name: "Idempotency-Key")
+                hasKey = false
+                continue
             }
-            if attempts.mayBeApplied && !usesIdempotencyKeys || attempts.rejections.isSuperset(of: endpoints)
-            {
+            if attempts.mayBeApplied && !hasKey || attempts.rejections.isSuperset(of: endpoints) {
                 break
             }
             attempts.count += 1
@@ -87,6 +93,10 @@ final class ClusterTransport: Sendable {
             let connection = try await pool.connection(to: endpoint, until: min(deadline, .now + patience))
             mayBeApplied = call.isWrite
             let response = try await perform(call, on: connection, patience: patience, until: deadline)
+            if response.status == 400, response.problem.code == "tls_required" {
+                // While nodes change to TLS one by one, the endpoints may list them with both schemes.
+                throw TLSFailure(description: "\(response.error)", isRejection: true)
+            }
             guard [307, 408, 429, 500, 502, 503, 504].contains(response.status) else { return response }
             attempts.reasons[endpoint] = "\(response.error)"
             if response.status == 307 {
@@ -145,7 +155,8 @@ final class ClusterTransport: Sendable {
                 case .body(let bytes): body.append(contentsOf: bytes.readableBytesView)
                 case .end:
                     guard let head else { throw AttemptFailure.closed }
-                    if head.isKeepAlive { pool.keep(connection) }
+                    // A cancellation may be closing the connection, which would fail the next request.
+                    if head.isKeepAlive, !Task.isCancelled { pool.keep(connection) }
                     return CallResponse(head: head, body: body, sentAt: sentAt)
                 }
             }
@@ -179,6 +190,8 @@ final class ClusterTransport: Sendable {
             probes[endpoint] = (probe, deadline)
             return probe
         }
-        return await probe.value
+        // Unlike the value of a task, a stream ends when the caller is cancelled.
+        let result = AsyncStream<Bool> { result in Task { result.yield(await probe.value) } }
+        return await result.first { _ in true } ?? false
     }
 }

@@ -84,6 +84,25 @@ struct LockTests {
         }
     }
 
+    @Test("the loss of another lease in the closure is not reported as that of the lock")
+    func otherLease() async throws {
+        try await withClient { client in
+            await #expect(throws: RastError.leaseLost) {
+                try await client.withLock("a") { _ in try await client.keepAlive(RastLease(id: 99)) }
+            }
+        }
+    }
+
+    @Test("a client that loses its lease in the queue does not join again after its time")
+    func lateRejoin() async throws {
+        let server = try ScriptedServer(
+            .response(200, #"{"id":"7"}"#), .response(409, #"{"code":"lease_not_found"}"#))
+        await #expect(throws: RastError.leaseLost) {
+            try await client(of: server.url).withLock("a", wait: .zero) { _ in }
+        }
+        #expect(server.requests.all.count { $0.hasPrefix("POST /leases?") } == 1)
+    }
+
     @Test("the next candidate leads when the leader resigns")
     func election() async throws {
         try await withClient { client in

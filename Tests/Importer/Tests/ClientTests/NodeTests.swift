@@ -51,7 +51,7 @@ struct NodeTests {
                 "is taken": { $0.port = node.port }, "is in use": { $0.dataDirectory = node.dataDirectory },
                 "heartbeat expects": { $0.heartbeat = .seconds(-1) }, "id expects": { $0.id = 0 },
                 "fixed port": { $0.peers = [1: node.url] }, "join expects": { $0.join = [""] },
-                "maxConnections": { $0.maxConnections = .max },
+                "maxConnections": { $0.maxConnections = .max }, "needs join": { $0.joinsAsLearner = true },
                 "missing": { $0.tokensFile = secret("missing") },
             ]
             for (words, change) in changes {

@@ -52,6 +52,31 @@ struct RetryTests {
         #expect(server.requests.all.count == (usesKeys || first.error == "store_full" ? 2 : 1))
     }
 
+    @Test(
+        "after a lost response, only an error that nodes record says that nothing was applied",
+        arguments: [(409, "not_a_number"), (404, ""), (400, "answer_too_large"), (409, "lease_not_found")])
+    func recordedErrors(status: Int, code: String) async throws {
+        let server = try ScriptedServer(.sendAndClose(""), .response(status, #"{"code":"\#(code)"}"#))
+        let error = await failure { try await client(of: server.url).transaction(then: [.add(1, to: "a")]) }
+        #expect(error == (code == "lease_not_found" ? code : "outcomeUnknown"))
+    }
+
+    @Test("a write whose response is too large for an idempotency key is sent once without it")
+    func largeResponse() async throws {
+        let server = try ScriptedServer(.response(400, #"{"code":"answer_too_large"}"#), .sendAndClose(""))
+        #expect(await failure { try await client(of: server.url).take("a") } == "outcomeUnknown")
+        #expect(server.fields("Idempotency-Key").map { $0 != nil } == [true, false])
+    }
+
+    @Test("a node that has changed to TLS is left")
+    func changeToTLS() async throws {
+        let changed = try ScriptedServer(.response(400, #"{"code":"tls_required"}"#))
+        let plain = try ScriptedServer(written)
+        #expect(try await client(of: changed.url, plain.url).put("a", "") == 5)
+        #expect(await failure { try await client(of: changed.url).put("a", "") } == "tls")
+        #expect([changed, plain].map(\.requests.all.count) == [2, 1])
+    }
+
     @Test("a silent node is left, and ends in a timeout if it is the only one")
     func silence() async throws {
         let (silent, healthy) = try (ScriptedServer(.sendAndHang("")), ScriptedServer(written))
@@ -87,12 +112,57 @@ struct RetryTests {
         #expect(try await client.put("c", "") == 5)
     }
 
-    @Test("a list reads all pages")
-    func pages() async throws {
+    @Test(
+        "a list reads all pages at one revision, unless the cluster does not have it",
+        arguments: ["unknown_parameter", "compacted"])
+    func pages(refusal: String) async throws {
         let page = #"{"revision":2,"entries":[{"key":"a",\#(entry)}],"prefixes":[]"#
-        let server = try ScriptedServer(.response(200, page + #","next":"c1"}"#), .response(200, page + "}"))
-        #expect(try await client(of: server.url).list(prefix: "").count == 2)
-        #expect(server.requests.all.map { $0.contains("cursor=c1") } == [false, true])
+        let server = try ScriptedServer { _, request in
+            if !request.contains("cursor=") { return .response(200, page + #","next":"c1"}"#) }
+            if request.contains("cursor=c1") { return .response(200, page + #","next":"c2"}"#) }
+            return request.contains("&at=")
+                ? .response(400, #"{"code":"\#(refusal)"}"#) : .response(200, page + "}")
+        }
+        #expect(try await client(of: server.url).list(prefix: "").count == 3)
+        #expect(await failure { try await client(of: server.url).list(prefix: "", at: 2) } != "none")
+        #expect(server.requests.all.prefix(4).map { $0.contains("&at=2") } == [false, true, true, false])
+    }
+
+    @Test(
+        "a watch without events notices a restore to an earlier revision, but may begin at a future one",
+        arguments: [RastWatchStart.now, .after(revision: 2), .after(revision: 3)])
+    func restoredCluster(start: RastWatchStart) async throws {
+        let server = try ScriptedServer(
+            .sendAndClose("HTTP/1.1 200 OK\r\nRast-Revision: 2\r\n\r\n"),
+            .response(410, #"{"code":"compacted"}"#))
+        let watch = try await client(of: server.url).watch(key: "a", from: start)
+        await #expect(throws: RastError.compacted) { try await watch.first { _ in true } }
+        #expect(server.fields("Last-Event-ID") == [nil, start == .after(revision: 3) ? nil : "2"])
+    }
+
+    @Test("a consumer that pauses stops the sender, and leaving the loop closes the connection")
+    func backPressure() async throws {
+        let events = String(repeating: event("delete", "2", key: "a"), count: 400_000)
+        let server = try ScriptedServer(.sendAndHang(streamHead + events), written)
+        let (patient, hasty) = try (client(of: server.url), client(of: server.url, timeout: .seconds(2)))
+        for try await _ in try await patient.watch(key: "a", from: .after(revision: 1)).prefix(1) {
+            // The server's only thread is blocked in its send.
+            #expect(await failure { try await hasty.get("a") } == "unavailable")
+        }
+        #expect(try await patient.put("a", "") == 5)
+    }
+
+    @Test("a cancelled watch does not wait for the probe of a silent node")
+    func cancelledProbe() async throws {
+        let server = try ScriptedServer(.sendAndHang(streamHead), .sendAndHang(""))
+        let watch = try await client(of: server.url, timeout: .seconds(24)).watch(key: "a", from: .snapshot)
+        let task = Task { try await watch.first { _ in true } }
+        try await eventually { server.requests.all.count >= 2 }
+        // The probe ends after 6 s.
+        let deadline = ContinuousClock.now + .seconds(5)
+        task.cancel()
+        await #expect(throws: CancellationError.self) { try await task.value }
+        #expect(ContinuousClock.now < deadline)
     }
 
     @Test("a watch resumes after its last complete line, until the history ends")

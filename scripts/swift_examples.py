@@ -1,66 +1,108 @@
-"""Prints the examples in the documentation of the Swift products as one Swift file, for scripts/test-products.
+"""The examples in the documentation of the Swift products, for scripts/test-products.
 
-It fails if a public declaration has no documentation, or lacks an example. Properties, cases, operators and the
-initializers of RaftCore are covered by the example of their type.
+    swift_examples.py                    prints them as one Swift file
+    swift_examples.py --check OPTION…    checks that they cover the products, which these options of swiftc find
+
+Each public declaration needs documentation. A type or a function needs an example of its own. Each declaration other
+than a type must be used in its own example, or in that of its type. The compiler lists the declarations and resolves
+the uses, so a member of another type with the same name does not count.
 """
+import collections
+import json
 import pathlib
 import re
+import subprocess
 import sys
+import tempfile
+
+import swift_index
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 PRODUCTS = ["RaftCore", "RastClient", "RastNode"]
 PAGES = ["README.md", "docs/guide/swift.md", "docs/guide/raft-core.md"]
+IMPORTS = [f"import {product}" for product in PRODUCTS]
 # The names that an example may use without declaring them.
 GIVEN = "client: RastClient, node: RastNode, lease: RastLease, raft: inout Raft, message: Message"
+EXAMPLE = re.compile(r"^```swift\n(.*?)^```", flags=re.M | re.S)
+TYPES = {"swift.struct", "swift.enum", "swift.class", "swift.protocol"}
+FUNCTIONS = {"swift.func", "swift.method", "swift.type.method"}
+
+Declaration = collections.namedtuple("Declaration", "label kind parent comment")
 
 
-def declarations(lines):
-    """Yields the number and the documentation of each line with a public declaration or a case of one."""
-    comment, enums = [], []
-    for number, line in enumerate(lines, 1):
-        text = line.lstrip()
-        depth = len(line) - len(text)
-        if text.startswith("///"):
-            comment.append(text)
-        elif text and not re.fullmatch(r"@\S+", text):
-            enums = [outer for outer in enums if outer < depth]
-            is_case = depth - 4 in enums and re.match(r"(indirect )?case ", text)
-            if is_case or re.match(r"(@\S+ )*public (?!import)", text):
-                yield number, text, comment
-            if text.startswith("public enum "):
-                enums.append(depth)
-            comment = []
-
-
-def problems(path, product):
-    needs_example = r" (struct|enum|class|actor|func) \w" + ("" if product == "RaftCore" else r"| init\(")
-    for number, text, comment in declarations(path.read_text().splitlines()):
-        if not comment:
-            yield f"{path.relative_to(ROOT)}:{number}: no documentation: {text}"
-        elif re.search(needs_example, text) and "/// ```swift" not in comment:
-            yield f"{path.relative_to(ROOT)}:{number}: no example: {text}"
+def as_function(number, code):
+    return f"func example{number}({GIVEN}) async throws {{\n{code}\n}}"
 
 
 def examples(path):
     text = re.sub(r"^ */// ?", "", path.read_text(), flags=re.M)
-    for match in re.finditer(r"^```swift\n(.*?)^```", text, flags=re.M | re.S):
+    for match in EXAMPLE.finditer(text):
         if ".package(" not in match[1]:
             line = text.count("\n", 0, match.start(1)) + 1
             code = re.sub(r"^import .*", "", match[1], flags=re.M)
             yield f'#sourceLocation(file: "{path}", line: {line})\n{code}#sourceLocation()'
 
 
-def main():
-    sources = {path: name for name in PRODUCTS for path in sorted((ROOT / "Sources" / name).rglob("*.swift"))}
-    found = [problem for path, product in sources.items() for problem in problems(path, product)]
+def print_examples():
+    sources = [path for name in PRODUCTS for path in sorted((ROOT / "Sources" / name).rglob("*.swift"))]
+    blocks = [block for path in [*sources, *(ROOT / page for page in PAGES)] for block in examples(path)]
+    print(*IMPORTS, *(as_function(*numbered) for numbered in enumerate(blocks)), sep="\n")
+
+
+def public_declarations(product, options, scratch):
+    """The declarations by their unique names, without those that the compiler has synthesized."""
+    target = json.loads(subprocess.check_output(["swiftc", "-print-target-info"]))["target"]["triple"]
+    subprocess.run(["swift", "symbolgraph-extract", "-module-name", product, "-target", target, "-output-dir", scratch,
+                    "-skip-synthesized-members", "-skip-inherited-docs", *options], check=True)
+    found = {}
+    for path in scratch.glob(f"{product}*.symbols.json"):
+        graph = json.loads(path.read_text())
+        parents = {each["source"]: each["target"] for each in graph["relationships"] if each["kind"] == "memberOf"}
+        for symbol in graph["symbols"]:
+            if "location" in symbol:
+                name = symbol["identifier"]["precise"]
+                comment = "\n".join(line["text"] for line in symbol.get("docComment", {}).get("lines", []))
+                label = ".".join([product, *symbol["pathComponents"]])
+                found[name] = Declaration(label, symbol["kind"]["identifier"], parents.get(name), comment)
+    return found or sys.exit(f"{product} has no public declarations")
+
+
+def uses_in_examples(declarations, options, scratch):
+    """Pairs of unique names: the example of the first declaration uses the second."""
+    lines = [(None, line) for line in IMPORTS]
+    for name, declaration in declarations.items():
+        for code in EXAMPLE.findall(declaration.comment):
+            lines += [(name, line) for line in as_function(len(lines), code).splitlines()]
+    source, index = scratch / "Examples.swift", scratch / "index"
+    source.write_text("".join(f"{line}\n" for _, line in lines))
+    subprocess.run(["swiftc", "-typecheck", "-swift-version", "6", "-suppress-warnings", "-index-store-path", index,
+                    "-index-ignore-system-modules", *options, source], check=True)
+    return {(lines[line - 1][0], used) for line, used in swift_index.occurrences(index, source.name)}
+
+
+def problems(declarations, uses):
+    for name, (label, kind, parent, comment) in declarations.items():
+        if not EXAMPLE.sub("", comment).strip():
+            yield f"{label}: no documentation"
+        elif kind in TYPES | FUNCTIONS and not EXAMPLE.search(comment):
+            yield f"{label}: no example"
+        elif kind not in TYPES and not {(name, name), (parent, name)} & uses:
+            yield f"{label}: used neither in its own example nor in that of its type"
+
+
+def check(options):
+    with tempfile.TemporaryDirectory() as folder:
+        scratch, declarations = pathlib.Path(folder), {}
+        for product in PRODUCTS:
+            declarations.update(public_declarations(product, options, scratch))
+        found = sorted(problems(declarations, uses_in_examples(declarations, options, scratch)))
     if found:
         sys.exit("\n".join(found))
-    for product in PRODUCTS:
-        print(f"import {product}")
-    blocks = [block for path in [*sources, *(ROOT / page for page in PAGES)] for block in examples(path)]
-    for number, block in enumerate(blocks):
-        print(f"func example{number}({GIVEN}) async throws {{\n{block}\n}}")
+    print(f"{len(declarations)} public declarations have documentation and an example")
 
 
 if __name__ == "__main__":
-    main()
+    if sys.argv[1:2] == ["--check"]:
+        check(sys.argv[2:])
+    else:
+        print_examples()

@@ -5,7 +5,10 @@
 /// A feature names the version that introduces it, as ``memberRecords`` does.
 ///
 /// ```swift
-/// let hasRecords = raft.membership.roster.format >= FormatVersion.memberRecords
+/// let active = raft.membership.roster.format
+/// let features: [FormatVersion] = [.memberRecords, .restrictedRevoke, .pastRevisions, .reusedSegments]
+/// for needed in features where active < needed { print("a feature waits for format", needed.description) }
+/// let known = (FormatVersion.first.rawValue...FormatVersion.newest.rawValue).map { FormatVersion($0) }
 /// ```
 public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.

@@ -4,6 +4,7 @@
 ///
 /// ```swift
 /// let input = RaftInput.received(message, exchange: Exchange(17))
+/// print(Exchange(17).rawValue, Exchange(17).description)  // 17 #17
 /// ```
 public struct Exchange: Hashable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
@@ -18,6 +19,7 @@ public struct Exchange: Hashable, Sendable, CustomStringConvertible {
 ///
 /// ```swift
 /// let input = RaftInput.read(ReadID(1))
+/// print(ReadID(1).rawValue, ReadID(1).description)  // 1 r1
 /// ```
 public struct ReadID: Hashable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
@@ -35,6 +37,8 @@ public struct ReadID: Hashable, Sendable, CustomStringConvertible {
 /// func completion(of output: RaftOutput) -> RaftInput? {
 ///     if case .persist(let write, _) = output { .persisted(write) } else { nil }
 /// }
+/// let write = WriteID(term: Term(2), sequence: 7)
+/// print(write.description, write < WriteID(term: write.term, sequence: write.sequence + 1))  // 2/7 true
 /// ```
 public struct WriteID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The term in which the write was requested.
@@ -57,6 +61,7 @@ public struct WriteID: Hashable, Comparable, Sendable, CustomStringConvertible {
 ///
 /// ```swift
 /// let initial = HardState(term: .zero, vote: nil, count: 0)
+/// let record = [initial.term.rawValue, initial.vote?.rawValue ?? 0, initial.count]
 /// ```
 public struct HardState: Hashable, Sendable {
     /// The latest term that this node has seen.
@@ -76,7 +81,23 @@ public struct HardState: Hashable, Sendable {
 /// An event that the caller reports to ``Raft/step(_:into:)``.
 ///
 /// ```swift
-/// let iteration: [RaftInput] = [.tick(now: Instant(nanoseconds: 1)), .propose(count: 2), .iterationEnded]
+/// let iteration: [RaftInput] = [
+///     .tick(now: Instant(nanoseconds: 1)), .received(message, exchange: Exchange(0)), .propose(count: 2),
+///     raft.role == .leader ? .read(ReadID(1)) : .requestReadIndex(ReadID(1)), .iterationEnded,
+/// ]
+/// func report(after output: RaftOutput, hasDiskFailed: Bool, isCached: Bool) -> RaftInput? {
+///     switch output {
+///     case .persist(let write, _): hasDiskFailed ? .retire : .persisted(write)
+///     case .persistVote(let state): hasDiskFailed ? .retire : .persistedVote(state)
+///     case .replicate(let id, _, let last): isCached ? .sent(to: id, through: last) : .fetching(for: id)
+///     case .chunk(let exchange, let chunk): .answerChunk(exchange, chunk, next: 4_096, isInstalled: false)
+///     default: nil
+///     }
+/// }
+/// let peer = NodeID(2)
+/// let commands: [RaftInput] = [.transfer(to: peer), .changeMembership(.remove(peer))]
+/// let ofDisk: [RaftInput] = [.fetched(for: peer), .diskSpace(.low), .compacted(through: raft.commit)]
+/// let faults: [RaftInput] = [.connectionLost(to: peer), .stateTrusted(false)]
 /// ```
 public enum RaftInput: Sendable {
     /// Time has passed.
@@ -125,20 +146,51 @@ public enum RaftInput: Sendable {
     case answerChunk(Exchange, Message, next: UInt64, isInstalled: Bool)
     /// A snapshot that ends with this entry is completely received and verified, and contains this
     /// configuration. Answered by `.installed` or `.staleSnapshot`.
+    ///
+    /// ```swift
+    /// func verified(_ last: Message.Chunk, with members: ClusterConfiguration) -> RaftInput {
+    ///     .install(last.snapshot, members)
+    /// }
+    /// ```
     case install(EntryID, ClusterConfiguration)
     /// Changes the membership. Answered by `.configurationAppended` or `.changeRefused`.
     case changeMembership(MembershipChange)
     /// A node that lost its data learns the committed entry that made it a learner (rule 1). The id has the
     /// term of the leader that reports it.
+    ///
+    /// ```swift
+    /// let input = RaftInput.admitted(at: EntryID(term: Term(3), index: LogIndex(12)))
+    /// ```
     case admitted(at: EntryID)
 }
 
 /// A request or a report of ``Raft/step(_:into:)`` to its caller.
 ///
 /// ```swift
-/// var outputs: [RaftOutput] = []
-/// raft.step(.received(message, exchange: Exchange(0)), into: &outputs)
-/// for case .commit(let index) in outputs { print("apply up to \(index)") }
+/// func duty(for output: RaftOutput) -> String {
+///     switch output {
+///     case .appended(let first, let count, _): "keep \(count) proposed entries from \(first) on"
+///     case .configurationAppended(let entry, _): "keep the membership at \(entry.index)"
+///     case .accepted(let first, let last): "keep the received entries from \(first) to \(last)"
+///     case .truncated(let last): "drop the entries after \(last)"
+///     case .persist(_, let last): "write and sync the log up to \(last)"
+///     case .persistVote(let state): "write and sync \(state)"
+///     case .replicate(let peer, let after, _): "choose entries after \(after) for \(peer)"
+///     case .send(let message), .answer(_, let message): "transmit to \(message.to)"
+///     case .commit(let index): "apply up to \(index)"
+///     case .readable(let read, let index): "answer \(read) when \(index) is applied"
+///     case .refused, .unreadable, .changeRefused, .transferred: "answer the client"
+///     case .needsSnapshot(let peer): "send the first chunk to \(peer)"
+///     case .chunkReceived(_, _, let next, let isDone): isDone ? "close the file" : "send from byte \(next)"
+///     case .chunk: "store the bytes, and report answerChunk"
+///     case .installed(_, _, let discardsLog): discardsLog ? "replace state and log" : "replace the state"
+///     case .staleSnapshot: "delete the received file"
+///     case .configurationChanged(let current, _): "connect to \(current.membership.all)"
+///     case .became(let role, let term, _): "log: \(role) in term \(term)"
+///     case .recovered, .rejoined: "record that this member may vote again"
+///     case .rolledBack, .commitContradicted: "alert the operator: a disk has lost data"
+///     }
+/// }
 /// ```
 public enum RaftOutput: Hashable, Sendable {
     /// The proposed entries have these indexes and this term.
@@ -210,6 +262,7 @@ public enum RaftOutput: Hashable, Sendable {
 /// var outputs: [RaftOutput] = []
 /// raft.step(.propose(count: 1), into: &outputs)
 /// if case .refused(.notLeader(let leader?)) = outputs.first { print("ask node \(leader)") }
+/// if outputs.first == .refused(.transferring) { print("wait for the next leader") }
 /// ```
 public enum ProposalRefusal: Hashable, Sendable {
     /// This node does not lead. The value is the leader, if it is known.
@@ -221,7 +274,11 @@ public enum ProposalRefusal: Hashable, Sendable {
 /// The role of a member (Figure 2), without the state of that role.
 ///
 /// ```swift
-/// let acceptsProposals = raft.role == .leader
+/// switch raft.role {
+/// case .leader: print("accepts proposals")
+/// case .follower: print("redirects them")
+/// case .preCandidate, .candidate: print("campaigns as", raft.role.description)
+/// }
 /// ```
 public enum Role: Hashable, Sendable, CustomStringConvertible {
     /// Receives entries from a leader, or waits for one.

@@ -7,7 +7,7 @@
 ///
 /// ```swift
 /// let log = LogShape(runs: [.init(term: Term(1), count: 3), .init(term: Term(4), count: 2)])
-/// print(log.last)  // 4.5
+/// print(log.base, log.last, log.lastTerm, log.lastIndex)  // 0.0 4.5 4 5
 /// ```
 public struct LogShape: Hashable, Sendable {
     /// The entry just before the first one in the log, or ``EntryID/zero``. A snapshot covers everything up

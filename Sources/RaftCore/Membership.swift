@@ -4,6 +4,10 @@
 ///
 /// ```swift
 /// let members = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)], learners: [NodeID(4)])
+/// let joint = try members.changed(by: .promote(NodeID(4)))
+/// print(joint.outgoing, joint.voters, joint.final.outgoing)  // [1, 2, 3] [1, 2, 3, 4] []
+/// let readReplicas = members.learners.filter { !members.rising.contains($0) }
+/// let addresses = members.all.compactMap { members.roster[$0]?.urls.peer }
 /// ```
 public struct Membership: Hashable, Sendable {
     /// Members whose majority decides.
@@ -102,6 +106,7 @@ public struct Membership: Hashable, Sendable {
 ///
 /// ```swift
 /// let initial = ClusterConfiguration(index: .zero, membership: Membership(voters: [NodeID(1)]))
+/// print(initial.membership.voters, "vote from entry", initial.index)
 /// ```
 public struct ClusterConfiguration: Hashable, Sendable {
     /// The index of the entry that holds the membership; 0 for the initial one from `--peers`.

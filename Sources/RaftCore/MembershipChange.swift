@@ -3,7 +3,15 @@
 /// A change of the membership.
 ///
 /// ```swift
-/// let input = RaftInput.changeMembership(.learner(NodeID(4), rises: true))
+/// let (old, new) = (NodeID(3), NodeID(4))
+/// // Each waits for the commit of the one before.
+/// let replacement: [MembershipChange] = [
+///     .learner(new, rises: false), .promote(new), .demote(old, rises: false), .remove(old),
+/// ]
+/// let atOnce = MembershipChange.become(Membership(voters: [NodeID(1), NodeID(2), new]), isForced: false)
+/// func change(forEmpty id: NodeID, _ start: Incarnation, in members: Membership) -> MembershipChange {
+///     members.contains(id) ? .readmit(id, incarnation: start) : .admit(id, incarnation: start)
+/// }
 /// ```
 public enum MembershipChange: Hashable, Sendable {
     /// Adds a node that receives entries and does not vote. If it rises, the leader promotes it when it has
@@ -31,7 +39,14 @@ public enum MembershipChange: Hashable, Sendable {
 /// The reason why the membership stays unchanged.
 ///
 /// ```swift
-/// func isWorthRetrying(_ output: RaftOutput) -> Bool { output == .changeRefused(.inProgress) }
+/// func advice(for refusal: MembershipChangeRefusal) -> String {
+///     switch refusal {
+///     case .notLeader, .transferring: "ask the next leader"
+///     case .notReady, .inProgress, .notCaughtUp: "try again later"
+///     case .atRisk: "start the missing voters first"
+///     case .unknown, .noChange: "check the id"
+///     }
+/// }
 /// ```
 public enum MembershipChangeRefusal: Error, Hashable, Sendable {
     /// This node does not lead.

@@ -5,6 +5,7 @@
 /// ```swift
 /// let decoded = Message(
 ///     from: NodeID(2), to: NodeID(1), incarnation: Incarnation(1), term: Term(3), body: .noted)
+/// let fields = (message.from, message.to, message.incarnation, message.term, message.body)
 /// ```
 public struct Message: Hashable, Sendable {
     /// The sender.
@@ -31,6 +32,13 @@ public struct Message: Hashable, Sendable {
     ///
     /// ```swift
     /// let needsResponse = !message.body.isAnswer
+    /// let queue =
+    ///     switch message.body {
+    ///     case .append, .appended, .full, .rejected: "replication"
+    ///     case .chunk, .chunkReceived: "snapshots"
+    ///     case .heartbeat, .heard, .readIndex, .readIndexed: "heartbeats and reads"
+    ///     case .preVote, .preVoted, .vote, .voted, .timeoutNow, .noted: "elections"
+    ///     }
     /// ```
     public enum Body: Hashable, Sendable {
         /// AppendEntries (§5.3). The entries follow `after`, and `runs` describes them.
@@ -79,6 +87,7 @@ public struct Message: Hashable, Sendable {
     ///
     /// ```swift
     /// let run = Message.Run(term: Term(2), count: 100)
+    /// let terms = repeatElement(run.term, count: Int(run.count))
     /// ```
     public struct Run: Hashable, Sendable {
         /// The term of all these entries.
@@ -95,7 +104,11 @@ public struct Message: Hashable, Sendable {
     /// The positions of the entries in an append. The caller transports their bytes.
     ///
     /// ```swift
-    /// if case .append(let append) = message.body { print(append.count, "entries after", append.after) }
+    /// guard case .append(let sent) = message.body else { return }
+    /// let decoded = Message.Append(
+    ///     after: sent.after, runs: sent.runs, commit: sent.commit, recoveryIndex: sent.recoveryIndex,
+    ///     recoveryIncarnation: sent.recoveryIncarnation)
+    /// print(decoded.count, "entries, with", decoded.configurations.count, "memberships")
     /// ```
     public struct Append: Hashable, Sendable {
         /// The entry just before the new ones: prevLogTerm and prevLogIndex.
@@ -134,6 +147,8 @@ public struct Message: Hashable, Sendable {
     ///
     /// ```swift
     /// let first = Message.Chunk(snapshot: raft.log.base, sum: 0x1234, bytes: 4_096, offset: 0)
+    /// let second = Message.Chunk(
+    ///     snapshot: first.snapshot, sum: first.sum, bytes: first.bytes, offset: first.offset + 1_024)
     /// ```
     public struct Chunk: Hashable, Sendable {
         /// The last entry that the snapshot covers.

@@ -4,6 +4,7 @@
 ///
 /// ```swift
 /// let voters = [1, 2, 3].map(NodeID.init)
+/// print(voters[0] < voters[1], voters[1].rawValue, voters[2].description)  // true 2 3
 /// ```
 public struct NodeID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
@@ -20,6 +21,7 @@ public struct NodeID: Hashable, Comparable, Sendable, CustomStringConvertible {
 ///
 /// ```swift
 /// let isOutdated = message.term < raft.term
+/// print(Term.zero.next.rawValue, Term(7).description)  // 1 7
 /// ```
 public struct Term: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
@@ -40,6 +42,9 @@ public struct Term: Hashable, Comparable, Sendable, CustomStringConvertible {
 ///
 /// ```swift
 /// let uncommittedCount = raft.log.lastIndex - raft.commit
+/// var applied = LogIndex.zero
+/// while applied < raft.commit { applied = applied.next }
+/// print((LogIndex(5) + 2).rawValue, LogIndex(5).previous.description)  // 7 4
 /// ```
 public struct LogIndex: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
@@ -68,7 +73,8 @@ public struct LogIndex: Hashable, Comparable, Sendable, CustomStringConvertible 
 /// The order is the one that votes use (§5.4.1): the later term is greater, then the higher index.
 ///
 /// ```swift
-/// let isBehind = raft.log.last < EntryID(term: Term(2), index: LogIndex(9))
+/// let entry = EntryID(term: Term(2), index: LogIndex(9))
+/// print(entry.term, entry.index, entry.description, EntryID.zero < entry)  // 2 9 2.9 true
 /// ```
 public struct EntryID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The term of the leader that appended the entry.
@@ -90,12 +96,17 @@ public struct EntryID: Hashable, Comparable, Sendable, CustomStringConvertible {
 
 /// The largest integer that every JSON parser represents exactly: 2^53−1. Terms, indexes, revisions and
 /// incarnations must not exceed it.
+///
+/// ```swift
+/// let hasValidTerm = message.term.rawValue <= maxSafeInteger
+/// ```
 public let maxSafeInteger: UInt64 = (1 << 53) - 1
 
 /// One start of a node, called boot id in messages and files. Each start durably stores a higher number.
 ///
 /// ```swift
 /// let ofNextStart = Incarnation(raft.incarnation.rawValue + 1)
+/// print("next start:", ofNextStart.description, raft.incarnation < ofNextStart)
 /// ```
 public struct Incarnation: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
@@ -111,7 +122,9 @@ public struct Incarnation: Hashable, Comparable, Sendable, CustomStringConvertib
 /// A time of the node's own monotonic clock, in nanoseconds from an arbitrary start.
 ///
 /// ```swift
-/// let nextTick = raft.now + .milliseconds(10)
+/// let start = Instant(nanoseconds: 1)
+/// let nextTick = start + .milliseconds(10)
+/// print(nextTick.nanoseconds, start < nextTick, (nextTick - start).milliseconds)  // 10000001 true 10
 /// ```
 public struct Instant: Hashable, Comparable, Sendable {
     /// The reading of the clock.
@@ -133,7 +146,8 @@ public struct Instant: Hashable, Comparable, Sendable {
 /// A duration in nanoseconds. It is cheaper than `Duration`, whose arithmetic is 128 bits wide.
 ///
 /// ```swift
-/// let silence: Interval? = raft.lastLeaderContact.map { raft.now - $0 }
+/// let delay = Interval(nanoseconds: 2_500_000)
+/// print(delay.nanoseconds, delay.milliseconds, delay < .milliseconds(3))  // 2500000 2 true
 /// ```
 public struct Interval: Hashable, Comparable, Sendable {
     /// The exact length.

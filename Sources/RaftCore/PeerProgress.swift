@@ -3,7 +3,10 @@
 /// The leader's view of one peer.
 ///
 /// ```swift
-/// for peer in raft.leadership?.peers ?? [] { print(peer.id, "lacks", raft.log.lastIndex - peer.match) }
+/// for peer in raft.leadership?.peers ?? [] where peer.incarnation != nil {
+///     print(peer.id, "lacks", raft.log.lastIndex - peer.match, peer.isFull == true ? "(disk full)" : "")
+///     print("round \(peer.round), silent for \((raft.now - peer.lastHeard).milliseconds) ms")
+/// }
 /// ```
 public struct PeerProgress: Hashable, Sendable {
     /// The peer.
@@ -97,6 +100,10 @@ public struct PeerProgress: Hashable, Sendable {
 
     /// ``match``, if the leader has learned it from this incarnation. A new leader does not know how far a
     /// silent peer is.
+    ///
+    /// ```swift
+    /// let positions = raft.leadership?.peers.map(\.knownMatch)
+    /// ```
     public var knownMatch: LogIndex? { match > .zero || state == .snapshot ? match : nil }
 
     /// Returns to one append at a time, starting at an index that is certain.

@@ -3,7 +3,9 @@
 /// The free disk space of a member.
 ///
 /// ```swift
-/// let input = RaftInput.diskSpace(.none)
+/// func input(freeBytes: Int, allocatedBytes: Int) -> RaftInput {
+///     .diskSpace(freeBytes > 64 << 20 ? .plenty : allocatedBytes > 0 ? .low : .none)
+/// }
 /// ```
 public enum DiskSpaceLevel: Hashable, Sendable {
     /// There is space for new proposals.
@@ -17,6 +19,10 @@ public enum DiskSpaceLevel: Hashable, Sendable {
 extension Raft {
     /// Whether a leader must not propose: its own disk is full, or so many others are that the proposal might
     /// never be committed.
+    ///
+    /// ```swift
+    /// let mayPropose = raft.role == .leader && !raft.lacksDiskSpace
+    /// ```
     public var lacksDiskSpace: Bool { leadership?.lacksDiskSpace ?? (diskSpace != .plenty) }
 
     mutating func setDiskSpace(_ diskSpace: DiskSpaceLevel) {

@@ -14,6 +14,10 @@ extension Raft {
     }
 
     /// Whether this node leads, and no earlier change or transfer prevents a change of the membership.
+    ///
+    /// ```swift
+    /// let input: RaftInput? = raft.acceptsMembershipChange ? .changeMembership(.promote(NodeID(4))) : nil
+    /// ```
     public var acceptsMembershipChange: Bool {
         guard let leadership else { return false }
         return leadership.transfer == nil && commit >= max(leadership.firstIndex, configurationIndex)

@@ -94,6 +94,11 @@ extension Raft {
 
     /// The time by which an iteration must end, so that reads do not wait for a slow peer. See
     /// ``Settings/readRoundTimeout``.
+    ///
+    /// ```swift
+    /// let nextTick = raft.now + raft.settings.heartbeat
+    /// let wakeAt = min(nextTick, raft.readRoundDeadline ?? nextTick)
+    /// ```
     public var readRoundDeadline: Instant? { leadership?.rounds.deadline }
 
     /// Makes the next tick send heartbeats, so that the leader soon knows which members answer.

@@ -3,7 +3,9 @@
 /// The volatile state of a leader (Figure 2).
 ///
 /// ```swift
-/// let slowest = raft.leadership?.peers.min { $0.match < $1.match }
+/// if let leader = raft.leadership {
+///     print("waits for", leader.peers.filter { $0.round < leader.lastRound }.map(\.id))
+/// }
 /// ```
 public struct LeaderState: Sendable {
     /// The first entry of this term. Until it is committed, the leader neither commits by counting nor

@@ -12,13 +12,31 @@
 ///     settings: .init(id: NodeID(1)), configurations: [.init(index: .zero, membership: members)],
 ///     incarnation: Incarnation(1), hardState: HardState(term: .zero, vote: nil, count: 0),
 ///     log: LogShape(), commit: .zero, votingStatus: .healthy, seed: .random(in: 0 ... .max))
+/// raft.initialRoster = Roster(format: .memberRecords)
+/// // A status page:
+/// print("node \(raft.id), start \(raft.incarnation): \(raft.role) in term \(raft.term)")
+/// print("entries: \(raft.log.lastIndex), durable: \(raft.durable), committed: \(raft.commit)")
+/// print("members: \(raft.membership), since \(raft.configuration.index), history: \(raft.configurations)")
+/// print("disk: \(raft.diskSpace), writing: \(raft.isWriting), \(raft.hardState)")
+/// print("status: \(raft.votingStatus), state trusted: \(raft.isStateTrusted)")
+/// if let leadership = raft.leadership {
+///     print("replicates to", leadership.peers.map(\.id))
+/// } else if let leader = raft.leader, let heard = raft.lastLeaderContact {
+///     print("hears node \(leader):", raft.now - heard < raft.settings.electionTimeout)
+/// }
 /// ```
 public struct Raft: Sendable {
     /// The id, times and limits of a member.
     ///
     /// ```swift
-    /// var settings = Raft.Settings(id: NodeID(1))
-    /// settings.electionTimeout = .milliseconds(2_000)
+    /// // For a slow network, and a small machine:
+    /// var settings = Raft.Settings(id: raft.settings.id)
+    /// settings.heartbeat = .milliseconds(4 * Raft.Settings.defaultHeartbeat.milliseconds)
+    /// settings.electionTimeout = .milliseconds(4 * Raft.Settings.defaultElectionTimeout.milliseconds)
+    /// settings.appendsInFlightMax = 4 * Raft.Settings.defaultAppendsInFlightMax
+    /// settings.transferRetryTime = .milliseconds(8_000)
+    /// settings.readRoundTimeout = .milliseconds(100)
+    /// (settings.readsMax, settings.heldMessagesMax) = (1_000, 256)
     /// ```
     public struct Settings: Sendable {
         /// The default of ``heartbeat``.
@@ -53,7 +71,11 @@ public struct Raft: Sendable {
     /// Whether this member may vote and campaign.
     ///
     /// ```swift
-    /// let mayVote = raft.votingStatus == .healthy
+    /// switch raft.votingStatus {
+    /// case .healthy: print("votes")
+    /// case .corrupted, .lostData: print("waits for the leader's entries")
+    /// case .retired: print("needs a working disk, and a restart")
+    /// }
     /// ```
     public enum VotingStatus: Hashable, Sendable {
         /// The member has everything that it ever reported as durable.

@@ -4,6 +4,7 @@
 ///
 /// ```swift
 /// let urls = MemberURLs(client: "https://a:8001", peer: "https://a:8002")
+/// let fit = [urls.client, urls.peer].allSatisfy { $0.utf8.count <= MemberURLs.bytesMax }
 /// ```
 public struct MemberURLs: Hashable, Sendable {
     /// The address for clients.
@@ -24,7 +25,9 @@ public struct MemberURLs: Hashable, Sendable {
 /// The log's record of one member.
 ///
 /// ```swift
-/// let record = MemberRecord(id: NodeID(1), urls: .init(client: "http://a:8001", peer: "http://a:8001"))
+/// var record = MemberRecord(id: NodeID(4), urls: .init(client: "http://d:8001", peer: "http://d:8001"))
+/// (record.replaces, record.hasStarted, record.overridesPeers) = (NodeID(3), false, true)
+/// print(record.id, record.urls.peer, record.admitted == nil ? "first disk" : "replaced disk")
 /// ```
 public struct MemberRecord: Hashable, Sendable {
     /// The member.
@@ -64,7 +67,9 @@ public struct MemberRecord: Hashable, Sendable {
 /// The format of a cluster, and its records of present and former members. In format 1, there are none.
 ///
 /// ```swift
-/// let address = raft.membership.roster[message.to]?.urls.peer
+/// var roster = Roster(format: .memberRecords, removed: [NodeID(3)])
+/// roster[NodeID(1)] = MemberRecord(id: NodeID(1), urls: .init(client: "http://a", peer: "http://a"))
+/// print(roster.format, roster.records.map(\.id), roster.removed.count < Roster.removedMax)  // 2 [1] true
 /// ```
 public struct Roster: Hashable, Sendable {
     /// The format of this entry, and of all later ones. It never decreases along a log.

@@ -62,7 +62,7 @@ extension Request {
 extension Refusal {
     public init(_ failure: OperationFailure) {
         switch failure {
-        case .keyNotFound: self.init(404, .keyNotFound, "The key is absent.")
+        case .keyNotFound, .keyAndLeaseNotFound: self.init(404, .keyNotFound, "The key is absent.")
         case .notANumber:
             self.init(409, .notANumber, "The value is not an integer of 64 bits. Nothing was changed.")
         case .counterOverflow:
@@ -72,7 +72,8 @@ extension Refusal {
         case .tooManyScans:
             self.init(
                 422, .tooManyKeys,
-                "The ranges of a transaction cover at most \(Transaction.scansMax) keys. Nothing was changed."
+                "The ranges of a transaction cover at most \(Transaction.scansMax) keys, and fewer if they "
+                    + "are read, sorted or of a past revision. Nothing was changed."
             )
         }
     }

@@ -143,6 +143,8 @@ extension Request {
         timeoutMilliseconds = Request.etcdTimeoutMilliseconds
         // Base64 adds a third.
         bodyBytesMax = max(Request.transactionBytesMax, limits.valueBytesMax / 2 * 3)
+        // The other routes need no token.
+        if route != .etcd { bodyBytesMax = Request.objectBytesMax }
     }
 
     private mutating func readKey(

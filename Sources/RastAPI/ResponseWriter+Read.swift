@@ -143,7 +143,12 @@ extension ResponseWriter {
         _ failure: OperationFailure, of store: borrowing Store, to out: inout [UInt8]
     ) {
         let members = Array(",\"oldest\":\(store.oldestReadable)".utf8)
-        append(Refusal(failure), storeRevision: store.revision, members: members.span, to: &out)
+        var refusal = Refusal(failure)
+        if failure == .compacted, store.history.previousFloor == nil {
+            refusal = Refusal(
+                410, .compacted, "Past revisions are kept once format 3 is active: see /status.")
+        }
+        append(refusal, storeRevision: store.revision, members: members.span, to: &out)
     }
 
     /// `404`: the key is absent.

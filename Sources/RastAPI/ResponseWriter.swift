@@ -88,8 +88,12 @@ extension ResponseWriter {
         end(Array("ok\n".utf8).span, to: &out)
     }
 
-    /// `204` with the methods of the route.
+    /// `204` with the methods of the route. etcd's routes answer `200`, as etcd does.
     public func appendOptions(_ route: Route, to out: inout [UInt8]) {
+        if route.isEtcd {
+            begin("HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nAllow: ", to: &out, after: route.allow)
+            return end(bodyBytes: 0, to: &out)
+        }
         begin("HTTP/1.1 204 No Content\r\nCache-Control: no-store\r\nAllow: ", to: &out, after: route.allow)
         out.append(literal: "\r\n")
     }

@@ -10,6 +10,8 @@ public struct EtcdCandidate: Sendable {
     let value: [UInt8]?
     /// 0 until a lease is granted for a client that has named none.
     public var lease: UInt64
+    /// The store's revision when its key was created or found. etcd puts it in the response to a campaign.
+    var enteredAt = Revision.empty
 
     public static let leaseMillisecondsDefault: UInt64 = 60_000
 
@@ -24,11 +26,19 @@ public struct EtcdCandidate: Sendable {
         return Transaction(comparisons: [Comparison(range: range, isEntered)], otherwise: [put])
     }
 
+    /// Takes the reply to ``entry``. etcd changes the value of an existing key in a second step.
+    public mutating func take(entered reply: TransactionReply) {
+        enteredAt = reply.revision
+        if case .put(let own) = reply.results.first, own.version > 1 {
+            enteredAt = Revision(own.revision.rawValue - 1)
+        }
+    }
+
     /// A candidate's own record, and that of the one just before it. Without the second one, it has won.
-    public typealias Standing = (own: Record, before: Record?)
+    public typealias QueuePosition = (own: Record, before: Record?)
 
     /// Nil if its key is gone. `known` is an earlier result.
-    public func standing(in store: Store, known: Standing?) throws(EtcdError) -> Standing? {
+    public func position(in store: Store, known: QueuePosition?) throws(EtcdError) -> QueuePosition? {
         let key = key
         guard let own = store.record(key.span) else { return nil }
         if let before = known?.before, own.createdRevision == known?.own.createdRevision,
@@ -73,18 +83,25 @@ public struct EtcdCandidate: Sendable {
     }
 
     /// The leader's answer to a node that has forwarded the request. That node waits for the client's turn.
-    public var receipt: [UInt8] { EtcdWriter.message { $0.field("ID", lease: lease) } }
+    public var receipt: [UInt8] {
+        EtcdWriter.message {
+            $0.field("lease", lease: lease)
+            $0.field("rev", enteredAt.rawValue)
+        }
+    }
 
-    /// Takes the lease from the leader's ``receipt``.
+    /// Takes the lease and the revision from the leader's ``receipt``.
     public mutating func take(receipt: Span<UInt8>) throws(EtcdError) {
         var reader = EtcdReader(EtcdLimits(valueBytesMax: 0))
         _ = try reader.nextMessage(receipt)
-        lease = UInt64(bitPattern: try reader.integer("ID", receipt))
+        var fields = ElectionFields()
+        try reader.read(&fields, receipt)
+        (lease, enteredAt) = (UInt64(bitPattern: fields.lease), Revision(clamping: fields.created))
     }
 
     /// The response to the winner.
     public func victory(_ own: Record, _ header: EtcdHeader) -> [UInt8] {
-        header.message { message in
+        (value == nil ? header : header.at(enteredAt)).message { message in
             guard value != nil else { return own.withKey { message.field("key", $0) } }
             message.object("leader") { leader in
                 leader.field("name", name.span)
@@ -136,7 +153,7 @@ extension EtcdReader {
         return .write(Transaction(comparisons: [isSame], then: [step]))
     }
 
-    private mutating func read(_ fields: inout ElectionFields, _ body: Span<UInt8>) throws(EtcdError) {
+    fileprivate mutating func read(_ fields: inout ElectionFields, _ body: Span<UInt8>) throws(EtcdError) {
         try message(body) { reader throws(EtcdError) in
             if reader.isField("name", in: body) {
                 fields.name = try reader.bytes(body)

@@ -19,7 +19,7 @@ extension EtcdError {
         case .leaseNotFound: self = .leaseNotFound
         case .leaseExists: self.init(.failedPrecondition, "etcdserver: lease already exists")
         case .leaseForbidden: self = .permissionDenied
-        case .failed(.keyNotFound, _): self = .keyNotFound
+        case .failed(.keyNotFound, _), .failed(.keyAndLeaseNotFound, _): self = .keyNotFound
         case .failed(.compacted, _):
             self.init(.outOfRange, "etcdserver: mvcc: required revision has been compacted")
         case .failed(.futureRevision, _):
@@ -31,7 +31,8 @@ extension EtcdError {
         case .leaseFull: self.init(Refusal.leaseFull)
         case .answerTooLarge:
             self.init(
-                .resourceExhausted, "The response exceeds its limit, or the free memory. Nothing was changed."
+                .resourceExhausted,
+                "The response exceeds its limit, or the free memory. Nothing was changed. Ask for fewer keys."
             )
         case .written, .deleted, .conditionFailed, .transacted, .granted, .revoked, .replayed, .keyReused,
             .keysFull, .none, .malformed:

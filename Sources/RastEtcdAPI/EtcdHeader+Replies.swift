@@ -22,6 +22,7 @@ extension EtcdHeader {
                 $0.field("TTL", milliseconds / 1_000)
             }
         case .revoked, .none: return message { _ in }
+        case .failed(.keyAndLeaseNotFound, _) where call == .put: throw .leaseNotFound
         default: throw EtcdError(reply)
         }
     }

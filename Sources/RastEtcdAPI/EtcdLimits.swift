@@ -15,6 +15,8 @@ public struct EtcdLimits: Sendable {
     static let nestingMax = 16
     /// The maximum number of keepalives, or of requests about watches, in one body.
     static let messagesMax = 1_000
+    /// Bounds the time to parse a body. The largest transaction, with every field, has a third as many.
+    static let jsonTokensMax = 100_000
 
     /// etcd's clients get their usual limit, unless the node's `valueBytesMax` is below its default.
     public init(valueBytesMax: Int) {

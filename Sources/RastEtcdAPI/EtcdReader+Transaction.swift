@@ -20,7 +20,11 @@ extension EtcdReader {
             if isThen { transaction.then = steps } else { transaction.otherwise = steps }
             return true
         }
-        if depth == 0 { try transaction.check(operationsMax: EtcdLimits.operationsMax) }
+        guard depth == 0 else { return transaction }
+        try transaction.check(operationsMax: EtcdLimits.operationsMax)
+        if transaction.hasConflict {
+            throw EtcdError(.invalidArgument, "etcdserver: duplicate key given in txn request")
+        }
         return transaction
     }
 
@@ -123,38 +127,7 @@ extension Transaction {
     fileprivate func check(operationsMax: Int) throws(EtcdError) {
         let count = max(comparisons.count, then.count, otherwise.count)
         guard count <= operationsMax else { throw .tooManyOperations }
-        try Self.check(then, operationsMax: operationsMax - count)
-        try Self.check(otherwise, operationsMax: operationsMax - count)
-    }
-
-    /// No key is put by one operation, and put or deleted by another.
-    private static func check(_ steps: [Step], operationsMax: Int) throws(EtcdError) {
-        for case .nested(let nested) in steps { try nested.check(operationsMax: operationsMax) }
-        guard steps.count > 1 else { return }
-        var keys: Set<[UInt8]> = []
-        var puts: [[UInt8]] = []
-        var deletes: [KeyRange] = []
-        for step in steps {
-            let leaves = step.leaves
-            let (ownPuts, ownDeletes) = (leaves.compactMap(\.putKey), leaves.compactMap(\.deletedRange))
-            guard !ownPuts.contains(where: keys.contains), !overlap(ownPuts, deletes),
-                !overlap(puts, ownDeletes)
-            else { throw EtcdError(.invalidArgument, "etcdserver: duplicate key given in txn request") }
-            for key in ownPuts { keys.insert(key) }
-            puts += ownPuts
-            deletes += ownDeletes
-        }
-    }
-
-    private static func overlap(_ puts: [[UInt8]], _ ranges: [KeyRange]) -> Bool {
-        ranges.contains { range in puts.contains { range.contains($0.span) } }
-    }
-}
-
-extension Transaction.Step {
-    /// The operation itself, or those of all branches within it.
-    fileprivate var leaves: [Transaction.Step] {
-        guard case .nested(let transaction) = self else { return [self] }
-        return (transaction.then + transaction.otherwise).flatMap(\.leaves)
+        for case .nested(let nested) in then { try nested.check(operationsMax: operationsMax - count) }
+        for case .nested(let nested) in otherwise { try nested.check(operationsMax: operationsMax - count) }
     }
 }

@@ -12,6 +12,7 @@ struct EtcdReader {
     private var value = JSONToken.null
     /// The bytes of all keys and values so far.
     private var contentBytes = 0
+    private var tokenCount = 0
     /// The operations and comparisons so far, of all nested transactions.
     var operationCount = 0
     let limits: EtcdLimits
@@ -21,11 +22,15 @@ struct EtcdReader {
     /// Begins the next message of the body. Returns false if only white space is left.
     mutating func nextMessage(_ body: Span<UInt8>) throws(EtcdError) -> Bool {
         var offset = scanner.position
-        while offset < body.count, " \t\r\n".utf8.contains(body[offset]) { offset += 1 }
+        while offset < body.count, Self.isSpace(body[offset]) { offset += 1 }
         guard offset < body.count else { return false }
         scanner = JSONScanner(at: offset)
         value = try next(body)
         return true
+    }
+
+    private static func isSpace(_ byte: UInt8) -> Bool {
+        byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09
     }
 
     /// Reads the current value as a message. `field` reads one field, or returns false for an unknown one.
@@ -146,6 +151,8 @@ struct EtcdReader {
     }
 
     private mutating func next(_ body: Span<UInt8>) throws(EtcdError) -> JSONToken {
+        tokenCount += 1
+        guard tokenCount <= EtcdLimits.jsonTokensMax else { throw .tooLarge }
         do {
             return try scanner.next(in: body)
         } catch {

@@ -67,7 +67,7 @@ extension EtcdReader {
             return transaction.isReadOnly ? .query(transaction, isSerializable: false) : .write(transaction)
         case .put: return .write(Transaction(then: [try put(body)]))
         case .deleteRange: return .write(Transaction(then: [try deleteRange(body)]))
-        case .compaction: return .compact(before: Revision(clamping: try integer("revision", body)))
+        case .compaction: return try compaction(body)
         case .grant, .revoke, .timeToLive: return try lease(call, body)
         case .keepAlive:
             let ids = try messages(body) { reader throws(EtcdError) in try reader.integer("ID", body) }
@@ -142,8 +142,23 @@ extension EtcdReader {
             ttlMilliseconds: UInt64(max(seconds, EtcdLimits.leaseSecondsMin)) * 1_000)
     }
 
+    private mutating func compaction(_ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
+        var revision: Int64 = 0
+        try message(body) { reader throws(EtcdError) in
+            // Every compaction is complete before its response.
+            if reader.isField("physical", in: body) { _ = try reader.boolean() }
+            guard reader.isField("revision", in: body) else { return false }
+            revision = try reader.integer(body)
+            return true
+        }
+        return .compact(before: Revision(clamping: revision))
+    }
+
     private mutating func alarm(_ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
         try message(body) { reader throws(EtcdError) in
+            if reader.isField("alarm", in: body) {
+                _ = try reader.choice([("NONE", 0), ("NOSPACE", 1), ("CORRUPT", 2)], body)
+            }
             guard reader.isField("action", in: body) else { return false }
             guard try reader.choice([("GET", true), ("ACTIVATE", false), ("DEACTIVATE", true)], body) else {
                 throw .unsupported("alarms begin and end with their causes; see GET /status")

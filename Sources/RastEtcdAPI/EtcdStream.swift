@@ -17,6 +17,9 @@ public protocol EtcdStream: Sendable {
     /// The keys whose next change it waits for. Nil if the last store has further messages.
     var awaitedKeys: WatchedKeys? { get }
 
+    /// Whether no message can follow.
+    var isExhausted: Bool { get }
+
     /// None of the awaited keys has changed through this revision, so the history may forget that part.
     /// `isIdle`: notifications of progress are due.
     mutating func skip(through revision: Revision, isIdle: Bool)
@@ -40,6 +43,8 @@ public struct EtcdWatchStream: EtcdStream {
 
     public init(_ commands: [EtcdWatchCommand]) { self.commands = commands }
 
+    public var isExhausted: Bool { commands.isEmpty && watches.isEmpty }
+
     public var awaitedKeys: WatchedKeys? {
         if isBehind { return nil }
         // No key is empty.
@@ -62,7 +67,7 @@ public struct EtcdWatchStream: EtcdStream {
         var messages: [EtcdMessage] = []
         for command in exchange(&commands, with: []) {
             openedAt = store.revision
-            messages += execute(command, header, token) + progress(header)
+            messages += execute(command, store.history, header, token) + progress(header)
         }
         messages += cancelImpossible(store.history.floor, header, token)
         var effort = effortMax
@@ -93,7 +98,7 @@ public struct EtcdWatchStream: EtcdStream {
     }
 
     private mutating func execute(
-        _ command: EtcdWatchCommand, _ header: EtcdHeader, _ token: AccessToken?
+        _ command: EtcdWatchCommand, _ history: EventHistory, _ header: EtcdHeader, _ token: AccessToken?
     ) -> [EtcdMessage] {
         switch command {
         case .progress:
@@ -115,6 +120,8 @@ public struct EtcdWatchStream: EtcdStream {
             // The first revision has no events. A negative one is before any history.
             watch.cursor = watch.start > 0 ? max(Revision(clamping: watch.start - 1), .empty) : Revision(0)
             if watch.start == 0 { watch.cursor = header.revision }
+            // A watch may always start at the present revision. In a restored store, that has no events.
+            if watch.start == header.revision.rawValue { watch.cursor = max(watch.cursor, history.floor) }
             watches.append(watch)
             let message = header.streamed { [id = watch.id] in
                 $0.field("watch_id", signed: id)
@@ -176,6 +183,8 @@ public struct EtcdObserver: EtcdStream {
     private var isBehind = false
 
     public init(prefix: [UInt8]) { self.prefix = prefix }
+
+    public var isExhausted: Bool { false }
 
     public var awaitedKeys: WatchedKeys? { isBehind ? nil : leader?.keys ?? .prefix(prefix) }
 

@@ -26,7 +26,7 @@ public struct EtcdWatch: Sendable {
     /// The client has all events through this revision.
     var cursor = Revision.empty
 
-    /// The keys and values in a fragment have at most so many bytes, unless it has one event.
+    /// The maximum bytes of keys and values in a fragment, unless it has one event.
     private static let fragmentBytesMax = 2 << 20
 
     var permission: Permission { .range(keys.range, .read) }

@@ -11,6 +11,10 @@ extension ChangeSet {
             for step in holds ? transaction.then : transaction.otherwise { try prepare(step, in: store) }
         case .select(let query):
             guard let past = query.revision else { return }
+            do { try store.checkReadable(at: past) } catch {
+                unreadableRevision = unreadableRevision ?? error
+                return pastSelections.append(RangeSelection())
+            }
             let selection = try store.tree(at: past, in: query.range, &budget).select(query, &budget)
             // The limit of the response applies only later, so this one bounds the memory until then.
             try budget.spend(8 * selection.records.count)
@@ -36,13 +40,18 @@ extension ChangeSet {
     ) throws(AbortReason) -> Record {
         if !isUTF8(key.span) { hasBinaryKey = true }
         if let value, let lifetime { return try put(key.span, value.span, Span(), lifetime) }
-        guard let present = tree.record(key.span) else { throw .failed(.keyNotFound) }
+        guard let present = tree.record(key.span) else { throw absence(ofKeyWith: lifetime) }
         if value == nil {
             try scanning { _, budget throws(OperationFailure) in try budget.spend(present.valueCount / 128) }
         }
         let (bytes, type) = (value ?? present.value, value == nil ? present.contentType : [])
         guard let lifetime else { return try put(key.span, bytes.span, type.span, expiry: present.expiry) }
         return try put(key.span, bytes.span, type.span, lifetime)
+    }
+
+    private func absence(ofKeyWith lifetime: Lifetime?) -> AbortReason {
+        if case .lease(let id) = lifetime, leases.lease(id) == nil { return .failed(.keyAndLeaseNotFound) }
+        return .failed(.keyNotFound)
     }
 
     mutating func select(_ query: RangeQuery) throws(AbortReason) -> TransactionReply.Result {

@@ -46,6 +46,8 @@ struct ChangeSet {
     /// Results that depend on the state before the first change, in the order of their operations.
     var nestedOutcomes: [Bool] = []
     var pastSelections: [RangeSelection] = []
+    /// The first query of a revision outside the history. As in etcd, a failed write takes precedence.
+    var unreadableRevision: OperationFailure?
     var hasBinaryKey = false
 
     init(revision: Revision, now: ClusterTime, limits: TransactionLimits = .logged) {

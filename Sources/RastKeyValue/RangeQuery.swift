@@ -85,9 +85,9 @@ extension Tree {
         let isInOrder = query.sortField == .key
         try forEach(in: query.range, reversed: isInOrder && query.isDescending, limit: query.candidates) {
             record throws(OperationFailure) in
-            // Sorting compares each record about 16 times.
+            // A selected record is visited again for the response. Sorting compares it about 16 times.
             let sorting = query.sortField == .value ? 16 + record.valueCount / 16 : 16
-            try budget.spend(isInOrder ? 1 : sorting)
+            try budget.spend(isInOrder ? 2 : sorting)
             if query.modified.contains(record.revision), query.created.contains(record.createdRevision) {
                 selection.records.append(record)
             }

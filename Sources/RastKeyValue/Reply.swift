@@ -46,6 +46,8 @@ public enum Reply: Equatable, Sendable {
 public enum OperationFailure: Error, Equatable, Sendable {
     /// The key whose value or expiry is to be kept is absent.
     case keyNotFound
+    /// So is the lease that it was to get. etcd's API reports one or the other, depending on the request.
+    case keyAndLeaseNotFound
     case notANumber, counterOverflow
     /// The revision is before the history, or after the store's.
     case compacted, futureRevision

@@ -36,7 +36,8 @@ extension Store {
             try budget.spend(1)
             guard event.record.withKey({ range.contains($0) }), event.previous?.revision ?? past <= past
             else { return true }
-            try budget.spend(8)
+            // A change copies a node of the shared tree.
+            try budget.spend(40)
             if let previous = event.previous {
                 tree.put(previous)
             } else {

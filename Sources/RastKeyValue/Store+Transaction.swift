@@ -60,12 +60,17 @@ extension Store {
                 if hasResults { results.append(result) }
                 number += 1
             }
+            if let failure = changeSet.unreadableRevision { throw .failed(failure) }
         } catch {
             effort += 2 * changeSet.effort
             changeSet.undo()
             abortReason = error
         }
         exchangeTrees(with: &changeSet)
+        if case .failed(let failure) = abortReason, number == steps.count {
+            advance(to: at)
+            return finish(.refused, .failed(failure, at: nil))
+        }
         if let abortReason {
             return refuse(
                 abortReason, Transaction.OperationPosition(isThen: holds, number: number, steps[number].kind),

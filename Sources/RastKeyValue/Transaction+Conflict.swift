@@ -32,6 +32,30 @@ extension Transaction {
         return first
     }
 
+    /// Whether two operations conflict that can both be performed, in any branch and at any depth. O(n log n)
+    /// comparisons of keys.
+    public var hasConflict: Bool {
+        guard hasSeveralSteps else { return false }
+        var writes = BranchedWrites()
+        writes.add(self, below: [])
+        let puts = writes.puts.sorted { compareBytes($0.key.span, $1.key.span) < 0 }
+        // Equal keys stay in the order of the text. If two of them conflict, two neighbours do.
+        for (one, other) in zip(puts, puts.dropFirst()) where one.key == other.key {
+            if !writes.areExclusive(one.index, other.index) { return true }
+        }
+        return writes.deletes.contains { range, branch in
+            let low = Self.count(of: puts, before: range.start)
+            let high = range.end.map { Self.count(of: puts, before: $0) } ?? puts.count
+            return puts[low..<max(low, high)].contains { !writes.areExclusive($0.index, branch) }
+        }
+    }
+
+    private var hasSeveralSteps: Bool {
+        if case .nested(let nested) = then.first, nested.hasSeveralSteps { return true }
+        if case .nested(let nested) = otherwise.first, nested.hasSeveralSteps { return true }
+        return then.count > 1 || otherwise.count > 1
+    }
+
     /// How many of the sorted keys are less than `key`.
     private static func count(of puts: [(key: [UInt8], index: Int)], before key: [UInt8]) -> Int {
         var (low, high) = (0, puts.count)
@@ -41,6 +65,31 @@ extension Transaction {
             if compareBytes(other.span, key.span) < 0 { low = middle + 1 } else { high = middle }
         }
         return low
+    }
+}
+
+/// The writes of nested transactions, each with the index of its branch.
+private struct BranchedWrites {
+    private(set) var puts: [(key: [UInt8], index: Int)] = []
+    private(set) var deletes: [(range: KeyRange, index: Int)] = []
+    /// For each branch, the branches from the outermost one to itself. A transaction has 2n and 2n + 1.
+    private var paths: [[Int]] = []
+
+    mutating func add(_ transaction: Transaction, below path: [Int]) {
+        let first = paths.count
+        paths += [path + [first], path + [first + 1]]
+        for branch in first...first + 1 {
+            for step in branch == first ? transaction.then : transaction.otherwise {
+                if let key = step.putKey { puts.append((key, branch)) }
+                if let range = step.deletedRange { deletes.append((range, branch)) }
+                if case .nested(let nested) = step { add(nested, below: paths[branch]) }
+            }
+        }
+    }
+
+    /// Whether one branch is within a transaction's `then`, and the other within its `otherwise`.
+    func areExclusive(_ one: Int, _ other: Int) -> Bool {
+        zip(paths[one], paths[other]).contains { $0 ^ $1 == 1 }
     }
 }
 

@@ -94,7 +94,7 @@ import Testing
                 case .enqueue(let candidate) = try EtcdStore.request(
                     .lock, #"{"name":<l>,"lease":\#(lease)}"#)
             else { break }
-            let own = try #require(try candidate.standing(in: etcd.store, known: nil)).own
+            let own = try #require(try candidate.position(in: etcd.store, known: nil)).own
             etcd.ask(.transaction, String(decoding: candidate.withdrawal(of: own), as: UTF8.self))
         }
         #expect(
@@ -102,6 +102,25 @@ import Testing
         )
     }
 
+    @Test("two writes of a key conflict unless they are in opposite branches of one transaction")
+    mutating func conflicts() {
+        func nested(_ success: String, _ failure: String = "") -> String {
+            #"{"request_txn":{"success":[\#(success)],"failure":[\#(failure)]}}"#
+        }
+        for (one, other) in [(Self.put, Self.put), (Self.put, Self.delete), (Self.delete, Self.put)] {
+            for (steps, isConflict) in [
+                (nested(nested(one), other) + "," + nested(""), false),
+                (nested(one) + "," + nested("", other), true), (nested(one, one) + "," + other, true),
+                (nested("", nested(one + "," + other)), true),
+            ] {
+                let answer = etcd.ask(.transaction, #"{"success":[\#(steps)]}"#)
+                #expect(answer.hasPrefix(isConflict ? "3 etcdserver: duplicate" : "{H"), "\(steps)")
+            }
+        }
+    }
+
+    private static let future = #"{"request_range":{"key":<a>,"revision":9}}"#
+    private static let absent = #"{"key":<x>,"lease":1,"ignore_value":true}"#
     private static let put = #"{"request_put":{"key":<b>}}"#
     private static let delete = #"{"request_delete_range":{"key":<a>,"range_end":<c>}}"#
     private static let refusals: [(EtcdCall, String, String)] = [
@@ -128,6 +147,14 @@ import Testing
             .transaction, #"{"failure":[\#(String(repeating: delete + ",", count: 128) + delete)]}"#,
             "3 etcdserver: too many"
         ),
+        (.compaction, #"{"revision":3,"physical":1}"#, "3 before"), (.alarm, #"{"alarm":"X"}"#, "3 before"),
+        (.put, absent, "5 etcdserver: requested lease not found"),
+        (
+            .transaction, #"{"success":[\#(future),{"request_put":\#(absent)}]}"#,
+            "3 etcdserver: key not found"
+        ),
+        (.transaction, #"{"success":[\#(future),\#(put)]}"#, "11 etcdserver: mvcc: required revision is a"),
+        (.status, #"{"x":[\#(String(repeating: "0,", count: 100_000))0]}"#, "3 etcdserver: request is too"),
         (.grant, #"{"TTL":9000000001}"#, "11 etcdserver: too large lease TTL"),
         (.keepAlive, String(repeating: "{}", count: 1_001), "3 before"),
         (.unlock, "{}", "2 etcdserver: key is not provided"), (.leader, "{}", "2 election: no leader"),

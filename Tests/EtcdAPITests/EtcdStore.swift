@@ -5,7 +5,7 @@ import RastEtcdAPI
 import RastKeyValue
 
 struct EtcdStore {
-    private(set) var store = Store()
+    var store = Store()
     var header: EtcdHeader { EtcdHeader(cluster: 0, member: 0, term: 0, revision: store.revision) }
 
     init() { apply(Array(#"{"at":0,"members":{"format":3}}"#.utf8)) }

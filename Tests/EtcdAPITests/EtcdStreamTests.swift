@@ -62,6 +62,15 @@ import Testing
         #expect(try open(create(#""key":<a>,"start_revision":4"#)).last?.hasPrefix("H{4},events") == true)
     }
 
+    @Test("a restored store is watched from its present revision, but from no earlier one")
+    mutating func restored() throws {
+        etcd.store = etcd.store.forNewCluster(at: Revision(90))
+        #expect(try open(create(#""key":<a>,"start_revision":89"#)).count == 2 && stream.isExhausted)
+        #expect(try open(create(#""key":<a>,"start_revision":90"#)).count == 1 && !stream.isExhausted)
+        etcd.ask(.put, #"{"key":<a>}"#)
+        #expect(drain().first?.hasPrefix("H{91},events") == true)
+    }
+
     @Test("a large revision is split only on request", arguments: [true, false])
     mutating func fragments(isAllowed: Bool) throws {
         let value = String(repeating: "AAAA", count: 400_000)

@@ -50,6 +50,11 @@ extension TestClient {
         #expect(try etcd.call("cluster/member/list", "").text.contains(#":\#(leader.port)"]"#))
         try etcd.call("kv/put", #"{"key":"Yv8="}"#)
         #expect(try own.ask("GET", "/kv").text.contains(#""key":"b\#u{FFFD}","keyBase64":"Yv8=""#))
+        for value in ["MQ==", "Mg=="] {
+            try etcd.call("lease/grant", #"{"ID":9,"TTL":600}"#)
+            let won = try etcd.call("election/campaign", #"{"name":"ZQ==","lease":9,"value":"\#(value)"}"#)
+            #expect(won.text.contains(#""revision":"14""#) && won.text.contains(#""rev":"14""#))
+        }
         try checkLock(leader, follower)
     }
 
@@ -89,6 +94,18 @@ extension TestClient {
         try until { try client.ask("GET", "/status").text.contains(#""watchers":0"#) }
     }
 
+    @Test("a response ends after its last watch is canceled")
+    func canceledWatch() throws {
+        let node = try TestNode(["--history-events", "1"])
+        for _ in 1...3 { try node.ask("PUT /kv/a x", as: nil) }
+        let body = #"{"create_request":{"key":"YQ==","start_revision":2}}"#
+        let watcher = try TestClient.begin("watch", body, at: node)
+        _ = try (watcher.streamHead(), watcher.line())
+        #expect(try watcher.line()?.contains(#""compact_revision":"4""#) == true)
+        let end = #expect(throws: TestError.self) { try watcher.line() }
+        #expect(end?.description.hasPrefix("the stream ended") == true)
+    }
+
     @Test("clients log in with a token's name and secret, and have its grants as long as it does")
     func tokens() throws {
         let files = try SecurityFiles()
@@ -102,6 +119,9 @@ extension TestClient {
                 #""token":"app-secret""#))
         #expect(try client.call("cluster/member/list", "{}").status == 200)
         #expect(try client.call("kv/range", "{\(key)}").text.contains("etcdserver: user name is empty"))
+        let padded = try TestClient(node.port).call(
+            "auth/authenticate", String(repeating: " ", count: 70_000))
+        #expect(padded.text.contains("request is too large"))
         let nested = #"{"failure":[{"request_txn":{"compare":[{"key":"YQ=="}]}}]}"#
         for (name, path, body, status) in [
             ("old", "kv/range", "{\(key)}", 401), ("reader", "kv/range", "{\(key)}", 200),
@@ -135,5 +155,8 @@ extension TestClient {
         #expect(try etcd.ask("GET", "/v3/kv/range").status == 405)
         #expect(try etcd.call("kv/put", #"{"key":"YQ=="}"#).text.contains("--hold-format"))
         #expect(try normal.ask("POST", "/kv/a?add=1").text.contains("format_not_active"))
+        try node.ask("PUT /kv/a x", as: nil)
+        #expect(try normal.ask("GET", "/kv/a?at=1").text.contains("once format 3 is active"))
+        #expect(try etcd.ask("OPTIONS", "/v3/kv/range").status == 200)
     }
 }

@@ -38,7 +38,7 @@ final class EtcdExchange {
         /// A candidate's key exists, and its place is read next.
         case entered
         /// Another candidate is before this one.
-        case queued(EtcdCandidate.Standing)
+        case queued(EtcdCandidate.QueuePosition)
         /// The head of a stream is sent.
         case streaming(any EtcdStream)
     }
@@ -56,7 +56,7 @@ final class EtcdExchange {
 
     var isStreaming: Bool { if case .streaming = progress { true } else { false } }
 
-    var standing: EtcdCandidate.Standing? {
+    var standing: EtcdCandidate.QueuePosition? {
         if case .queued(let standing) = progress { standing } else { nil }
     }
 

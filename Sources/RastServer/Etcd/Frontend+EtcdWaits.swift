@@ -27,6 +27,7 @@ extension Frontend {
     /// One of the keys has changed, or the time is over.
     mutating func endPoll(of exchange: EtcdExchange, _ slot: Int) {
         if case .streaming(var stream) = exchange.progress, let watcher = connections[slot].watcher {
+            if stream.isExhausted { return finishEtcdStream(slot) }
             let isIdle = now >= exchange.notifiedAt + Self.etcdPollTime.nanoseconds
             if isIdle { exchange.notifiedAt = now }
             stream.skip(through: watches.cursor(of: watcher).completeRevision, isIdle: isIdle)
@@ -34,6 +35,16 @@ extension Frontend {
         }
         leaveWatch(slot)
         follow(slot)
+    }
+
+    /// Patroni overlooks the cancellation of a watch, and would keep a stale cache. It notices the end of the
+    /// response. That comes after one poll, so that a client which repeats its request does not spin.
+    private mutating func finishEtcdStream(_ slot: Int) {
+        leaveWatch(slot)
+        connections[slot].appendLastChunk()
+        flushLater(slot)
+        finishStream(slot)
+        makeRunnable(slot)
     }
 
     private mutating func follow(_ slot: Int) {
@@ -133,8 +144,10 @@ extension Frontend {
     ) throws(EtcdError) {
         switch reply {
         case .granted(let lease, _): candidate.lease = lease
-        case .transacted where connections[slot].origin != nil: return respond(slot, etcd: candidate.receipt)
-        case .transacted: exchange.progress = .entered
+        case .transacted(let transaction):
+            candidate.take(entered: transaction)
+            if connections[slot].origin != nil { return respond(slot, etcd: candidate.receipt) }
+            exchange.progress = .entered
         default: throw EtcdError(reply)
         }
         exchange.request = .enqueue(candidate)
@@ -156,7 +169,7 @@ extension Frontend {
     ) throws(EtcdError) {
         if postpones(slot) { return }
         defer { budget.noteLargeResponse() }
-        guard let (own, before) = try candidate.standing(in: store, known: exchange.standing) else {
+        guard let (own, before) = try candidate.position(in: store, known: exchange.standing) else {
             // An earlier request with this lease was withdrawn, or the lease is gone. The leader knows which.
             exchange.progress = .none
             connections[slot].state = .body

@@ -10,7 +10,7 @@ final class RewoundStore: ChunkSource, @unchecked Sendable {
     private let revision: Revision
     private let range: KeyRange
 
-    init(_ store: Store, to revision: Revision, in range: KeyRange, _ staleness: Staleness?) {
+    init(_ store: Store?, to revision: Revision, in range: KeyRange, _ staleness: Staleness?) {
         self.store = store
         self.revision = revision
         self.range = range
@@ -21,6 +21,8 @@ final class RewoundStore: ChunkSource, @unchecked Sendable {
         store = try? store?.rewound(to: revision, in: range)
         return []
     }
+
+    func copy() -> RewoundStore { RewoundStore(store, to: revision, in: range, staleness) }
 
     func cancel() { store = nil }
 }
@@ -50,9 +52,13 @@ extension Frontend {
 
     /// The other thread has rewound the store.
     mutating func take(_ rewound: RewoundStore, _ slot: Int) {
-        guard let store = rewound.store else { return close(slot) }
+        guard case .compressing(let response) = connections[slot].state else { return }
+        let kept = rewound.copy()
+        // Freeing the copied nodes takes long too, so the other thread gets the last reference.
+        defer { seat.group.compression.thread(for: response).release(kept) }
+        guard let store = kept.store else { return close(slot) }
         endStream(slot)
-        respond(past: store, rewound.staleness, slot)
+        respond(past: store, kept.staleness, slot)
         makeRunnable(slot)
     }
 

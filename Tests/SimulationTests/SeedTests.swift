@@ -4,16 +4,13 @@ import Testing
 
 @Suite("Simulated clusters")
 struct SeedTests {
-    @Test("a node that has moved, and whose corrupted log names no other member, finds its cluster")
-    func corruptedAfterMove() {
-        #expect(SimulatedCluster(.mixed(seed: 13_723), isTraced: false).run().violation == nil)
-    }
-
-    @Test("a node that joins before the log has the leader's new address finds the leader")
-    func joinAfterMove() {
-        var plan = SimulationPlan.changingMembers(seed: 113_156)
-        plan.milliseconds = 30_000
-        #expect(SimulatedCluster(plan, isTraced: false).run().violation == nil)
+    @Test("a first start that waits for a node with read errors is no lack of availability")
+    func lateFirstStart() {
+        for seed: UInt64 in [200_865, 200_901] {
+            var plan = SimulationPlan.mixed(seed: seed)
+            plan.milliseconds = 30_000
+            #expect(SimulatedCluster(plan, isTraced: false).run().violation == nil)
+        }
     }
 
     @Test("500 seeds of one minute pass all checks, and contain every kind of fault")

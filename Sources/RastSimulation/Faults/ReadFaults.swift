@@ -102,6 +102,7 @@ extension SimulatedCluster {
     /// The node could not read its disk, and has changed nothing.
     func refuseStart(_ node: SimulatedNode) {
         counts.count(.readFailed)
+        availability.refusedStartAt = now
         trace.begin(now)
         trace.node(node.index)
         trace.text("cannot read its disk, and does not start")

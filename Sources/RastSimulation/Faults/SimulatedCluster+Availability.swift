@@ -28,6 +28,8 @@ struct AvailabilityRecord {
     var isReadMostly = false
     /// Nodes that clients call while the fault is active.
     var reachable: [Int] = []
+    /// When a read error last kept a node from starting. The first election needs all nodes.
+    var refusedStartAt: UInt64 = 0
     /// Elections won while the fault was active.
     var elections = 0
     /// Calls that began while the fault was active.
@@ -62,7 +64,7 @@ extension SimulatedCluster {
         guard let lastingFault else { return }
         guard now < lastingFaultEnd else { return try endLastingFault() }
         guard let leader = leaderNow else {
-            guard step > 0 || now < 2 * lastingFaultStart else {
+            guard step > 0 || now < availability.refusedStartAt + 2 * lastingFaultStart else {
                 throw Violation("availability: no leader \(now / 1_000_000_000) s after the start")
             }
             return queue.add(.stepLastingFault(step), at: after(50 * Self.millisecond))

@@ -1,4 +1,4 @@
-// A fast path for simple puts. It takes a third of the instructions of the general decoder.
+// Fast paths for simple puts and their replies. They take a third of the instructions of the general decoder.
 internal import RastJSON
 
 extension CommandReader {
@@ -9,7 +9,49 @@ extension CommandReader {
     static func readSimplePut(_ bytes: Span<UInt8>) -> (at: ClusterTime, put: ParsedPut)? {
         var offset = 0
         guard skip("{\"at\":", bytes, &offset), let at = number(bytes, &offset),
-            skip(",\"put\":{\"key\":", bytes, &offset), let key = string(bytes, &offset),
+            let put = simplePut(bytes, at: offset)
+        else { return nil }
+        return (ClusterTime(milliseconds: at), put)
+    }
+
+    /// The same for a put with an idempotency key.
+    static func readSimpleKeyedPut(
+        _ bytes: Span<UInt8>
+    ) -> (at: ClusterTime, key: IdempotencyKey, put: ParsedPut)? {
+        var offset = 0
+        guard skip("{\"at\":", bytes, &offset), let at = number(bytes, &offset),
+            skip(",\"once\":{\"key\":", bytes, &offset), let name = string(bytes, &offset), !name.isEscaped,
+            (1...IdempotencyKey.keyBytesMax).contains(name.range.count),
+            skip(",\"request\":", bytes, &offset), let hash = string(bytes, &offset),
+            skip("}", bytes, &offset), let put = simplePut(bytes, at: offset),
+            let request = IdempotencyKey.Fingerprint(hexadecimal: bytes.extracting(hash.range))
+        else { return nil }
+        var key: [UInt8] = []
+        name.append(from: bytes, to: &key)
+        return (ClusterTime(milliseconds: at), IdempotencyKey(key: key, request: request), put)
+    }
+
+    /// Reads the stored reply to a put in the encoder's form, and moves past it. Returns nil for all other
+    /// bytes.
+    static func readWritten(_ bytes: Span<UInt8>, _ offset: inout Int) -> Reply? {
+        guard skip("{\"written\":{\"created\":", bytes, &offset) else { return nil }
+        let isCreated = skip("true", bytes, &offset)
+        guard isCreated || skip("false", bytes, &offset),
+            skip(",\"revision\":", bytes, &offset), let revision = number(bytes, &offset),
+            skip(",\"createdRevision\":", bytes, &offset), let created = number(bytes, &offset),
+            skip(",\"version\":", bytes, &offset), let version = number(bytes, &offset, before: "}"),
+            skip("}}", bytes, &offset)
+        else { return nil }
+        return .written(
+            created: isCreated, revision: Revision(revision), createdRevision: Revision(created),
+            version: version)
+    }
+
+    /// Reads the member `put` and the end of the command.
+    @inline(__always)
+    private static func simplePut(_ bytes: Span<UInt8>, at start: Int) -> ParsedPut? {
+        var offset = start
+        guard skip(",\"put\":{\"key\":", bytes, &offset), let key = string(bytes, &offset),
             skip(",\"value\":", bytes, &offset), let value = string(bytes, &offset)
         else { return nil }
         var contentType: JSONString?
@@ -18,30 +60,26 @@ extension CommandReader {
             guard contentType != nil else { return nil }
         }
         guard skip("}}", bytes, &offset), offset == bytes.count else { return nil }
-        let put = ParsedPut(
+        return ParsedPut(
             key: key, value: value, isBase64: false, contentType: contentType, precondition: .none,
             lifetime: .unbounded)
-        return (ClusterTime(milliseconds: at), put)
     }
 
     /// Skips a literal, if the bytes continue with it.
     @inline(__always)
     private static func skip(_ literal: StaticString, _ bytes: Span<UInt8>, _ offset: inout Int) -> Bool {
-        let count = literal.utf8CodeUnitCount
-        guard bytes.count &- offset >= count else { return false }
-        let isMatch = unsafe bytes.withUnsafeBytes { bytes in
-            guard let start = bytes.baseAddress else { return false }
-            return unsafe areEqualBytes(start + offset, UnsafeRawPointer(literal.utf8Start), count: count)
-        }
-        if isMatch { offset &+= count }
+        let isMatch = matches(literal, in: bytes, at: offset)
+        if isMatch { offset &+= literal.utf8CodeUnitCount }
         return isMatch
     }
 
-    /// Reads a decimal number up to the next comma.
+    /// Reads a decimal number up to the next `end`.
     @inline(__always)
-    private static func number(_ bytes: Span<UInt8>, _ offset: inout Int) -> UInt64? {
+    private static func number(
+        _ bytes: Span<UInt8>, _ offset: inout Int, before end: Unicode.Scalar = ","
+    ) -> UInt64? {
         let start = offset
-        while offset < bytes.count, bytes[offset] != UInt8(ascii: ",") { offset &+= 1 }
+        while offset < bytes.count, bytes[offset] != UInt8(ascii: end) { offset &+= 1 }
         // JSON allows no leading zeros.
         guard offset > start, offset &- start == 1 || bytes[start] != UInt8(ascii: "0") else { return nil }
         return unsignedInteger(start..<offset, in: bytes)

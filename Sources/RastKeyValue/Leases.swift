@@ -175,7 +175,9 @@ extension Leases {
     }
 
     static func append(_ number: UInt64, to bytes: inout [UInt8]) {
-        for shift in 1...8 { bytes.append(UInt8(truncatingIfNeeded: number >> UInt64(64 - 8 * shift))) }
+        bytes.append(addingCapacity: 8) { out in
+            for shift in 1...8 { out.append(UInt8(truncatingIfNeeded: number >> UInt64(64 - 8 * shift))) }
+        }
     }
 
     private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {

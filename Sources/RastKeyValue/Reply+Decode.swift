@@ -4,12 +4,25 @@ internal import RastJSON
 extension Reply {
     /// Decodes a stored reply; nil if its JSON is not from the encoder.
     init?(_ stored: StoredReply) {
+        var offset = 0
+        if let written = CommandReader.readWritten(stored.reply.span, &offset), offset == stored.reply.count {
+            self = written
+            return
+        }
         var reader = CommandReader()
         do throws(MalformedCommand) {
             self = try reader.readReply(stored.reply.span, stored.at)
         } catch {
             return nil
         }
+    }
+}
+
+extension StoredReply {
+    /// The end of the reply at `start`, if it is the usual one of a put. Faster than a scan of any JSON.
+    public static func endOfWritten(in bytes: Span<UInt8>, at start: Int) -> Int? {
+        var offset = start
+        return CommandReader.readWritten(bytes, &offset).map { _ in offset }
     }
 }
 

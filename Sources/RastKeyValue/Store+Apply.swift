@@ -18,6 +18,9 @@ extension Store {
         precondition(index > appliedIndex, "entries are applied once, and in order")
         appliedIndex = index
         if let (at, put) = CommandReader.readSimplePut(command) { return apply(put, command, at) }
+        if let (at, idempotencyKey, put) = CommandReader.readSimpleKeyedPut(command) {
+            return apply(idempotencyKey, at) { $0.apply(put, command, at) }
+        }
         let read: CommandReader.ParsedCommand
         do throws(MalformedCommand) {
             read = try CommandReader.read(command)

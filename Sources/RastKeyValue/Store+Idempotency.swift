@@ -29,6 +29,8 @@ extension Store {
         let reply = write(&self)
         guard reply.isStored else { return reply }
         var json: [UInt8] = []
+        // Enough for the reply to a put.
+        json.reserveCapacity(128)
         reply.append(to: &json)
         storedReplies.insert(
             idempotencyKey.key,

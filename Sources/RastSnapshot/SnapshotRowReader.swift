@@ -153,7 +153,7 @@ struct SnapshotRowReader {
         try expect(",\"revision\":", bytes)
         let revision = Revision(try number(bytes))
         try expect(",\"reply\":", bytes)
-        let reply = try object(bytes)
+        let reply = try replyObject(bytes)
         try expect("}\n", bytes)
         var key: [UInt8] = []
         text.append(from: bytes, to: &key)
@@ -164,9 +164,13 @@ struct SnapshotRowReader {
         guard isAdded else { throw WireError(offset: start, problem: .order) }
     }
 
-    /// Moves past an object, and returns its range.
-    private mutating func object(_ bytes: Span<UInt8>) throws(WireError) -> Range<Int> {
+    /// Moves past a stored reply, and returns its range.
+    private mutating func replyObject(_ bytes: Span<UInt8>) throws(WireError) -> Range<Int> {
         let start = offset
+        if let end = StoredReply.endOfWritten(in: bytes, at: start) {
+            offset = end
+            return start..<end
+        }
         guard offset < bytes.count else { throw WireError(offset: bytes.count, problem: .end) }
         guard bytes[offset] == UInt8(ascii: "{") else { throw WireError(offset: offset, problem: .syntax) }
         var scanner = JSONScanner(at: offset)

@@ -181,6 +181,38 @@ struct DeterminismTests {
         #expect(a.rows() == b.rows())
     }
 
+    @Test("puts with an idempotency key and their replies mean the same with and without the fast paths")
+    func keyedPuts() {
+        var random = SplitMix64(seed: 32)
+        var (a, b) = (Store(), Store())
+        var (understood, restored) = (0, 0)
+        let request = IdempotencyKey.Fingerprint(high: 7, low: .max)
+        func accepts(_ json: [UInt8]) -> Bool {
+            var restoration = Restoration(revision: Revision(9), clusterTime: .zero, appliedIndex: 1, hash: 0)
+            let stored = StoredReply(
+                index: 1, at: .zero, request: request, revision: Revision(9), reply: json)
+            return restoration.add(stored, key: [0x61])
+        }
+        for step: UInt64 in 0..<20_000 {
+            let name = Array(("\(step / 2)" + String(repeating: "k", count: random.below(124))).utf8)
+            var command: [UInt8] = []
+            Command.appendPut(
+                key: name.span, value: name.span, contentType: Span(), precondition: .none,
+                idempotencyKey: IdempotencyKey(key: name, request: request),
+                at: ClusterTime(milliseconds: step), to: &command)
+            mutate(&command, &random)
+            let reply = a.apply(command)
+            #expect(b.apply([0x20] + command) == reply)
+            if reply != .malformed { understood += 1 }
+            var json = [UInt8](#"{"written":{"created":false,"revision":9,"createdRevision":2,"version":3}}"#)
+            mutate(&json, &random)
+            #expect(accepts(json) == accepts([0x20] + json))
+            if accepts(json) { restored += 1 }
+        }
+        #expect(understood > 1_000 && restored > 100)
+        #expect(a.hash == b.hash)
+    }
+
     private func mutate(_ bytes: inout [UInt8], _ random: inout SplitMix64) {
         guard !bytes.isEmpty else { return }
         let place = random.below(bytes.count)

@@ -70,6 +70,7 @@ package final class EmbeddedNode: Sendable {
             let isContradicted = Result { try serve(&configuration, in: directory, reloader, log, onReady) }
             // Background threads keep the directory, and with it the lock, until their last task has ended.
             while !isKnownUniquelyReferenced(&directory) { usleep(1_000) }
+            directory.leave()
             guard try isContradicted.get() else { return }
             let place = try directory.setAside()
             log.critical("this node's data are kept in \(place); it starts again without data")

@@ -11,23 +11,6 @@ public func compareBytes(_ one: Span<UInt8>, _ other: Span<UInt8>) -> Int {
     }
 }
 
-/// Whether the `count` bytes at both addresses are equal.
-@inline(__always)
-func areEqualBytes(_ one: UnsafeRawPointer, _ other: UnsafeRawPointer, count: Int) -> Bool {
-    var i = 0
-    while i &+ 8 <= count {
-        let a = unsafe one.loadUnaligned(fromByteOffset: i, as: UInt64.self)
-        if unsafe a != other.loadUnaligned(fromByteOffset: i, as: UInt64.self) { return false }
-        i &+= 8
-    }
-    while i < count {
-        let a = unsafe one.load(fromByteOffset: i, as: UInt8.self)
-        if unsafe a != other.load(fromByteOffset: i, as: UInt8.self) { return false }
-        i &+= 1
-    }
-    return true
-}
-
 /// The bytes of a key during a lookup. The memory is borrowed, and must outlive this value.
 @unsafe struct KeyBytes {
     let start: UnsafeRawPointer

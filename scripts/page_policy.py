@@ -1,4 +1,4 @@
-# Assembles the dashboard page, and updates the hashes of its Content-Security-Policy in Sources/CRastAssets/CRastAssets.c.
+# Assembles the dashboard page, and updates the hashes of its Content-Security-Policy in CRastAssets.c.
 import base64
 import hashlib
 import pathlib

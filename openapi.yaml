@@ -17,7 +17,7 @@ info:
       or empty, or else `false`, `no`, `off` or `0`, in any case. Durations have the form `30s`, `500ms` or `2m`, or are
       a number of seconds.
     - **Methods**: every path accepts `OPTIONS`, with `204` and `Allow`, and `HEAD` if it accepts `GET`. Other known
-      methods get `405`, and unknown methods `501`.
+      methods get `405`, and unknown methods `501`. On etcd's paths, `OPTIONS` gets `200`, as in etcd.
     - **Compression**: lists of keys and leases, `/metrics`, `/openapi.yaml` and the dashboard are compressed with gzip
       from 4 KiB on, if `Accept-Encoding` allows it (`Vary`). Values of keys are never compressed, because their `ETag`
       is strong and is their revision.

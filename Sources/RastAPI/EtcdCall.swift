@@ -43,9 +43,6 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
         }
     }
 
-    /// `allCases` allocates a new array for each call.
-    private static let known = allCases
-
     /// The procedure at a complete path; nil if there is none.
     static func find(_ path: Span<UInt8>) -> EtcdCall? {
         guard path.begins(with: "/v3/") || path.begins(with: "/v3beta/") || path.begins(with: "/v3alpha/")
@@ -53,7 +50,7 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
             return nil
         }
         let rest = path.extracting(droppingFirst: path.extracting(droppingFirst: 1).prefixWithoutSlash + 2)
-        for call in known where rest.equals(call.path) { return call }
+        for call in allCases where rest.equals(call.path) { return call }
         for call in [memberChange, users] where rest.begins(with: call.path) { return call }
         guard rest.begins(with: "kv/") else { return nil }
         let older = rest.extracting(droppingFirst: 3)

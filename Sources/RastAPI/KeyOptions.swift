@@ -11,10 +11,13 @@ public final class KeyOptions: Sendable {
     /// The number that is added to a counter (`add`).
     let amount: Int64?
 
-    init?(_ parameters: ListParameters) {
-        guard parameters.revision != nil || parameters.hasPrevious || parameters.amount != nil else {
-            return nil
-        }
+    /// Nil if the request has none. A failable initializer would allocate first.
+    static func of(_ parameters: ListParameters) -> KeyOptions? {
+        let hasAny = parameters.revision != nil || parameters.hasPrevious || parameters.amount != nil
+        return hasAny ? KeyOptions(parameters) : nil
+    }
+
+    private init(_ parameters: ListParameters) {
         revision = parameters.revision
         hasPrevious = parameters.hasPrevious
         amount = parameters.amount

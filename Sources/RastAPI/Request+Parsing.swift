@@ -130,7 +130,7 @@ extension Request {
         } else if head.query != nil {
             var parameters = ListParameters()
             _ = try readQuery(head, in: bytes, list: &parameters)
-            if let options = KeyOptions(parameters) { details = .key(options) }
+            if let options = KeyOptions.of(parameters) { details = .key(options) }
         }
     }
 

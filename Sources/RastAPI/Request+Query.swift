@@ -11,9 +11,6 @@ private enum QueryParameter: UInt8, CaseIterable {
     case key, since, initial
     case at, previous, add, count
 
-    /// `allCases` allocates a new array for each call.
-    static let known = allCases
-
     var text: StaticString {
         switch self {
         case .timeout: "timeout"
@@ -165,7 +162,7 @@ extension Request {
     }
 
     private func find(_ parameter: Parameter, in bytes: Span<UInt8>) -> QueryParameter? {
-        for name in QueryParameter.known
+        for name in QueryParameter.allCases
         where name.belongs(to: action) && parameter.isNamed(name.text, in: bytes) {
             return name
         }

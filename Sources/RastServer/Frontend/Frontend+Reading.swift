@@ -39,7 +39,7 @@ extension Frontend {
                 }
             case .wait: return
             case .read:
-                if connections[slot].readsLeft == 0 {
+                if connections[slot].readsLeft == 0 || defersLargeRead(slot) {
                     makeRunnable(slot)
                     return
                 }
@@ -47,6 +47,13 @@ extension Frontend {
                 if !receive(slot) { return }
             }
         }
+    }
+
+    /// Whether a client's large body continues in the next iteration. One read of it can take milliseconds.
+    private mutating func defersLargeRead(_ slot: Int) -> Bool {
+        let count = connections[slot].inbound.count + connections[slot].current.decodedBody.count
+        return count >= TimeBudget.largeBytes && connections[slot].mayRead && !connections[slot].isPeer
+            && !budget.allowsLargeRead()
     }
 
     private mutating func step(_ slot: Int) -> NextStep {

@@ -77,6 +77,7 @@ struct TimeBudget {
     private var end: UInt64 = .max
     private var isPastLargeEnd = false
     private var hasMadeLarge = false
+    private var hasReadLarge = false
     private var steps = 0
     private(set) var isOver = false
 
@@ -107,6 +108,13 @@ struct TimeBudget {
     mutating func noteLargeResponse() {
         hasMadeLarge = true
         checkClock()
+    }
+
+    /// Whether a further part of a large body may be read now. Each iteration reads one at least.
+    mutating func allowsLargeRead() -> Bool {
+        checkClock()
+        defer { hasReadLarge = true }
+        return !hasReadLarge || !isPastLargeEnd
     }
 
     /// Checks the clock after every few steps.

@@ -13,7 +13,8 @@ import Testing
         _ = descriptorLimit
         let bound = 16 << 20
         let node = try TestNode(["--max-connection-memory", "\(bound)"])
-        let other = try TestClient(node.port)
+        // A new connection for each request, since an idle one can time out under a sanitizer.
+        var other: TestClient { get throws { try TestClient(node.port) } }
         #expect(try other.ask("PUT", "/kv/warm", [UInt8](repeating: 0, count: 1 << 20)).status == 201)
         let before = node.residentBytes
         let value = [UInt8](repeating: 7, count: Self.contentBytes)
@@ -27,6 +28,7 @@ import Testing
             return caller
         }
         #expect(try other.ask("PUT", "/kv/small", [1]).status == 201)
+        try until { callers.count { $0.statusSoFar() == nil } <= bound / value.count }
         let grown = node.grown(since: before)
         // Arrays grow by doubling, and the allocator keeps some freed memory.
         #expect(grown < 4 * bound, "\(grown) bytes")
@@ -116,12 +118,12 @@ import Testing
         }
         for node in others { kill(node.process, SIGCONT) }
         let now = cluster.nodes[try cluster.leader()]
-        let reader = try TestClient(now.port)
         var status = 0
         while status != 200 && status != 201, monotonicNanoseconds() < deadline + 20_000_000_000 {
             status = try TestClient(now.port).ask("PUT", "/kv/after?redirect=no", [1]).status
         }
         #expect(status == 200 || status == 201)
+        let reader = try TestClient(now.port)
         for number in refused {
             #expect(try reader.ask("GET", "/kv/w\(number)?redirect=no").status == 404)
         }

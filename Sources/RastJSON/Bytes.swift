@@ -74,6 +74,8 @@ func plainEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
         let mask = escapeMask(next) | (next & 0x8080_8080_8080_8080)
         if mask != 0 { return offset &+ mask.trailingZeroBitCount &>> 3 }
         offset &+= 8
+        // Most texts are short, or have their next escape soon.
+        if offset &- start == 32 { offset = plainBlocksEnd(bytes, from: offset) }
     }
     while offset < bytes.count {
         let byte = bytes[offset]

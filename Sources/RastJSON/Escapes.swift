@@ -105,6 +105,25 @@ func write(escaping text: Span<UInt8>, at start: UnsafeMutableRawPointer) -> Uns
 
 // MARK: - Sixteen bytes at a time
 
+/// Skips blocks of 32 ASCII bytes that need no escape. Returns the offset after the last one.
+@usableFromInline
+func plainBlocksEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
+    // As signed numbers, non-ASCII bytes are less than a space too.
+    @inline(__always) func special(at offset: Int) -> SIMDMask<SIMD16<Int8>> {
+        let next = unsafe unsafeBitCast(sixteenBytes(bytes, at: offset), to: SIMD16<Int8>.self)
+        return (next .< SIMD16(repeating: 0x20)) .| (next .== SIMD16(repeating: 0x22))
+            .| (next .== SIMD16(repeating: 0x5C))
+    }
+    var offset = start
+    while offset &+ 32 <= bytes.count {
+        let found = special(at: offset) .| special(at: offset &+ 16)
+        let words = unsafe unsafeBitCast(found, to: SIMD2<UInt64>.self)
+        if words[0] | words[1] != 0 { break }
+        offset &+= 32
+    }
+    return offset
+}
+
 /// The sixteen bytes at `offset`.
 ///
 /// - Precondition: `offset + 16 <= bytes.count`, which is not checked here.

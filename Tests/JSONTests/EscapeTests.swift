@@ -119,6 +119,19 @@ struct EscapeTests {
         }
     }
 
+    @Test("a long text is plain unless one byte, at any offset, needs an escape or is not UTF-8")
+    func longPlainTexts() {
+        for byte in UInt8.min...UInt8.max {
+            let isOrdinary = (0x20..<0x80).contains(byte) && byte != 0x22 && byte != 0x5C
+            for offset in 0..<140 {
+                var text = [UInt8](repeating: 0x61, count: 140)
+                text[offset] = byte
+                let result = isPlain(text.span)
+                #expect(result == isOrdinary, "\(byte) at \(offset)")
+            }
+        }
+    }
+
     @Test("UTF-8 validation agrees with the standard library, at every offset in 32 bytes")
     func utf8() {
         let bounds: [UInt8] = [0x00, 0x22, 0x7F, 0x80, 0x8F, 0x90, 0x9F, 0xA0, 0xBF, 0xC0, 0xFF]

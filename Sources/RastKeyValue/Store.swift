@@ -78,6 +78,9 @@ public struct Store: Sendable {
     /// The number of keys in a range. It reads no record.
     public func count(in range: KeyRange) -> Int { tree.count(in: range) }
 
+    /// All records. While this copy exists, writes copy only their paths in the tree, and not the history.
+    public var records: Tree { tree }
+
     /// The record of a key, if it exists. O(log n).
     public func record(_ key: Span<UInt8>) -> Record? { tree.record(key) }
 

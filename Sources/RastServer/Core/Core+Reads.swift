@@ -155,6 +155,9 @@ extension Core {
             let bytes = key.bytes
             let record = replica.store.record(bytes.span.extracting(key.range))
             reply(.record(record, revision: revision, staleness: isLocal ? staleness : nil), to: ticket)
+        case .records:
+            let records = replica.store.records
+            reply(.records(records, revision: revision, staleness: isLocal ? staleness : nil), to: ticket)
         case .change(let key, let known): answerChange(of: key, after: known ?? revision, for: ticket)
         case .events(let known):
             let since = max(known ?? revision, .empty)
@@ -228,14 +231,14 @@ extension ReadQuery {
     fileprivate var isWatch: Bool {
         switch self {
         case .watch, .resumedWatch, .currentState: true
-        case .record, .change, .events, .store, .backup, .leases, .lease, .keepAlive: false
+        case .record, .records, .change, .events, .store, .backup, .leases, .lease, .keepAlive: false
         }
     }
 
     fileprivate var needsLeaseTimes: Bool {
         switch self {
         case .leases, .lease, .keepAlive: true
-        case .record, .change, .events, .store, .backup, .watch, .resumedWatch, .currentState: false
+        case .record, .records, .change, .events, .store, .backup, .watch, .resumedWatch, .currentState: false
         }
     }
 }

@@ -93,7 +93,7 @@ extension Frontend {
         case .snapshotStored(let index, let bytes):
             respond(slot) { $0.append(snapshotIndex: index, bytes: bytes, to: &$1) }
         // Each of these was handled before, or is late.
-        case .leaderResponse, .notForwarded, .peerResponse, .peerRefusal, .forwardedRequest: return
+        case .leaderResponse, .notForwarded, .peerResponse, .peerRefusal, .forwardedRequest, .records: return
         }
     }
 

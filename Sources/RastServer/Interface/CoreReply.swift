@@ -25,6 +25,8 @@ enum CoreResult: Sendable {
 
     /// A key's record, if it exists, at the store's revision. `staleness`: of a local read.
     case record(Record?, revision: Revision, staleness: Staleness?)
+    /// The same for all keys. ``ReadGroups`` turns it into a `.record` for each read.
+    indirect case records(Tree, revision: Revision, staleness: Staleness?)
     case changed
     /// The key has not changed after `since`; the store has reached `revision`.
     case unchanged(since: Revision, revision: Revision, exists: Bool)

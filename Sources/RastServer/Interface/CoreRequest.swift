@@ -71,6 +71,8 @@ struct PutOperation: Sendable {
 enum ReadQuery: Sendable {
     /// The record of a key; answered by `.record`.
     case record(key: ByteSlice)
+    /// The records of all keys, for a group of reads; answered by `.records`.
+    case records
     /// Whether a key has changed after this revision, or after the current one; answered by `.changed` or
     /// `.unchanged`.
     case change(key: ByteSlice, after: Revision?)
@@ -98,7 +100,7 @@ enum ReadQuery: Sendable {
 }
 
 /// How current the state is that a read is answered from.
-enum ReadGuarantee: Sendable {
+enum ReadGuarantee: Equatable, Sendable {
     /// It has everything that was acknowledged before the request, and this revision at least (rule 15). With
     /// `requestsReadIndex`, a follower gets a read index from the leader; otherwise it fails with the
     /// leader's name.

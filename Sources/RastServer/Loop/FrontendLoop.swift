@@ -13,6 +13,7 @@ struct FrontendLoop: ~Copyable {
     private let channel: FrontendChannel
     private var reloads: Reloads
     private var input = CoreOutput()
+    private var readGroups = ReadGroups()
     private var connectionsTaken = 0
     /// As last reported to the core's thread.
     private var needsHistory = false
@@ -103,6 +104,7 @@ struct FrontendLoop: ~Copyable {
         frontend.beginIteration(at: now, input.state)
         let stops = input.phase.isStopping && !frontend.isStopping
         frontend.phase = input.phase
+        readGroups.expand(&input.replies)
         frontend.take(&input.replies, input.state)
         // After the replies, which may have begun watches.
         if stops { frontend.stop() }
@@ -116,6 +118,7 @@ struct FrontendLoop: ~Copyable {
         var peers = frontend.releasePeers(polledBy: poller)
         if frontend.requests.isEmpty, peers.isEmpty, frontend.needsHistory == needsHistory { return }
         needsHistory = frontend.needsHistory
+        readGroups.combine(&frontend.requests, storeRevision: input.state.revision)
         let number = frontend.seat.number
         for index in frontend.requests.indices {
             frontend.requests[index].ticket = frontend.requests[index].ticket.with(frontend: number)

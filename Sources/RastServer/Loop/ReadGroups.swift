@@ -1,0 +1,84 @@
+// Reads of keys that an I/O thread passes to the core as one request, and looks up itself (decision 18).
+internal import RaftCore
+internal import RastAPI
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastWire
+
+/// Replaces reads with the same guarantee and deadline by one request for the store's records.
+///
+/// All reads of a group have arrived before its request, so a state with the guarantee serves each of them.
+/// The group travels under the ticket of its first read.
+struct ReadGroups {
+    private struct GroupedRead {
+        let ticket: SlotToken
+        let key: ByteSlice
+    }
+
+    /// The groups that wait for their reply.
+    private var waiting: [SlotToken: [GroupedRead]] = [:]
+    /// The store's revision at the last batch with reads.
+    private var revision = Revision.empty
+
+    /// While this thread holds the records, each write copies a path of the tree. That costs the core less
+    /// than this many reads do.
+    private static let readsPerWriteMin: UInt64 = 4
+
+    /// Groups the reads that are like the first one, unless writes are frequent.
+    mutating func combine(_ requests: inout [CoreRequest], storeRevision: Revision) {
+        guard requests.count > 1, let place = requests.firstIndex(where: { $0.keyRead != nil }),
+            let guarantee = requests[place].keyRead?.guarantee
+        else { return }
+        let (ticket, deadline) = (requests[place].ticket, requests[place].deadline)
+        func key(ofMember request: CoreRequest) -> ByteSlice? {
+            guard request.deadline == deadline, let read = request.keyRead else { return nil }
+            return read.guarantee == guarantee ? read.key : nil
+        }
+        let writes = storeRevision.rawValue - min(storeRevision, revision).rawValue
+        revision = storeRevision
+        guard writes <= UInt64(requests.count) / Self.readsPerWriteMin else { return }
+        var reads: [GroupedRead] = []
+        var others: [CoreRequest] = []
+        reads.reserveCapacity(requests.count)
+        for request in requests {
+            if let key = key(ofMember: request) {
+                reads.append(GroupedRead(ticket: request.ticket, key: key))
+            } else {
+                others.append(request)
+            }
+        }
+        guard reads.count > 1, writes <= UInt64(reads.count) / Self.readsPerWriteMin else { return }
+        waiting[ticket] = reads
+        requests.removeAll(keepingCapacity: true)
+        requests += others
+        requests.insert(
+            CoreRequest(ticket: ticket, deadline: deadline, operation: .read(.records, guarantee)), at: place)
+    }
+
+    /// Replaces the reply to each group by replies to its reads. This releases the records.
+    mutating func expand(_ replies: inout [CoreReply]) {
+        if waiting.isEmpty { return }
+        for place in replies.indices {
+            guard let reads = waiting.removeValue(forKey: replies[place].ticket) else { continue }
+            let result = replies[place].result
+            replies[place] = Self.reply(to: reads[0], from: result)
+            for read in reads.dropFirst() { replies.append(Self.reply(to: read, from: result)) }
+        }
+    }
+
+    private static func reply(to read: GroupedRead, from result: CoreResult) -> CoreReply {
+        guard case .records(let records, let revision, let staleness) = result else {
+            return CoreReply(ticket: read.ticket, result: result)
+        }
+        let bytes = read.key.bytes
+        let record = records.record(bytes.span.extracting(read.key.range))
+        return CoreReply(
+            ticket: read.ticket, result: .record(record, revision: revision, staleness: staleness))
+    }
+}
+
+extension CoreRequest {
+    fileprivate var keyRead: (key: ByteSlice, guarantee: ReadGuarantee)? {
+        if case .read(.record(let key), let guarantee) = operation { (key, guarantee) } else { nil }
+    }
+}

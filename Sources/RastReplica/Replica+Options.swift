@@ -31,6 +31,9 @@ extension Replica {
         public var electionTimeout = Raft.Settings.defaultElectionTimeout
         /// See `Raft.Settings.readRoundTimeout`.
         public var readRoundTimeout: Interval?
+        /// If set, peers outside the quorum of the last commit get one append in this time (rule 32). The
+        /// caller must then end an iteration at ``Replica/appendDeadline``.
+        public var appendDelay: Interval?
         public var appendBytesMax = 1 << 20
         public var appendsInFlightMax = Raft.Settings.defaultAppendsInFlightMax
         public var cacheBytesMax = defaultCacheBytesMax

@@ -30,7 +30,9 @@ extension Replica {
         case .replicate(let peer, let after, let through): replicate(to: peer, after: after, through: through)
         case .send(let message): send(message)
         case .answer(let exchange, let message): answer(exchange, message)
-        case .commit(let index): apply(through: index)
+        case .commit(let index):
+            noteQuorum(ofCommit: index)
+            apply(through: index)
         case .readable(let id, let index): confirm(id, at: index)
         case .unreadable(let id): refuseRead(id)
         case .became(let role, let term, let leader): became(role, term, leader)
@@ -115,12 +117,15 @@ extension Replica {
         }
         effects.append(.persist(write, lines.slices, first: submitted.next, last: through))
         submitted = through.index
+        for slice in lines.slices { deferredAppends.submittedBytes += slice.count }
     }
 
     private mutating func replicate(to peer: NodeID, after: EntryID, through: LogIndex) {
+        if defersAppend(to: peer) { return }
         // An append may describe at most `runsMax` terms. This many entries can never have more.
         let through = min(through, after.index + UInt64(Envelope.runsMax))
         if let lines = lines(for: peer, after: after.index, through: through) {
+            noteAppend(to: peer, through: lines.through)
             raft.step(.sent(to: peer, through: lines.through), into: &outputs)
         } else {
             effects.append(.load(after: after.index, through: through, for: peer))
@@ -198,6 +203,7 @@ extension Replica {
         leaderlessSince = leader == nil ? leaderlessSince ?? now : nil
         lastLeader = leader ?? lastLeader
         formats.ofLeader = .first
+        deferredAppends = DeferredAppends()
         if role == .leader {
             clusterClock.begin(at: now, from: store.clusterTime)
         } else {

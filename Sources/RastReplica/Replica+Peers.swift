@@ -37,6 +37,8 @@ extension Replica {
                 refuseIfTooLarge(block)
             } else if case .chunk = message.body {
                 incomingChunk = unsafe body.extracting(rest).withUnsafeBufferPointer { unsafe Array($0) }
+            } else if case .readIndex = message.body {
+                noteRead(on: message.from)
             }
             requestedHash = envelope.hashExchange
             step(.received(message, exchange: exchange))

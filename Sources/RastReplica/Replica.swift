@@ -30,6 +30,7 @@ public struct Replica: Sendable {
     var proposalBytes = 0
     /// Blocks that were read from disk for a peer, until they are sent.
     var loadedBlocks: [LoadedBlock] = []
+    var deferredAppends = DeferredAppends()
     /// The last durable snapshot.
     public internal(set) var snapshot: StoredSnapshot?
     var nextSnapshot = SnapshotSchedule()
@@ -191,6 +192,7 @@ public struct Replica: Sendable {
 
     /// All events of this iteration are processed. Sends and writes what they produced.
     public mutating func iterationEnded() {
+        deferredAppends.deadline = nil
         if isRunning {
             proposeSettingsIfDue()
             if !memberRequests.isEmpty { continueMemberRequests() }
@@ -222,6 +224,8 @@ public struct Replica: Sendable {
     /// lead.
     public mutating func transferLeadership(to peer: NodeID?) {
         guard isRunning, raft.role == .leader else { return }
+        // Writes wait until the successor has the whole log.
+        deferredAppends = DeferredAppends()
         step(.transfer(to: peer))
     }
 

@@ -104,6 +104,7 @@ struct Core: ~Copyable {
         settings.heartbeat = configuration.heartbeat
         settings.electionTimeout = configuration.electionTimeout
         settings.readRoundTimeout = .milliseconds(2)
+        settings.appendDelay = .milliseconds(10)
         settings.snapshotBytes = configuration.snapshotBytes
         settings.snapshotEntries = UInt64(configuration.snapshotEntries)
         settings.store = configuration.store
@@ -126,6 +127,7 @@ struct Core: ~Copyable {
         var moment = now + pause
         if let next = peers.timers.next { moment = min(moment, next) }
         if let next = replica.raft.readRoundDeadline { moment = min(moment, next.nanoseconds) }
+        if let next = replica.appendDeadline { moment = min(moment, next.nanoseconds) }
         if let next = journal.wakeAt { moment = min(moment, next.nanoseconds) }
         if let transfer { moment = min(moment, transfer.deadline.nanoseconds) }
         return moment

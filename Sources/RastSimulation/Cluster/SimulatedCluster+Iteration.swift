@@ -14,11 +14,11 @@ extension SimulatedCluster {
         try endIteration(node)
     }
 
-    /// As the server's loop: after 2 ms in a read round, 10 ms while clients wait, or half a heartbeat.
+    /// As the server's loop: after 2 ms in a read round, 10 ms while clients or appends wait, or 50 ms.
     private func tickLater(_ node: SimulatedNode) {
         guard after(2 * Self.millisecond) < node.nextTick else { return }
         let isInRound = node.process?.hasReadRoundDeadline == true
-        let rest = (isInRound ? 2 : node.process?.hasWaiting == true ? 10 : 50) * Self.millisecond
+        let rest = (isInRound ? 2 : node.process?.isWaiting == true ? 10 : 50) * Self.millisecond
         guard after(rest) < node.nextTick else { return }
         node.nextTick = after(rest)
         queue.add(.tick(node.index), at: node.nextTick)

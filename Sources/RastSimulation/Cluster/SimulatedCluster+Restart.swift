@@ -172,6 +172,7 @@ extension SimulatedCluster {
         if !isGrown { settings.snapshotEntries = node.random.draw(2...30) }
         settings.chunkBytes = 1 << Int(node.random.draw(11...15))
         settings.readRoundTimeout = .milliseconds(2)
+        settings.appendDelay = .milliseconds(10)
         settings.snapshotBytesPerSecond = 8 << 20
         settings.checkpointInterval = Self.checkpointInterval
         settings.store = limits ?? Self.drawLimits(&node.random)

@@ -129,7 +129,7 @@ final class SimulatedNode {
 
         /// A stored property: reading it copies nothing else.
         var leads: Bool { replica.raft.leadership != nil }
-        var hasWaiting: Bool { read(&replica) { $0.hasWaiting } }
+        var isWaiting: Bool { read(&replica) { $0.hasWaiting || $0.appendDeadline != nil } }
         var hasReadRoundDeadline: Bool { read(&replica) { $0.raft.readRoundDeadline != nil } }
         var remainingTimes: (UInt64) -> Interval? { read(&replica) { $0.remainingTimes } }
         /// Its progress, and whether it has applied the first entry of its term.

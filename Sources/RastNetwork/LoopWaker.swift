@@ -25,8 +25,12 @@ public final class LoopWaker: Sendable {
     public func clear() {
         var count: UInt64 = 0
         while read(descriptor.raw, &count, 8) < 0 && errno == EINTR {}
-        isNotified.store(false, ordering: .sequentiallyConsistent)
+        rearm()
     }
+
+    /// As ``clear()``, without a system call, if the descriptor is registered for ``Interest/arrivals``. The
+    /// counter of an eventfd has 64 bits, so it need not be read.
+    public func rearm() { isNotified.store(false, ordering: .sequentiallyConsistent) }
 }
 
 /// Receives SIGTERM, SIGINT and optionally SIGHUP and SIGCHLD through a descriptor.

@@ -20,6 +20,7 @@ struct Core: ~Copyable {
     var replica: Replica
     var journal: Journal
     let disk: DiskThread
+    var dispatch = DiskDispatch()
     let reader: ReaderThread
     let worker: SnapshotThread
     /// Results of the other threads.
@@ -117,7 +118,7 @@ struct Core: ~Copyable {
     /// Whether there is something to do though no event comes.
     var hasWork: Bool {
         replica.hasEffects || replica.hasUnappliedEntries || !buffers.operations.isEmpty
-            || replies.contains { !$0.isEmpty } || !peers.lostRequests.isEmpty
+            || replies.contains { !$0.isEmpty } || !peers.lostRequests.isEmpty || dispatch.hasOwnOutcome
     }
 
     /// When the next iteration is due though nothing happens.

@@ -52,8 +52,11 @@ struct IOThreads: ~Copyable {
 
     var isEmpty: Bool { threads.isEmpty }
 
+    /// Whether collected requests wait for their execution.
+    var hasRequests: Bool { threads.contains { !$0.requests.isEmpty } }
+
     /// Returns whether the core's thread may sleep. If so, the next request wakes it.
-    func beginSleep() -> Bool { isEmpty || threads.allSatisfy { $0.requests.isEmpty } && bell.beginSleep() }
+    func beginSleep() -> Bool { isEmpty || bell.beginSleep() }
 
     /// Takes everything that the threads have sent.
     ///

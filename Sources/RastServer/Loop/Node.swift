@@ -33,11 +33,19 @@ struct Node: ~Copyable {
     /// While there are no descriptors, the listener is not polled until this moment.
     var listensAgainAt: UInt64?
 
-    /// Runs until the node is asked to end. `onReady` is called once, when clients may come.
-    mutating func run(onReady: () -> Void) throws(SystemError) {
+    /// Runs until the node is asked to end.
+    ///
+    /// - Parameters:
+    ///   - onReady: is called once, when clients may come.
+    ///   - onBlockedEnd: is called on another thread if the node ends or fails while this one waits for the
+    ///     disk. It may end the process.
+    /// - Throws: `SystemError` if a poller fails.
+    mutating func run(
+        onReady: () -> Void, onBlockedEnd: (inout Node, SystemError?) -> Void
+    ) throws(SystemError) {
         try entrance.register(with: poller)
-        try poller.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
-        try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
+        try poller.add(wake.descriptor, as: EventSource.wake.token, for: .arrivals)
+        try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .arrivals)
         try poller.add(signals.descriptor, as: EventSource.signals.token, for: .reading)
         try poller.add(ioThreads.bell.descriptor, as: EventSource.doorbell.token, for: .arrivals)
         core.start()
@@ -49,9 +57,38 @@ struct Node: ~Copyable {
             !isOver
         {
             try iterate()
+            core.dispatch.release(to: core.disk)
         }
         onReady()
-        while !isOver { try iterate() }
+        while !isOver {
+            try iterate()
+            if core.dispatch.ownWrite != nil { try writeBatch(onBlockedEnd) }
+        }
+    }
+
+    /// Writes the batch of the last iteration on this thread, unless there is other work (decision 24).
+    private mutating func writeBatch(_ onBlockedEnd: (inout Node, SystemError?) -> Void) throws(SystemError) {
+        let disk = core.disk
+        guard case .none = shutdown, !isOver, !hasWork, let batch = core.dispatch.ownWrite.take() else {
+            return core.dispatch.release(to: disk)
+        }
+        var failure: SystemError?
+        disk.carryOutHere(batch) {
+            do throws(SystemError) {
+                try iterate()
+                // The outcome may have arrived in this iteration, so that the next batch is kept.
+                core.dispatch.release(to: disk)
+                if !isOver { return true }
+            } catch {
+                failure = error
+            }
+            // This ends a write that waits for disk space.
+            disk.close()
+            onBlockedEnd(&self, failure)
+            return false
+        }
+        if let failure { throw failure }
+        core.dispatch.hasOwnOutcome = true
     }
 
     private var isOver: Bool {
@@ -78,6 +115,7 @@ struct Node: ~Copyable {
         }
         frontend.adopt(&ioThreads.peers, polledBy: poller)
         frontend.reviewAccess()
+        if core.dispatch.hasOwnOutcome { core.takeResults() }
         if poller.isFull {
             // The kernel reports ready descriptors in turn, and a heartbeat may be behind thousands of them.
             for index in 0..<(try urgent.wait(until: 0)) { take(urgent[index]) }
@@ -107,9 +145,13 @@ struct Node: ~Copyable {
         core.meters.loops.observe(nanoseconds: meter.duration)
     }
 
+    private var hasWork: Bool {
+        core.hasWork || frontend.hasWork || frontend.hasHistoryWork || ioThreads.hasRequests
+    }
+
     /// When the next iteration is due though no event comes.
     private func nextIteration() -> UInt64 {
-        if core.hasWork || frontend.hasWork || frontend.hasHistoryWork || !ioThreads.beginSleep() { return 0 }
+        if hasWork || !ioThreads.beginSleep() { return 0 }
         let moment = min(core.wakeAt, frontend.wakeAt)
         switch shutdown {
         case .none: return moment
@@ -134,7 +176,7 @@ struct Node: ~Copyable {
             if readiness.token == EventSource.listener.token {
                 if !frontend.acceptConnections(at: &entrance, polledBy: poller) { pauseListening() }
             } else if readiness.token == EventSource.wake.token {
-                wake.clear()
+                wake.rearm()
                 core.takeResults()
                 core.takeHandshakes()
                 frontend.takeChunks()

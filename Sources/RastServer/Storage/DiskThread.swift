@@ -12,8 +12,18 @@ struct DiskOutcome: Sendable {
     var syncNanoseconds: UInt64 = 0
 }
 
-/// Takes operations and returns outcomes, so that the event loop never waits for a disk.
+/// Takes operations and returns outcomes, so that the event loop does not wait for a slow disk.
 final class DiskThread: Sendable {
+    /// Only the lock's holder uses it.
+    private struct JournalDisk: @unchecked Sendable {
+        /// Nil unless the thread runs.
+        var disk: PosixDisk?
+        var firstFailure: DiskFailure?
+        var ended: [DiskOutcome] = []
+    }
+
+    private let journalDisk = Locked(JournalDisk())
+    private let standby: LoopStandby
     private let operations = Mailbox<DiskOperation>()
     private let outcomes = Mailbox<DiskOutcome>()
     private let wake: LoopWaker
@@ -30,11 +40,28 @@ final class DiskThread: Sendable {
     /// The number of synced writes so far.
     var batches: UInt64 { synced.load(ordering: .relaxed) }
 
-    init(wake: LoopWaker) { self.wake = wake }
+    init(wake: LoopWaker) {
+        self.wake = wake
+        standby = LoopStandby(wake: wake)
+    }
 
-    /// Starts the thread. It is the only one that writes the journal's files.
     func start(on directory: DataDirectory) throws(SystemError) {
-        try Thread(named: "disk") { [self] in run(PosixDisk(directory)) }.detach()
+        journalDisk.withLock { $0.disk = PosixDisk(directory) }
+        try Thread(named: "disk") { [self] in run() }.detach()
+    }
+
+    /// Carries out an operation on the loop's thread. Its outcome does not wake the loop.
+    ///
+    /// If that takes long, the disk thread calls `iterate` meanwhile, until it returns false.
+    ///
+    /// - Precondition: all earlier operations have their outcomes.
+    func carryOutHere(_ operation: DiskOperation, meanwhile iterate: () -> Bool) {
+        // The lock comes first, so that no later operation overtakes this one.
+        journalDisk.withLock { state in
+            standby.cover(
+                { complete(CollectionOfOne(operation), on: &state) }, by: iterate,
+                wakingWith: { operations.interrupt() })
+        }
     }
 
     /// Takes operations, and empties `batch`.
@@ -78,33 +105,43 @@ final class DiskThread: Sendable {
         wake.notify()
     }
 
-    private func run(_ disk: PosixDisk) {
+    private func run() {
         var taken: [DiskOperation] = []
-        var ended: [DiskOutcome] = []
-        var firstFailure: DiskFailure?
-        while operations.take(into: &taken) {
-            for operation in taken {
-                var failure = firstFailure
-                let began = monotonicNanoseconds()
-                if failure == nil {
-                    do {
-                        try carryOut(operation.action, disk)
-                    } catch {
-                        failure = error
-                        if !operation.action.mayFail(by: error) { firstFailure = error }
-                    }
-                }
-                var outcome = DiskOutcome(id: operation.id, failure: failure)
-                if operation.isSyncedWrite {
-                    outcome.syncNanoseconds = monotonicNanoseconds() - began
-                    synced.add(1, ordering: .relaxed)
-                }
-                ended.append(outcome)
+        while operations.take(into: &taken, until: standby.nextCheck()) {
+            if taken.isEmpty {
+                standby.check()
+                continue
             }
-            taken.removeAll(keepingCapacity: true)
-            outcomes.put(all: &ended)
+            journalDisk.withLock { complete(taken, on: &$0) }
             wake.notify()
+            taken.removeAll(keepingCapacity: true)
         }
+        // The disk keeps the data directory locked.
+        journalDisk.withLock { $0.disk = nil }
+    }
+
+    /// Carries out operations, and publishes their outcomes.
+    private func complete(_ batch: some Collection<DiskOperation>, on state: inout JournalDisk) {
+        guard let disk = state.disk else { return }
+        for operation in batch {
+            var failure = state.firstFailure
+            let began = monotonicNanoseconds()
+            if failure == nil {
+                do throws(DiskFailure) {
+                    try carryOut(operation.action, disk)
+                } catch {
+                    failure = error
+                    if !operation.action.mayFail(by: error) { state.firstFailure = error }
+                }
+            }
+            var outcome = DiskOutcome(id: operation.id, failure: failure)
+            if operation.isSyncedWrite {
+                outcome.syncNanoseconds = monotonicNanoseconds() - began
+                synced.add(1, ordering: .relaxed)
+            }
+            state.ended.append(outcome)
+        }
+        outcomes.put(all: &state.ended)
     }
 }
 

@@ -56,7 +56,8 @@ extension Failures {
             for (command, status, words) in cases {
                 #expect(try shell.run("rast cert \(command)", status, words).count { $0 == "\n" } == 1)
             }
-            try shell.run("(ulimit -f 0; rast cert create-ca . --force) 2>&1 | cat", 0, "File too large")
+            let limited = "ulimit -f 0; \(withoutTemporaryFiles) rast cert create-ca . --force"
+            try shell.run("(\(limited)) 2>&1 | cat", 0, "File too large")
             #expect(try shell.run("sha256sum *") == before)
         }
     }

@@ -129,8 +129,8 @@ extension Failures {
                 let report = try ProgramRun(TestCluster.program, command)
                 #expect(report.end == 1 && report.output.contains("may be missing"), "\(report)")
                 // The file `vote` has 8 KiB, so this fails after the old files are removed.
-                let failed = try ProgramRun(
-                    "prlimit", ["--fsize=5000", TestCluster.program] + command + ["--yes"])
+                let limited = [withoutTemporaryFiles, "prlimit", "--fsize=5000", TestCluster.program]
+                let failed = try ProgramRun("env", limited + command + ["--yes"])
                 #expect(failed.end == 1 && failed.output.contains("run `rast recover` again"), "\(failed)")
                 try cluster.start(id)
                 #expect(cluster.waitForExit(id) == 1)

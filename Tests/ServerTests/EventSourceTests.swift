@@ -15,7 +15,7 @@ struct EventSourceTests {
 
     @Test("without a leader, an EventSource is asked to come again, and gets events once there is one")
     func noLeader() throws {
-        let cluster = try TestCluster(electionTimeout: 500)
+        let cluster = try TestCluster(electionTimeout: slowness > 1 ? 2_000 : 500)
         let survivor = cluster.nodes[0]
         for node in cluster.nodes.dropFirst() { kill(node.process, SIGSTOP) }
         let caller = try TestClient(survivor.port)

@@ -6,7 +6,8 @@ import Testing
 @Suite struct HeldRequestTests {
     @Test("writes to a follower whose leader was just killed wait for the next leader")
     func killedLeader() throws {
-        let cluster = try TestCluster(["--redirect", "no"])
+        // A request is held for 2 s at most, so the election must not take longer.
+        let cluster = try TestCluster(["--redirect", "no"], electionTimeout: 1_000)
         let place = try cluster.leader()
         #expect(cluster.nodes[place].end(SIGKILL) != 0)
         let followers = (0..<3).filter { $0 != place }.map { cluster.nodes[$0] }

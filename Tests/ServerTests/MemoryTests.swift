@@ -85,7 +85,7 @@ import Testing
 
     @Test("writes that wait for a majority are limited in bytes: 429 beyond, and none of these is applied")
     func waitingWrites() throws {
-        let cluster = try TestCluster(electionTimeout: slowness > 1 ? 12_000 : 3_000)
+        let cluster = try TestCluster(electionTimeout: slowness > 1 ? 30_000 : 3_000)
         let place = try cluster.leader()
         let leader = cluster.nodes[place]
         let others = (0..<3).filter { $0 != place }.map { cluster.nodes[$0] }

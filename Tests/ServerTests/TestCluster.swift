@@ -10,13 +10,13 @@ final class TestCluster {
     /// Starts the nodes with further flags and an election timeout in milliseconds, and waits until all of
     /// them know a leader. The timeout is longer on slow machines: a leader that gets no processor for so
     /// long loses its leadership.
-    init(_ flags: [String] = [], electionTimeout: Int = 1_000) throws {
+    init(_ flags: [String] = [], electionTimeout: Int = slowness > 1 ? 2_000 : 1_000) throws {
         let ports = try Self.freePorts(3)
         let peers = ports.enumerated().map { "\($0 + 1)=http://127.0.0.1:\($1)" }.joined(separator: ",")
         nodes = try ports.enumerated().map { place, port in
             try TestNode(
                 ["--id", "\(place + 1)", "--peers", peers] + flags, listen: "127.0.0.1:\(port)",
-                electionTimeout: max(electionTimeout, slowness > 1 ? 2_000 : 0), waitsUntilReady: false)
+                electionTimeout: electionTimeout, waitsUntilReady: false)
         }
         for node in nodes { try node.waitUntilReady() }
     }

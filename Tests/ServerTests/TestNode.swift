@@ -62,7 +62,7 @@ final class TestNode {
     }
 
     func waitUntilReady() throws {
-        let deadline = monotonicNanoseconds() + 20_000_000_000
+        let deadline = monotonicNanoseconds() + 20_000_000_000 * UInt64(slowness)
         while try TestClient(port).ask("GET", "/readyz").status != 200 {
             if monotonicNanoseconds() > deadline { throw TestError(description: "the node is not ready") }
             usleep(5_000)

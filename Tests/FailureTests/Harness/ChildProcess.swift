@@ -1,6 +1,10 @@
 // Child processes of tests. Their output goes to a file, and they end with the test.
 import Foundation
 
+/// For the environment of a program with a small limit on file sizes. The thread sanitizer would crash on the
+/// temporary file that it writes at the start, and does without it if it has no folder.
+let withoutTemporaryFiles = "TMPDIR=/dev/null"
+
 /// A child process.
 struct ChildProcess {
     let id: pid_t

@@ -32,6 +32,13 @@ public struct NodeFailure: Error, Sendable {
         self.init(endpoint, failure.cause, failure.reason)
     }
 
+    /// The failure to report for an attempt close to the deadline. A timeout of that attempt says less than
+    /// the node's earlier response.
+    func unlessCutShort(after earlier: NodeFailure?) -> NodeFailure {
+        guard cause == .timedOut, let earlier, earlier.cause.rawValue > cause.rawValue else { return self }
+        return earlier
+    }
+
     /// For a cluster without a leader: the node's reason, and advice without its full stop.
     public var statement: String {
         let missing = missing.map(String.init).joined(separator: ", ")

@@ -70,6 +70,7 @@ public struct ClusterClient {
                 if let uncertain, request.isWrite, MonotonicTime.now.since(start) >= Self.idempotentRetryMax {
                     throw .outcomeUnknown(uncertain)
                 }
+                let isLate = deadline.since(.now) < timeoutNanoseconds / 2
                 switch attempt(
                     request, remainingWait: waitUntil.since(.now), to: sink, at: endpoint,
                     attemptTimeout: attemptTimeout, until: deadline)
@@ -79,7 +80,7 @@ public struct ClusterClient {
                     if let uncertain, Self.concernsLastAttempt(response) { throw .outcomeUnknown(uncertain) }
                     return response
                 case .failed(let failure, let seconds):
-                    failures[endpoint] = failure
+                    failures[endpoint] = isLate ? failure.unlessCutShort(after: failures[endpoint]) : failure
                     waitNanoseconds = max(waitNanoseconds, seconds * 1_000_000_000)
                 case .outcomeUnknown(let failure):
                     guard request.isRepeatable else { throw .outcomeUnknown(failure) }

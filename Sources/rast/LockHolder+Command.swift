@@ -16,7 +16,7 @@ extension LockHolder {
         } catch is LeaseEnded {
             throw LockError.leaseEnded
         } catch is ClientError {
-            throw LockError.noAnswer
+            throw keepAliveError
         }
     }
 

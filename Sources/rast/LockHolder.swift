@@ -39,6 +39,7 @@ struct LockHolder: ~Copyable {
     /// The revision at which this client created the lock's key.
     private var held: UInt64?
     /// Why keepalives fail. A denied one is retried too, because the token's file may be about to change.
+    /// Only a response replaces a denial, because the last attempt can have too little time to get one.
     private(set) var keepAliveError = LockError.noAnswer
 
     init(

@@ -11,14 +11,19 @@ final class CannedServer: Sendable {
 
     var requests: [String] { received.withLock { $0 } }
 
-    init(_ responses: [(status: Int, body: String)]) throws {
+    /// From `silentAfter` seconds after the first request on, connections get no response.
+    init(_ responses: [(status: Int, body: String)], silentAfter: Double = .infinity) throws {
         let port = try Ports.free(1)[0]
         url = "http://127.0.0.1:\(port)"
         listener = try Sockets.listen(port)
         Thread.detachNewThread { [self] in
+            var silentFrom = Double.infinity
             while !isEnded.load(ordering: .relaxed) {
-                var event = pollfd(fd: listener, events: Int16(POLLIN), revents: 0)
-                if poll(&event, 1, 50) == 1 { answer(responses[min(requests.count, responses.count - 1)]) }
+                let events = Clock.now < silentFrom ? POLLIN : 0
+                var event = pollfd(fd: listener, events: Int16(events), revents: 0)
+                guard poll(&event, 1, 50) == 1, Clock.now < silentFrom else { continue }
+                silentFrom = min(silentFrom, Clock.now + silentAfter)
+                answer(responses[min(requests.count, responses.count - 1)])
             }
             close(listener)
         }

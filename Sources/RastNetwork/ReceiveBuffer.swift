@@ -111,6 +111,16 @@ public struct ReceiveBuffer: Sendable {
         unread = unread.lowerBound + count..<unread.upperBound
     }
 
+    /// The size of a buffer that has received `count` of `total` bytes.
+    ///
+    /// Each enlargement copies all bytes. So a large buffer grows only when it is full, and never to just
+    /// less than the total.
+    public static func capacity(holding count: Int, of total: Int, bytesHeld: Int) -> Int {
+        if count < BufferPool.bufferBytes / 2 { return min(total, BufferPool.bufferBytes) }
+        if count < bytesHeld { return min(total, bytesHeld) }
+        return total <= 5 * count ? total : min(total, 4 * max(count, BufferPool.bufferBytes))
+    }
+
     /// Enlarges the buffer to hold `count` contiguous unread bytes, for a large body or head.
     public mutating func reserve(_ count: Int, pool: inout BufferPool) {
         if bytes.count - unread.lowerBound >= count { return }

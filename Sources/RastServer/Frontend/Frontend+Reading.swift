@@ -204,9 +204,8 @@ extension Frontend {
         // The buffer grows with the bytes that arrive: a client that announces much and sends nothing holds
         // nothing.
         let count = connections[slot].inbound.count
-        let isLarge = count >= BufferPool.bufferBytes / 2
-        let capacity = min(end, isLarge ? max(4 * count, Self.chunkBytes) : BufferPool.bufferBytes)
         let held = connections[slot].inbound.bytesHeld
+        let capacity = ReceiveBuffer.capacity(holding: count, of: end, bytesHeld: held)
         if capacity > max(held, BufferPool.bufferBytes), !hasMemory(for: capacity - held, slot) {
             refuse(slot, .bodyMemoryFull)
             return .next

@@ -53,11 +53,21 @@ public struct EntryLine: Hashable, Sendable {
             command: command.lowerBound + distance..<command.upperBound + distance)
     }
 
-    /// The offset of the first newline at or after `start`. Searches eight bytes at a time.
+    /// The offset of the first newline at or after `start`. Searches 32, then 8 bytes at a time.
     static func newline(in bytes: Span<UInt8>, from start: Int) -> Int? {
         unsafe bytes.withUnsafeBytes { raw in
             let ones: UInt64 = 0x0101_0101_0101_0101
             var offset = start
+            @inline(__always) func newlines(at offset: Int) -> SIMDMask<SIMD16<Int8>> {
+                unsafe raw.loadUnaligned(fromByteOffset: offset, as: SIMD16<Int8>.self)
+                    .== SIMD16(repeating: 0x0A)
+            }
+            while offset &+ 32 <= raw.count {
+                let found = newlines(at: offset) .| newlines(at: offset &+ 16)
+                let words = unsafe unsafeBitCast(found, to: SIMD2<UInt64>.self)
+                if words[0] | words[1] != 0 { break }
+                offset &+= 32
+            }
             while offset + 8 <= raw.count {
                 let word =
                     unsafe UInt64(

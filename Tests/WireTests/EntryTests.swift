@@ -25,6 +25,17 @@ struct EntryLineTests {
         #expect(written.range(from: LogIndex(8), through: LogIndex(9)).upperBound == written.bytes.count)
     }
 
+    @Test("the end of an entry is found for each length")
+    func lengths() throws {
+        for length in 0..<100 {
+            let written = block(
+                from: 1, count: 2, term: 1, command: "{\"k\":\"\(String(repeating: "x", count: length))\"}")
+            let first = try EntryLine.read(written.bytes.span, at: 0)
+            let second = try EntryLine.read(written.bytes.span, at: first.line.upperBound)
+            #expect(second.line == Int(written.starts[1])..<written.bytes.count)
+        }
+    }
+
     @Test("an entry with a changed bit is refused")
     func flips() {
         let written = block(from: 1_234, count: 1, term: 56).bytes

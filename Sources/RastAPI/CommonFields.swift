@@ -19,7 +19,8 @@ public struct CommonFields: Sendable {
 
     /// Sets the time of the `Date` field. Call this once a second.
     public mutating func setTime(secondsSince1970: Int) {
-        lines.removeAll(keepingCapacity: true)
+        // A new array, because another thread may have read the old one.
+        lines = []
         MessageWriter.appendDate(secondsSince1970: secondsSince1970, to: &lines)
         lines.append(literal: "Rast-Node: ")
         lines.append(decimal: node)

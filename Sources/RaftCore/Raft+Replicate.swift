@@ -16,6 +16,7 @@ public struct LeaderState: Sendable {
     var nextHeartbeat: Instant
     var nextQuorumCheck: Instant
     var transfer: Transfer?
+    package var isTransferring: Bool { transfer != nil }
     var rounds = ReadRounds()
     /// The disk of this leader, or those of too many members, have no space for new proposals.
     var lacksDiskSpace = false

@@ -43,8 +43,9 @@ extension Replica {
             return false
         }
         let backlog = deferredAppends.peers[at]
-        guard !backlog.isInQuorum, now >= backlog.readsUntil, let last = backlog.lastComplete,
-            now < last.at + delay,
+        // During a transfer, writes wait until the successor has the whole log.
+        guard !backlog.isInQuorum, raft.leadership?.isTransferring == false, now >= backlog.readsUntil,
+            let last = backlog.lastComplete, now < last.at + delay,
             deferredAppends.submittedBytes - last.submittedBytes <= DeferredAppends.bytesMax,
             isLastCommitQuorumValid
         else { return false }

@@ -88,6 +88,7 @@ extension Replica {
         updateContacts()
         reportActiveFormat()
         updateClusterIdentity()
+        deferredAppends.peers.removeAll { !configuration.membership.contains($0.id) }
         // The quorum has changed, so the leader compares the state hashes again.
         hashCheck.round = nil
         effects.append(.report(.membership(configuration.membership, isCommitted: isCommitted)))

@@ -224,8 +224,6 @@ public struct Replica: Sendable {
     /// lead.
     public mutating func transferLeadership(to peer: NodeID?) {
         guard isRunning, raft.role == .leader else { return }
-        // Writes wait until the successor has the whole log.
-        deferredAppends = DeferredAppends()
         step(.transfer(to: peer))
     }
 

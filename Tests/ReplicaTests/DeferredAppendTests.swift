@@ -103,6 +103,17 @@ import Testing
         #expect(try appends(member, to: 3) == [1])
     }
 
+    @Test("no append waits while a leader with a full disk transfers leadership")
+    func fullDisk() throws {
+        var member = leader(fastest: 2)
+        member.put("k", "v", ticket: 2)
+        member.response(by: 3, term: member.replica.raft.term.rawValue, .heard(round: 0))
+        try #require(try appends(member, to: 3) == [])
+        member.replica.diskSpaceLeft(1 << 20)
+        member.advance(10)
+        #expect(try appends(member, to: 3) == [1])
+    }
+
     @Test("no append waits if the last quorum is none in a new configuration")
     func changedMembers() throws {
         var network = try TestNetwork.led(3) { $0.appendDelay = .milliseconds(400) }

@@ -31,7 +31,7 @@ struct FuzzDisk: Storage {
         switch operation.action {
         case .write(let file, let offset, let slices, _):
             put(slices.flatMap { $0.bytes[$0.range] }, file, at: Int(offset))
-        case .prepare(let file, let offset, let count):
+        case .prepare(let file, let offset, let count, _):
             if offset == 0, let bytes = files[file] { files[file] = Array(bytes.prefix(Int(count))) }
             put([UInt8](repeating: 0, count: Int(count)), file, at: Int(offset))
         case .rename(let from, let to): files[to] = files.removeValue(forKey: from)

@@ -52,6 +52,10 @@ int rast_read_names(int folder, char *names) {
     return count < 0 ? count : used;
 }
 
+int rast_allocate(int descriptor, int64_t offset, int64_t bytes) {
+    return or_errno(fallocate(descriptor, 0, offset, bytes));
+}
+
 int rast_rename_new(int from_folder, const char *from, int to_folder, const char *to) {
 #ifdef SYS_renameat2
     enum { no_replace = 1 };

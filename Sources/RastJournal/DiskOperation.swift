@@ -83,7 +83,9 @@ public enum DiskAction: Sendable {
     case write(File, offset: UInt64, [ByteSlice], isSynced: Bool)
     /// Writes `bytes` zeros at the offset, and syncs them. Creates the file if it does not exist. At offset
     /// 0, truncates an existing file to this length.
-    case prepare(File, offset: UInt64, bytes: UInt64)
+    ///
+    /// With `isAllocatedOnly`, the disk may allocate blocks that read as zeros, instead of writing them.
+    case prepare(File, offset: UInt64, bytes: UInt64, isAllocatedOnly: Bool)
     /// Fails for a segment whose content has another name too, because it is renamed to be overwritten.
     case rename(File, to: File)
     case remove(File)

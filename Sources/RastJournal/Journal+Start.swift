@@ -134,11 +134,13 @@ extension Journal {
         for folder in folders { cleanup.steps.append(.sync(folder)) }
     }
 
-    /// Writes zeros to the spare up to `size`. Does nothing if that part is already prepared.
+    /// Extends the spare with zeros up to `size`. Does nothing if that part is already prepared.
     mutating func prepareSpare(upTo size: UInt64, into operations: inout [DiskOperation]) {
         guard let spare = files.spare, size > spare.prepared else { return }
         enqueue(
-            .prepare(.spare(spare.number), offset: spare.prepared, bytes: size - spare.prepared),
+            .prepare(
+                .spare(spare.number), offset: spare.prepared, bytes: size - spare.prepared,
+                isAllocatedOnly: hasLargeBatches),
             reaching: .prepared(spare.number, from: spare.prepared), to: &operations)
         files.spare?.prepared = size
         files.spare?.isInFlight = true

@@ -100,6 +100,8 @@ public struct Journal: Sendable {
         var commit: LogIndex
         /// The commit index in the last header.
         var recordedCommit = LogIndex.zero
+        /// The length of the entries in the last batch. It is 0 once the disk is idle.
+        var lastBytes = 0
         var inFlight = 0
         /// The time since which no batch has been in flight; nil if an empty batch is not due.
         var idleSince: Instant?

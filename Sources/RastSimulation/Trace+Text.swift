@@ -85,7 +85,7 @@ extension Trace {
             text(" at ", offset)
             text(", ", UInt64(slices.reduce(0) { $0 + $1.count }))
             text(" bytes")
-        case .prepare(let file, let offset, let bytes):
+        case .prepare(let file, let offset, let bytes, _):
             text("prepare ")
             self.file(file)
             text(" at ", offset)

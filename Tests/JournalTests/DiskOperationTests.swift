@@ -222,7 +222,7 @@ struct DiskOperationTests {
             isPreparing =
                 isPreparing
                 || member.queue.contains {
-                    if case .prepare(.spare, _, _) = $0.action { true } else { false }
+                    if case .prepare(.spare, _, _, _) = $0.action { true } else { false }
                 }
             member.drain()
         }
@@ -241,7 +241,7 @@ struct SegmentTests {
             switch operation.action {
             case .write(let file, let offset, _, let isSynced):
                 "write \(file) \(offset)\(isSynced ? " sync" : "")"
-            case .prepare(let file, let offset, let bytes): "prepare \(file) \(offset)+\(bytes)"
+            case .prepare(let file, let offset, let bytes, _): "prepare \(file) \(offset)+\(bytes)"
             case .rename(let from, let to): "rename \(from) \(to)"
             case .remove(let file): "remove \(file)"
             case .keep(let file): "keep \(file)"

@@ -76,7 +76,7 @@ struct MemoryDisk: Storage {
             var bytes: [UInt8] = []
             for slice in slices { bytes += slice.bytes[slice.range] }
             put(bytes, file, Int(offset))
-        case .prepare(let file, let offset, let count):
+        case .prepare(let file, let offset, let count, _):
             if offset == 0, let index = names[file] {
                 contents[index].now = Array(contents[index].now.prefix(Int(count)))
                 contents[index].dirty = contents[index].dirty.map { $0.clamped(to: 0..<Int(count)) }
@@ -104,7 +104,7 @@ struct MemoryDisk: Storage {
         case .write(let file, let offset, let slices, let isSynced):
             guard isSynced else { return }
             sync(file, Int(offset)..<Int(offset) + slices.reduce(0) { $0 + $1.count })
-        case .prepare(let file, let offset, let count):
+        case .prepare(let file, let offset, let count, _):
             if offset == 0, let index = names[file] {
                 contents[index].synced = Array(contents[index].synced.prefix(Int(count)))
             }

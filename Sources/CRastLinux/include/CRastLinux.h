@@ -49,6 +49,9 @@ extern const int rast_direct;
 /// the last name, or the negated errno. (readdir(3) reports the end and errors alike.)
 enum { rast_names_bytes = 32768 };
 int rast_read_names(int folder, char *names);
+/// fallocate(2) with mode 0. Returns 0 or the negated errno. (posix_fallocate(3) writes single bytes if the file
+/// system lacks the call, which direct I/O refuses.)
+int rast_allocate(int descriptor, int64_t offset, int64_t bytes);
 /// renameat2(2) without replacing: returns -EEXIST if the new name exists.
 int rast_rename_new(int from_folder, const char *from, int to_folder, const char *to);
 

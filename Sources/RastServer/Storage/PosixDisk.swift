@@ -1,4 +1,5 @@
 // The journal's disk operations as system calls.
+internal import CRastLinux
 internal import Glibc
 package import RastJournal
 internal import RastNetwork
@@ -37,11 +38,13 @@ package final class PosixDisk {
             let raw = try descriptor(of: file)
             try write(slices, at: offset, to: raw, file)
             if isSynced { try check(fdatasync(raw), "sync", file) }
-        case .prepare(let file, let offset, let bytes):
+        case .prepare(let file, let offset, let bytes, let isAllocatedOnly):
             let raw = try descriptor(of: file)
             let isCut = offset == 0 && isLonger(raw, than: bytes)
             if isCut { try check(ftruncate(raw, off_t(bytes)), "shorten", file) }
-            try prepare(bytes, at: offset, to: raw, file)
+            if !(isAllocatedOnly && allocate(bytes, at: offset, in: raw)) {
+                try prepare(bytes, at: offset, to: raw, file)
+            }
             try check(isCut ? fsync(raw) : fdatasync(raw), "sync", file)
         case .rename(let file, let to):
             try rename(file, to: to)
@@ -132,6 +135,15 @@ package final class PosixDisk {
         try write(UnsafeRawBufferPointer(rebasing: buffer[..<count]), at: place, to: raw, file)
         place += UInt64(count)
         count = 0
+    }
+
+    /// Extends a file by blocks that read as zeros, without writing them.
+    ///
+    /// - Returns: false if the zeros must be written. That works on every file system, and reports a full or
+    ///   failed disk.
+    private func allocate(_ bytes: UInt64, at offset: UInt64, in raw: Int32) -> Bool {
+        // fallocate(2) keeps existing content.
+        !isLonger(raw, than: offset) && rast_allocate(raw, Int64(offset), Int64(bytes)) == 0
     }
 
     private func prepare(
@@ -269,7 +281,7 @@ extension File {
 extension DiskAction {
     fileprivate func writes(_ file: File) -> Bool {
         switch self {
-        case .write(let own, _, _, _), .prepare(let own, _, _), .rename(let own, _): own == file
+        case .write(let own, _, _, _), .prepare(let own, _, _, _), .rename(let own, _): own == file
         case .remove, .keep, .syncFolder: false
         }
     }

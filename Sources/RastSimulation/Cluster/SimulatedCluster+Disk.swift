@@ -105,7 +105,7 @@ extension SimulatedCluster {
         case .write(let file, let offset, let slices, let isSynced):
             node.disk.write(file, at: Int(offset), slices)
             if isSynced, bug != .skipSync { node.disk.sync(file) }
-        case .prepare(let file, let offset, let bytes):
+        case .prepare(let file, let offset, let bytes, _):
             if offset == 0 { node.disk.truncate(file, to: Int(bytes)) }
             node.disk.writeZeros(file, at: Int(offset), count: Int(bytes))
             node.disk.sync(file)

@@ -68,7 +68,7 @@ extension SimulatedCluster {
             let total = slices.reduce(0) { $0 + $1.count }
             let limit = node.random.happens(600_000) ? total : node.random.index(total + 1)
             node.disk.write(file, at: Int(offset), slices, limit: limit)
-        case .prepare(let file, let offset, let bytes):
+        case .prepare(let file, let offset, let bytes, _):
             node.disk.writeZeros(file, at: Int(offset), count: node.random.index(Int(bytes) + 1))
         case .rename(let file, let other):
             if node.random.happens(500_000) {
@@ -213,6 +213,7 @@ extension SimulatedCluster {
         settings.segmentBytes = 64 << 10
         settings.firstSegmentBytes = 16 << 10
         settings.prepareBytes = 16 << 10
+        settings.largeBatchBytes = 4 << 10
         settings.reusableBytesMax = 512 << 10
         settings.reuseTime = .milliseconds(plan.seed >> 7 & 1 == 0 ? 10_000 : 300)
         settings.batchBytesMax = plan.seed >> 4 & 1 == 0 ? 512 : 32 << 10

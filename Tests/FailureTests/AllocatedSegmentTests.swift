@@ -1,0 +1,29 @@
+// A real node whose large batches go to allocated blocks (decision 25).
+import Foundation
+import Testing
+
+extension Failures {
+    @Suite(
+        "Allocated segments", .serialized, .enabled(if: TestCluster.canTrace, "needs strace that may attach"))
+    struct AllocatedSegments {
+        @Test(
+            "large values survive a kill, whether the file system allocates blocks or not",
+            arguments: ["delay_enter=1", "error=EOPNOTSUPP", "error=EINTR", "error=ENOSPC"])
+        func killed(injection: String) throws {
+            try withCluster(of: 1, isStarted: false) { cluster in
+                cluster.options += ["--segment-size", "1048576"]
+                try cluster.start()
+                try cluster.ready()
+                let values = (0..<8).map { String(repeating: "\($0)", count: 600_000) }
+                try cluster.withInjectedFault(1, "fallocate:\(injection)") {
+                    for (key, value) in values.enumerated() { try cluster.store(1, "\(key)", value) }
+                }
+                cluster.kill(1)
+                try cluster.start(1)
+                try cluster.ready()
+                #expect(values.indices.allSatisfy { cluster.get(1, "/kv/\($0)")?.text == values[$0] })
+                #expect(cluster.condition(1) == "whole")
+            }
+        }
+    }
+}

@@ -14,7 +14,7 @@ struct BackupCommand: ParsableCommand {
             The backup is a consistent snapshot. Writes continue meanwhile. The format is gzip-compressed \
             NDJSON: a header, a line for each key, and a last line with a checksum. The data is verified as \
             it arrives. The file replaces an older one only when it is complete and on disk. `rast restore` \
-            creates a new cluster from it.
+            creates a new cluster from it. The transfer may pause for \(timeoutsPerPause) times --timeout.
 
             EXAMPLES:
               rast backup rast-$(date +%F).ndjson.gz
@@ -36,9 +36,13 @@ struct BackupCommand: ParsableCommand {
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
+    /// A node compresses backups at a low priority, so a chunk can take seconds on a busy machine.
+    private static let timeoutsPerPause: UInt64 = 6
+
     func run() throws {
         if file.isEmpty { throw UsageError("FILE expects a file name.") }
         var client = try options.client()
+        client.idleTimeoutNanoseconds = Self.timeoutsPerPause * client.timeoutNanoseconds
         var request = ClientRequest(.get, path: "/backup")
         request.sendsTimeout = true
         if consistency == .local { appendParameter("consistency", Array("local".utf8), to: &request.query) }

@@ -6,13 +6,18 @@ import Synchronization
 final class CannedServer: Sendable {
     let url: String
     private let listener: Int32
+    private let bodyDelay: Double
     private let received = Mutex<[String]>([])
     private let isEnded = Atomic(false)
 
     var requests: [String] { received.withLock { $0 } }
 
-    /// From `silentAfter` seconds after the first request on, connections get no response.
-    init(_ responses: [(status: Int, body: String)], silentAfter: Double = .infinity) throws {
+    /// From `silentAfter` seconds after the first request on, connections get no response. Each body follows
+    /// `bodyDelay` seconds after its head.
+    init(
+        _ responses: [(status: Int, body: String)], silentAfter: Double = .infinity, bodyDelay: Double = 0
+    ) throws {
+        self.bodyDelay = bodyDelay
         let port = try Ports.free(1)[0]
         url = "http://127.0.0.1:\(port)"
         listener = try Sockets.listen(port)
@@ -39,10 +44,12 @@ final class CannedServer: Sendable {
         var bytes = [UInt8](repeating: 0, count: 4_096)
         let count = max(0, recv(socket, &bytes, bytes.count, 0))
         received.withLock { $0.append(String(decoding: bytes[..<count], as: UTF8.self)) }
-        let text =
-            "HTTP/1.1 \(response.status) X\r\nContent-Length: \(response.body.utf8.count)\r\n\r\n"
-            + response.body
-        if response.status != 0 { send(socket, text, text.utf8.count, Int32(MSG_NOSIGNAL)) }
+        if response.status != 0 {
+            let head = "HTTP/1.1 \(response.status) X\r\nContent-Length: \(response.body.utf8.count)\r\n\r\n"
+            send(socket, head, head.utf8.count, Int32(MSG_NOSIGNAL))
+            if bodyDelay > 0 { _ = Clock.poll(seconds: bodyDelay) { isEnded.load(ordering: .relaxed) } }
+            send(socket, response.body, response.body.utf8.count, Int32(MSG_NOSIGNAL))
+        }
         shutdown(socket, Int32(SHUT_RDWR))
     }
 }

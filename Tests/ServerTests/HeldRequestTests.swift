@@ -6,19 +6,14 @@ import Testing
 @Suite struct HeldRequestTests {
     @Test("writes to a follower whose leader was just killed wait for the next leader")
     func killedLeader() throws {
+        // A request is held for 2 s at most, so the election must not take longer.
         let cluster = try TestCluster(["--redirect", "no"], electionTimeout: 1_000)
         let place = try cluster.leader()
         #expect(cluster.nodes[place].end(SIGKILL) != 0)
         let followers = (0..<3).filter { $0 != place }.map { cluster.nodes[$0] }
         for (number, node) in (followers + followers).enumerated() {
-            // A request is held for 2 s. An election with a split vote takes longer.
-            for attempt in 1...10 {
-                let start = monotonicNanoseconds()
-                let answer = try TestClient(node.port).ask("PUT", "/kv/\(number)?timeout=20s", [1])
-                if answer.status == 201 { break }
-                let wasHeld = answer.status == 503 && monotonicNanoseconds() - start >= 2_000_000_000
-                try #require(wasHeld && attempt < 10, "\(answer.text)")
-            }
+            let answer = try TestClient(node.port).ask("PUT", "/kv/\(number)?timeout=20s", [1])
+            #expect(answer.status == 201, "\(answer.text)")
         }
     }
 

@@ -14,7 +14,8 @@ struct BackupCommand: ParsableCommand {
             The backup is a consistent snapshot. Writes continue meanwhile. The format is gzip-compressed \
             NDJSON: a header, a line for each key, and a last line with a checksum. The data is verified as \
             it arrives. The file replaces an older one only when it is complete and on disk. `rast restore` \
-            creates a new cluster from it. The transfer may pause for \(timeoutsPerPause) times --timeout.
+            creates a new cluster from it. The transfer may pause for --timeout, or by default \
+            \(pauseSeconds) s.
 
             EXAMPLES:
               rast backup rast-$(date +%F).ndjson.gz
@@ -37,12 +38,12 @@ struct BackupCommand: ParsableCommand {
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     /// A node compresses backups at a low priority, so a chunk can take seconds on a busy machine.
-    private static let timeoutsPerPause: UInt64 = 6
+    private static let pauseSeconds: UInt64 = 30
 
     func run() throws {
         if file.isEmpty { throw UsageError("FILE expects a file name.") }
         var client = try options.client()
-        client.idleTimeoutNanoseconds = Self.timeoutsPerPause * client.timeoutNanoseconds
+        if options.givenTimeout == nil { client.idleTimeoutNanoseconds = Self.pauseSeconds * 1_000_000_000 }
         var request = ClientRequest(.get, path: "/backup")
         request.sendsTimeout = true
         if consistency == .local { appendParameter("consistency", Array("local".utf8), to: &request.query) }

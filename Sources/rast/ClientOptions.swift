@@ -12,11 +12,17 @@ struct ClientOptions: ParsableArguments {
             "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(Self.endpointDefault)).",
             valueName: "url,url"))
     var endpoints: String?
-    @Option(help: ArgumentHelp("The time limit, with all retries.", valueName: "time"))
-    var timeout = "5s"
+    @Option(
+        name: .customLong("timeout"),
+        help: ArgumentHelp(
+            "The time limit, with all retries. (default: \(Self.timeoutDefault))", valueName: "time"))
+    var givenTimeout: String?
     @OptionGroup var credentials: CredentialOptions
 
     static let endpointDefault = "http://127.0.0.1:8001"
+    private static let timeoutDefault = "5s"
+
+    var timeout: String { givenTimeout ?? Self.timeoutDefault }
 
     func client() throws(UsageError) -> ClusterClient {
         ClusterClient(try nodes(), timeoutNanoseconds: try Self.nanoseconds(timeout))

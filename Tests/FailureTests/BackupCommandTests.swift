@@ -167,12 +167,13 @@ extension Failures {
         }
 
         @Test(
-            "a backup outlasts a pause beyond --timeout, but not an endless one",
-            arguments: [(2.0, 1, "not a backup"), (100, 3, "cut short")] as [(Double, Int32, String)])
-        func pause(seconds: Double, status: Int32, words: String) throws {
-            let server = try CannedServer([(200, "this text is not gzip")], bodyDelay: seconds)
+            "a backup outlasts a pause of 7 s, unless --timeout is shorter",
+            arguments: [("", 1, "not a backup"), ("--timeout 2s", 3, "cut short")]
+                as [(String, Int32, String)])
+        func pause(option: String, status: Int32, words: String) throws {
+            let server = try CannedServer([(200, "this text is not gzip")], bodyDelay: 7)
             defer { server.end() }
-            try ShellSession().run("rast backup b --timeout 1s --endpoints \(server.url)", status, words)
+            try ShellSession().run("rast backup b \(option) --endpoints \(server.url)", status, words)
         }
 
         @Test("nodes refuse the directory of a killed restore, and the next restore completes it")

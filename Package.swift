@@ -197,3 +197,8 @@ if Context.environment["RAST_SERVER_ONLY", default: ""].isEmpty {
         .executableTarget(name: "CounterExample", dependencies: ["RaftCore"], path: "Examples/Counter"),
     ]
 }
+
+// scripts/test-one builds a single test target, and nothing that only the others need.
+if let wanted = Context.environment["TEST_TARGET"] {
+    package.targets.removeAll { $0.isTest ? $0.name != wanted : $0.name == "Instructions" }
+}

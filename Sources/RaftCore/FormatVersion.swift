@@ -6,7 +6,9 @@
 ///
 /// ```swift
 /// let active = raft.membership.roster.format
-/// let features: [FormatVersion] = [.memberRecords, .restrictedRevoke, .pastRevisions, .reusedSegments]
+/// let features: [FormatVersion] = [
+///     .memberRecords, .restrictedRevoke, .pastRevisions, .reusedSegments, .recordedLogEnd,
+/// ]
 /// for needed in features where active < needed { print("a feature waits for format", needed.description) }
 /// let known = (FormatVersion.first.rawValue...FormatVersion.newest.rawValue).map { FormatVersion($0) }
 /// ```
@@ -31,6 +33,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     @inlinable public static var pastRevisions: Self { Self(3) }
     /// A log segment may contain batches from an earlier use of its file.
     @inlinable public static var reusedSegments: Self { Self(3) }
+    /// A clean stop records where the log ends.
+    @inlinable public static var recordedLogEnd: Self { Self(4) }
     /// The newest format that this program reads and writes.
-    @inlinable public static var newest: Self { Self(3) }
+    @inlinable public static var newest: Self { Self(4) }
 }

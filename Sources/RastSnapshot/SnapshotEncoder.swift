@@ -30,7 +30,7 @@ public struct SnapshotEncoder: Sendable {
         case end, complete
     }
 
-    /// A chunk ends after the block with which it exceeds this size.
+    /// A chunk, and its last block, end after the key or event with which the chunk reaches this size.
     static let chunkBytes = 1 << 20
     /// A block ends after the row with which it exceeds this size. Blocks fit into the processor's cache, so
     /// the checksum of a new block is fast.
@@ -142,8 +142,7 @@ extension SnapshotEncoder {
             out.reserveCapacity(chunkBytes + 2 * blockBytes)
         }
 
-        /// Whether the chunk is large enough, and its last block is complete.
-        var isFull: Bool { block == nil && out.count >= chunkBytes }
+        var isFull: Bool { out.count >= chunkBytes }
 
         mutating func append(_ head: SnapshotHead) {
             head.encode(into: &out)

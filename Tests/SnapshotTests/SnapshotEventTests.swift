@@ -55,6 +55,18 @@ struct SnapshotEventTests {
         return store
     }
 
+    @Test("large previous values do not enlarge the encoder's chunks")
+    func chunks() {
+        var store = Store()
+        store.apply(#"{"at":0,"members":{"voters":[1],"format":3}}"#)
+        store.apply(#"{"at":0,"settings":{"historyEvents":16,"historyBytes":67108864}}"#)
+        let value = [UInt8](repeating: 0x78, count: 140_000)
+        for number in 0..<32 { store.put([UInt8(65 + number % 16)], value) }
+        var encoder = SnapshotEncoder(store.metadata(), of: store)
+        while let chunk = encoder.next() { #expect(chunk.count < 1 << 20 + 2 * value.count) }
+        #expect(encoder.bytes > 32 * value.count)
+    }
+
     @Test(
         "decoding returns the encoded history, and later events continue it", arguments: [1, 100, 5_000])
     func roundTrip(commands: Int) throws {

@@ -7,7 +7,7 @@
 /// ```swift
 /// let active = raft.membership.roster.format
 /// let features: [FormatVersion] = [
-///     .memberRecords, .restrictedRevoke, .pastRevisions, .reusedSegments, .recordedLogEnd,
+///     .memberRecords, .restrictedRevoke, .pastRevisions, .reusedSegments, .recordedLogEnd, .replyExpiry,
 /// ]
 /// for needed in features where active < needed { print("a feature waits for format", needed.description) }
 /// let known = (FormatVersion.first.rawValue...FormatVersion.newest.rawValue).map { FormatVersion($0) }
@@ -35,6 +35,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     @inlinable public static var reusedSegments: Self { Self(3) }
     /// A clean stop records where the log ends.
     @inlinable public static var recordedLogEnd: Self { Self(4) }
+    /// The command that removes the expired responses of idempotency keys.
+    @inlinable public static var replyExpiry: Self { Self(4) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(4) }
 }

@@ -1,6 +1,6 @@
 // Iterates over the store for a list: keys, and prefixes that are folded by a delimiter.
 internal import RastJSON
-internal import RastKeyValue
+public import RastKeyValue
 
 /// Iterates over the items of a list, and remembers its position.
 public struct ListWalk: Sendable {
@@ -126,5 +126,20 @@ struct Delimiter: Sendable {
             prefix.append(bytes: key.extracting(0..<end))
             return prefix
         }
+    }
+}
+
+extension ListRequest {
+    /// The keys that decide the response. One more than the limit shows whether the list continues.
+    public var pastKeys: PastKeys {
+        if isCount { return PastKeys(range) }
+        var keys = PastKeys(range(after: position) ?? KeyRange(end: []))
+        keys.isReversed = parameters.isReverse
+        if limit < .max { keys.limit = limit + 1 }
+        if !parameters.delimiter.isEmpty {
+            let (delimiter, start) = (Delimiter(parameters.delimiter), parameters.prefix.count)
+            keys.fold = { delimiter.fold($0, from: start) }
+        }
+        return keys
     }
 }

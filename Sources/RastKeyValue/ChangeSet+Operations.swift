@@ -15,7 +15,10 @@ extension ChangeSet {
                 unreadableRevision = unreadableRevision ?? error
                 return pastSelections.append(RangeSelection())
             }
-            let selection = try store.tree(at: past, in: query.range, &budget).select(query, &budget)
+            let selection =
+                isLogged
+                ? try store.tree(at: past, in: query.range, &budget).select(query, &budget)
+                : try store.select(query, at: past, &budget)
             // The limit of the response applies only later, so this one bounds the memory until then.
             try budget.spend(8 * selection.records.count)
             pastSelections.append(selection)

@@ -42,6 +42,7 @@ struct ChangeSet {
     private(set) var answerBytes: Int
     private var changesMax = Transaction.changesMax
     let isReplyStored: Bool
+    let isLogged: Bool
     var budget: ScanBudget
     /// Results that depend on the state before the first change, in the order of their operations.
     var nestedOutcomes: [Bool] = []
@@ -55,6 +56,7 @@ struct ChangeSet {
         self.now = now
         answerBytesMax = limits.answerBytesMax
         isReplyStored = limits.isReplyStored
+        isLogged = limits.isLogged
         budget = ScanBudget(limit: limits.scansMax)
         answerBytes = TransactionReply.frameBytes(revision)
     }

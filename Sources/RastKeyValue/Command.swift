@@ -16,6 +16,7 @@ internal import RastJSON
 /// {"at":123456,"once":{"key":"K","request":"32 hex"},"put":{"key":"a","value":"x","ttl":60000}}
 /// {"at":123456,"settings":{"historyEvents":100000,"historyBytes":67108864}}
 /// {"at":123456,"compact":7}
+/// {"at":123456,"expireReplies":true}
 /// {"at":123456,"none":true}
 /// {"at":123456,"members":{…}}
 /// ```
@@ -28,7 +29,7 @@ public enum Command {
     /// each new kind there too.
     public enum Kind: CaseIterable, Sendable {
         case none, members, put, delete, deleteRange, transaction, grant, revoke, revokeWithin, expire,
-            settings, compact
+            settings, compact, expireReplies
     }
 
     /// From the first membership of this format on, events keep the records that they replace.

@@ -20,6 +20,7 @@ enum ParsedOperation {
     case settings(Store.HistoryLimits)
     case members(format: UInt64)
     case compact(before: Revision)
+    case expireReplies
 }
 
 struct ParsedPut {
@@ -121,6 +122,7 @@ struct CommandReader {
         if name.equals("expire", in: bytes) { return .expire }
         if name.equals("settings", in: bytes) { return .settings }
         if name.equals("compact", in: bytes) { return .compact }
+        if name.equals("expireReplies", in: bytes) { return .expireReplies }
         if name.equals("none", in: bytes) { return .none }
         if name.equals("members", in: bytes) { return .members }
         throw MalformedCommand()
@@ -139,9 +141,9 @@ struct CommandReader {
         case .revokeWithin: return try readRestrictedRevoke(bytes)
         case .expire: return .expire(try readLeases(bytes))
         case .settings: return .settings(try readSettings(bytes))
-        case .none:
+        case .none, .expireReplies:
             guard try next(bytes) == .boolean(true) else { throw MalformedCommand() }
-            return .none
+            return kind == .none ? .none : .expireReplies
         case .members: return .members(format: try readFormat(bytes))
         case .compact: return .compact(before: Revision(try number(bytes)))
         }

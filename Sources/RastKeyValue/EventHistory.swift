@@ -29,6 +29,10 @@ public struct EventHistory: Sendable {
     private var trimmedCount = 0
     /// The number of events in the last revision.
     private var countInLast: UInt32 = 0
+    /// The number of chunks that were released. ``runs`` count chunks from the first one ever.
+    private(set) var releasedChunks = 0
+    /// The index by key, oldest first. It does not belong to the state, and may lack any chunk.
+    private(set) var runs: [EventRun] = []
 
     /// A chunk is full at either of these limits.
     static let chunkEvents = 256
@@ -120,6 +124,8 @@ extension EventHistory {
             guard trimmedCount == chunk.count, !fullChunks.isEmpty else { return }
             trimmedCount = 0
             fullChunks.removeFirst()
+            if runs.first?.chunks.lowerBound == releasedChunks { runs.removeFirst() }
+            releasedChunks += 1
         }
     }
 
@@ -146,6 +152,33 @@ extension EventHistory {
     }
 }
 
+// MARK: - Upkeep
+
+extension EventHistory {
+    /// Indexes the next `count` full chunks by key. Returns false if there are not that many.
+    mutating func index(chunks count: Int) -> Bool {
+        let indexed = (runs.last?.chunks.upperBound ?? 0) - releasedChunks
+        guard let previousFloor, indexed + count <= fullChunks.count else { return false }
+        // The first readable chunk may begin with events that lack their previous records.
+        let first = max(indexed, firstChunk(after: .end(of: max(previousFloor, floor))) + 1)
+        guard first + count <= fullChunks.count else { return false }
+        runs.append(EventRun(fullChunks[first..<first + count], first: first + releasedChunks))
+        return true
+    }
+
+    /// Replaces the events after a position in one chunk by equal ones. Returns the last one's id, or nil if
+    /// there is none.
+    mutating func replaceChunk(after id: EventID, _ equal: (Event) -> Event) -> EventID? {
+        let at = firstChunk(after: id)
+        var events = chunk(at)
+        let start = max(at == 0 ? trimmedCount : 0, Self.place(after: id, in: events))
+        guard start < events.count else { return nil }
+        for place in start..<events.count { events[place] = equal(events[place]) }
+        if at < fullChunks.count { fullChunks[at] = events } else { openChunk = events }
+        return events.last?.id
+    }
+}
+
 // MARK: - Reading
 
 extension EventHistory {
@@ -164,12 +197,15 @@ extension EventHistory {
         }
     }
 
-    private func chunk(_ number: Int) -> [Event] {
+    /// The number of the open chunk.
+    var lastChunk: Int { fullChunks.count }
+
+    func chunk(_ number: Int) -> [Event] {
         number < fullChunks.count ? fullChunks[number] : openChunk
     }
 
     /// The number of the first chunk whose last event is after the position.
-    private func firstChunk(after id: EventID) -> Int {
+    func firstChunk(after id: EventID) -> Int {
         var (low, high) = (0, fullChunks.count)
         while low < high {
             let middle = (low + high) / 2

@@ -7,6 +7,16 @@ public struct IdempotencyKey: Hashable, Sendable {
     public var key: [UInt8]
     /// A hash of the request. Another request with the same key is refused.
     public var request: Fingerprint
+    /// A hash of the name of the client's token; 0 without a token. Only the leader knows it: it is not part
+    /// of a command.
+    public private(set) var owner: UInt64 = 0
+
+    /// Sets ``owner``.
+    public mutating func setOwner(_ name: [UInt8]) {
+        var hash = StateHash()
+        hash.mix(name.span)
+        owner = max(hash.value, 1)
+    }
 
     /// 128 bits that differ for different requests.
     public struct Fingerprint: Hashable, Sendable {

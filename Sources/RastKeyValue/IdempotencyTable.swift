@@ -20,6 +20,30 @@ struct IdempotencyTable: Sendable {
         repliesByKey.record(key.span).map(IdempotencyTable.decode)
     }
 
+    /// The cluster time after which the oldest reply may be removed.
+    var nextExpiry: ClusterTime? {
+        repliesByAge.first.map {
+            ClusterTime(milliseconds: Self.number(.at, of: $0) + IdempotencyKey.storedMilliseconds)
+        }
+    }
+
+    /// The accounted size of the newest reply if it belongs to entry `index`, and otherwise 0.
+    func bytes(ofEntry index: UInt64) -> Int {
+        guard let last = repliesByAge.last, Self.number(.index, of: last) == index else { return 0 }
+        return Self.bytes(of: last)
+    }
+
+    /// Moves some replies after entry `index` to new allocations. Returns the entry of the last one.
+    mutating func relocate(after index: UInt64) -> UInt64? {
+        var moved: [Record] = []
+        let last = repliesByAge.replaceChunk(skipping: { Self.number(.index, of: $0) <= index }) { record in
+            moved.append(record.relocated)
+            return moved[moved.count - 1]
+        }
+        for record in moved { repliesByKey.put(record) }
+        return last.map { Self.number(.index, of: $0) }
+    }
+
     /// Whether a reply of this accounted size fits.
     func hasCapacity(for count: Int) -> Bool {
         self.count < IdempotencyKey.countMax && bytes + count <= IdempotencyKey.bytesMax

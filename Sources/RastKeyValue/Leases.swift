@@ -84,6 +84,14 @@ struct Leases: Sendable {
         return first
     }
 
+    static let treeCount = 3
+
+    /// See ``Tree/relocate(_:)``.
+    mutating func relocate(tree number: Int, _ range: KeyRange) -> KeyRange? {
+        if number == 0 { return leasesByID.relocate(range) }
+        return number == 1 ? keysByLease.relocate(range) : keysByExpiry.relocate(range)
+    }
+
     /// Why a write cannot attach its key to a lease.
     enum AttachError: Error { case leaseNotFound, leaseFull }
 

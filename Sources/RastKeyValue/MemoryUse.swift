@@ -11,14 +11,15 @@ enum MemoryUse {
     /// The offset of a record's bytes, after the object's header (16 bytes) and ``RecordHeader``.
     private static let recordHeadBytes = 55
 
-    /// A record's share of its tree node. A node has 1,088 bytes, and 31 to 63 records.
+    /// A record's share of its tree node. A node has 1,104 bytes, and 31 to 63 records.
     static let nodeBytesPerRecord = 32
 
     /// A lease's deadline, which the leader keeps outside the store.
     static let leaseDeadlineBytes = 112
 
-    /// An event without its key, content type and value: the record's header, and the entry in the history.
-    static let eventBytes = 104
+    /// An event without its key, content type and value: the record's header, and the entries in the history
+    /// and in its index.
+    static let eventBytes = 116
 }
 
 extension Record {
@@ -33,6 +34,9 @@ extension Store {
     /// The history is not included: see ``EventHistory/memoryBytes``. So a delete lowers this number at once,
     /// although an event may still hold the old value.
     public var memoryBytes: Int { tree.memoryBytes + leases.memoryBytes + storedReplies.memoryBytes }
+
+    /// The part of ``memoryBytes`` that belongs to keys and leases.
+    public var dataMemoryBytes: Int { tree.memoryBytes + leases.memoryBytes }
 
     /// The part of ``memoryBytes`` that belongs to a key; 0 if it is absent. O(log n).
     public func memoryBytes(ofKey key: Span<UInt8>) -> Int {
@@ -58,7 +62,10 @@ extension EventHistory {
 }
 
 extension Store.HistoryLimits {
-    /// The maximum memory of a history within these limits, in bytes.
+    /// The maximum memory that a history within these limits adds to that of a full store, in bytes.
+    ///
+    /// Previous records add nothing to it: each is the record of an earlier event, or was in the store before
+    /// the first event.
     public var memoryBytes: Int { historyBytes + historyEvents * MemoryUse.eventBytes }
 }
 
@@ -68,6 +75,8 @@ public struct StoreGrowth: Hashable, Sendable {
     public private(set) var bytes = 0
     /// The increase from its stored reply, if it has an idempotency key.
     public private(set) var answerBytes = 0
+    /// The part of ``bytes`` by which existing counters can grow, when they get more digits.
+    public private(set) var digitBytes = 0
 
     /// A write that only reads and deletes.
     public init(idempotencyKey: IdempotencyKey?) {
@@ -118,6 +127,7 @@ public struct StoreGrowth: Hashable, Sendable {
             answerBytes += Self.replyBytes + 6 * key.count
         case .add(let key, _, let lifetime):
             addPut(keyCount: key.count, byteCount: "text/plain\(Int64.min)".utf8.count, lifetime)
+            digitBytes += 32
             answerBytes += 2 * (Self.replyBytes + Command.contentTypeBytesMax) + 6 * key.count
         case .delete, .deleteAll, .deleteRange, .count: answerBytes += Self.replyBytes
         // The size of the values is unknown before they are read.

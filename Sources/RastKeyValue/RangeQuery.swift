@@ -34,6 +34,15 @@ public struct RangeQuery: Equatable, Sendable {
 
     public init(_ range: KeyRange) { self.range = range }
 
+    /// The keys that decide the selected records.
+    var pastKeys: PastKeys {
+        var keys = PastKeys(range)
+        keys.isReversed = sortField == .key && isDescending
+        let isPlain = sortField == .key && modified == RevisionFilter() && created == RevisionFilter()
+        keys.limit = limit == 0 ? 0 : isPlain && limit < candidates ? limit + 1 : candidates
+        return keys
+    }
+
     fileprivate func precedes(_ one: Record, _ other: Record) -> Bool {
         let (a, b) = isDescending ? (other, one) : (one, other)
         return switch sortField {

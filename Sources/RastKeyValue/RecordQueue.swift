@@ -23,6 +23,9 @@ struct RecordQueue: Sendable {
         return fullChunks.isEmpty ? openChunk[removedCount] : fullChunks[0][removedCount]
     }
 
+    /// The newest record.
+    var last: Record? { openChunk.last ?? fullChunks.last?.last }
+
     /// Adds a record after all others. O(1).
     mutating func append(_ record: Record) {
         openChunk.append(record)
@@ -68,15 +71,29 @@ extension RecordQueue: Sequence {
 
     /// The records after the `skipped` ones, which must come before all others. O(log n).
     func records(skipping skipped: (Record) -> Bool) -> Iterator {
-        // Find the first chunk whose last record is not skipped.
+        var records = records(from: firstChunk(skipping: skipped))
+        while let first = records.chunk.first, skipped(first) { records.chunk.removeFirst() }
+        return records
+    }
+
+    /// Replaces the records of the first chunk that is not `skipped` by equal ones. Returns the last one.
+    mutating func replaceChunk(skipping skipped: (Record) -> Bool, _ equal: (Record) -> Record) -> Record? {
+        let at = firstChunk(skipping: skipped)
+        var records = at < fullChunks.count ? fullChunks[at] : openChunk
+        guard let last = records.last, !skipped(last) else { return nil }
+        for place in (at == 0 ? removedCount : 0)..<records.count { records[place] = equal(records[place]) }
+        if at < fullChunks.count { fullChunks[at] = records } else { openChunk = records }
+        return last
+    }
+
+    /// The first chunk whose last record is not skipped.
+    private func firstChunk(skipping skipped: (Record) -> Bool) -> Int {
         var (low, high) = (0, fullChunks.count)
         while low < high {
             let middle = (low + high) / 2
             if let last = fullChunks[middle].last, skipped(last) { low = middle + 1 } else { high = middle }
         }
-        var records = records(from: low)
-        while let first = records.chunk.first, skipped(first) { records.chunk.removeFirst() }
-        return records
+        return low
     }
 
     private func records(from chunk: Int) -> Iterator {

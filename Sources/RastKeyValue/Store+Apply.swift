@@ -52,6 +52,7 @@ extension Store {
             advance(to: at)
             return finish(.none, .none)
         case .compact(let first): return compact(before: first, at)
+        case .expireReplies: return expireReplies(at)
         case .put(let put): return apply(put, command, at)
         case .delete(let delete): return apply(delete, command, at)
         case .deleteRange(let range): return apply(range, at)

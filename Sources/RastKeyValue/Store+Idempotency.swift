@@ -1,4 +1,5 @@
 // Applies writes with an idempotency key. Repeated ones get the stored reply (Interface §6).
+internal import RastJSON
 
 extension Store {
     /// How many expired replies are removed for each new one. It is more than one, so that the table shrinks.
@@ -38,6 +39,38 @@ extension Store {
                 index: appliedIndex, at: clusterTime, request: idempotencyKey.request, revision: revision,
                 reply: json))
         return reply
+    }
+}
+
+extension Store {
+    /// The cluster time after which the oldest stored reply may be removed; nil if there is none.
+    public var nextReplyExpiry: ClusterTime? { storedReplies.nextExpiry }
+
+    /// The size of all stored replies, as ``IdempotencyKey/bytesMax`` counts it. It exceeds their memory.
+    public var storedReplyBytes: Int { storedReplies.bytes }
+
+    /// The part of ``storedReplyBytes`` that the last applied entry has added.
+    public var lastStoredReplyBytes: Int { storedReplies.bytes(ofEntry: appliedIndex) }
+
+    /// The maximum number of replies that one command `expireReplies` removes.
+    private static let expiredRepliesMax = 5_000
+
+    /// Removes expired replies. Writes remove them too, but a leader may refuse those for lack of memory.
+    mutating func expireReplies(_ at: ClusterTime) -> Reply {
+        advance(to: at)
+        let count = storedReplies.count
+        storedReplies.removeExpired(by: clusterTime, limit: Store.expiredRepliesMax)
+        effort += 2 * (count - storedReplies.count)
+        stateHash.mix(UInt64(storedReplies.count))
+        return finish(.expireReplies, .none)
+    }
+}
+
+extension Command {
+    /// Appends a command of format 4 that removes expired replies: `{"at":123456,"expireReplies":true}`.
+    public static func appendExpireReplies(at: ClusterTime, to out: inout [UInt8]) {
+        append(at: at, to: &out)
+        out.append(literal: ",\"expireReplies\":true}")
     }
 }
 

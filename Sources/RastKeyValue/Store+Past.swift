@@ -1,4 +1,4 @@
-// Reads at past revisions, by undoing the events of the history, and compaction (rule 24).
+// Reads at past revisions, and compaction (rule 24).
 internal import RastJSON
 
 extension Store {
@@ -13,19 +13,63 @@ extension Store {
         guard past >= oldestReadable else { throw .compacted }
     }
 
-    /// A copy for reading the keys of `range` as they were at a revision. O(events after that revision).
-    ///
-    /// - Throws: also if that takes more than `scansMax` visits of records.
+    /// A copy for reading the keys of `range` as they were at a revision.
     public func rewound(
         to past: Revision, in range: KeyRange, scansMax: Int = .max
     ) throws(OperationFailure) -> Store {
+        try rewound(to: past, for: PastKeys(range), scansMax: scansMax)
+    }
+
+    /// A copy for reading some keys as they were at a revision. It may lack all others.
+    ///
+    /// It takes a binary search for each 8,192 later events that ``indexHistory(chunks:)`` has covered, and a
+    /// comparison for each other one.
+    ///
+    /// - Throws: also if that takes more than `scansMax` visits of records.
+    public func rewound(
+        to past: Revision, for keys: PastKeys, scansMax: Int = .max
+    ) throws(OperationFailure) -> Store {
+        try checkReadable(at: past)
         var budget = ScanBudget(limit: scansMax)
         var store = forNewCluster()
-        store.tree = try tree(at: past, in: range, &budget)
+        store.tree =
+            isUndoingFaster(keys, at: past)
+            ? try tree(at: past, in: keys.range, &budget)
+            : try PastView(self, at: past, in: keys.range, &budget).tree(of: keys, &budget)
         store.revision = past
         return store
     }
 
+    /// Indexes the next part of the history by key. Returns false if no complete part is left.
+    ///
+    /// The index changes no result. A part has `chunks` times 256 events, or the usual number if it is nil.
+    public mutating func indexHistory(chunks: Int? = nil) -> Bool {
+        history.index(chunks: chunks ?? EventRun.chunkCount)
+    }
+
+    /// Selects from the keys at a readable revision, for a read that no other member repeats.
+    func select(
+        _ query: RangeQuery, at past: Revision, _ budget: inout ScanBudget
+    ) throws(OperationFailure) -> RangeSelection {
+        let keys = query.pastKeys
+        if isUndoingFaster(keys, at: past) {
+            return try tree(at: past, in: query.range, &budget).select(query, &budget)
+        }
+        let view = try PastView(self, at: past, in: query.range, &budget)
+        var selection = try view.tree(of: keys, &budget).select(query, &budget)
+        selection.count = try view.count(&budget)
+        return selection
+    }
+
+    /// Whether the read needs more keys than there are later events.
+    private func isUndoingFaster(_ keys: PastKeys, at past: Revision) -> Bool {
+        let chunks = history.lastChunk + 1 - history.firstChunk(after: .end(of: past))
+        let events = chunks * EventHistory.chunkEvents
+        return keys.limit > events && tree.count(in: keys.range) > events
+    }
+
+    /// Undoes all later events in a range. Logged transactions must use this, because its visits decide
+    /// whether they fail, on all members alike.
     func tree(
         at past: Revision, in range: KeyRange, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> Tree {

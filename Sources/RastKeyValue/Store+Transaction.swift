@@ -23,7 +23,7 @@ extension Store {
         let parsed = ParsedTransaction(
             comparisons: transaction.comparisons, then: transaction.then.map { .other($0) },
             otherwise: transaction.otherwise.map { .other($0) })
-        let limits = TransactionLimits(answerBytesMax: answerBytesMax, scansMax: scansMax)
+        let limits = TransactionLimits(answerBytesMax: answerBytesMax, scansMax: scansMax, isLogged: false)
         return copy.apply(parsed, Span(), clusterTime, hasResults: true, limits: limits)
     }
 
@@ -144,6 +144,8 @@ struct TransactionLimits {
     var scansMax = Transaction.scansMax
     /// Whether the reply is stored under an idempotency key.
     var isReplyStored = false
+    /// Whether all members apply it, and must get the same result.
+    var isLogged = true
 
     static var logged: Self { Self() }
     static var stored: Self { Self(answerBytesMax: IdempotencyKey.answerBytesMax, isReplyStored: true) }

@@ -54,6 +54,7 @@ extension TreeNode {
                 unsafe children[i].checkInvariants(
                     depth: depth - 1, isRightEdge: isRightEdge && i == count, isRoot: false,
                     last: &last, total: &total)
+                unsafe precondition(oldest <= children[i].oldest, "no child has an older key")
             }
             guard i < count else { break }
             let record = unsafe records[i]
@@ -63,6 +64,7 @@ extension TreeNode {
                 "all keys of a node share its prefix")
             unsafe precondition(
                 heads[i] == record.keyBytes.head(at: prefixCount), "a head is its record's")
+            precondition(oldest <= record.createdRevision, "no key is older")
             last = record
             total.count += 1
             total.memoryBytes += record.memoryBytes + MemoryUse.nodeBytesPerRecord

@@ -26,6 +26,14 @@ extension Tree {
         if let failure { throw failure }
     }
 
+    /// Calls `body` with the records of a range whose keys were created by a revision, until it returns
+    /// false. Subtrees of later keys are skipped.
+    func forEach(in range: KeyRange, reversed: Bool, createdBy revision: Revision, _ body: (Record) -> Bool) {
+        guard let root else { return }
+        if let end = range.end, !range.start.lexicographicallyPrecedes(end) { return }
+        unsafe Bounds.of(range) { _ = unsafe root.visit($0, reversed: reversed, createdBy: revision, body) }
+    }
+
     /// The number of records in a range. It reads the nodes of the range, but no record. O(n / 47).
     public func count(in range: KeyRange) -> Int {
         guard let root else { return 0 }
@@ -85,6 +93,28 @@ extension TreeNode {
             if unsafe i < indexes.upperBound && !visit(records[i]) { return false }
             let below = unsafe childBounds(bounds, i, indexes)
             if unsafe !children[i].visitBackward(below, visit) { return false }
+        }
+        return true
+    }
+
+    /// Visits the records within the bounds whose keys were created by a revision.
+    fileprivate func visit(
+        _ bounds: Bounds, reversed: Bool, createdBy revision: Revision, _ body: (Record) -> Bool
+    ) -> Bool {
+        guard oldest <= revision else { return true }
+        let indexes = unsafe self.indexes(bounds)
+        // Even places are children, and odd ones the records between them.
+        for step in 0...2 * indexes.count {
+            let place = reversed ? 2 * indexes.upperBound - step : 2 * indexes.lowerBound + step
+            let i = place / 2
+            if place % 2 == 1 {
+                if unsafe records[i].createdRevision <= revision && !body(records[i]) { return false }
+            } else if !isLeaf {
+                let below = unsafe childBounds(bounds, i, indexes)
+                guard unsafe children[i].visit(below, reversed: reversed, createdBy: revision, body) else {
+                    return false
+                }
+            }
         }
         return true
     }

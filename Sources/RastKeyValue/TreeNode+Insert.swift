@@ -12,6 +12,8 @@ extension TreeNode {
     struct Growth {
         var count = 0
         var memoryBytes = 0
+        /// The revision at which the record's key was created.
+        var created = Revision.largest
     }
 
     /// Puts a record into this subtree. No other tree may hold this node.
@@ -30,11 +32,14 @@ extension TreeNode {
             growth.memoryBytes -= unsafe records[index].memoryBytes
             unsafe records[index] = make(records[index])
             growth.memoryBytes += unsafe records[index].memoryBytes
+            growth.created = unsafe records[index].createdRevision
+            lowerOldest(to: growth.created)
             return nil
         }
         if isLeaf {
             let record = make(nil)
             growth.count += 1
+            growth.created = record.createdRevision
             growth.memoryBytes += record.memoryBytes + MemoryUse.nodeBytesPerRecord
             if !isFull {
                 insert(record, at: index)
@@ -52,6 +57,7 @@ extension TreeNode {
         }
         let childSplit = unsafe uniqueChild(index).put(
             key, isRightEdge: isRightEdge && index == count, growth: &growth, make: make)
+        lowerOldest(to: growth.created)
         guard let childSplit else { return nil }
         if !isFull {
             insertSplit(childSplit, at: index)
@@ -93,6 +99,8 @@ extension TreeNode {
         count = kept
         rebuildHeads()
         right.rebuildHeads()
+        rebuildOldest()
+        right.rebuildOldest()
         return Split(record: record, right: right)
     }
 }

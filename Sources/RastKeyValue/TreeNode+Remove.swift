@@ -77,5 +77,6 @@ extension TreeNode {
         }
         left.count = start + 1 + right.count
         left.rebuildHeads()
+        left.rebuildOldest()
     }
 }

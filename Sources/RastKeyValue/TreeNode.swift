@@ -9,6 +9,8 @@ struct TreeNodeHeader {
     /// Invariant: at most the common prefix of the first and the last key.
     var prefixCount: Int
     let isLeaf: Bool
+    /// No key of the subtree was created before this revision. Removals may leave it too low.
+    var oldest = Revision.largest
     /// The shared bytes, if they are at most `prefixInlineMax`. With them, a search rarely reads a record.
     var prefix: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
 
@@ -55,6 +57,13 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
     @inline(__always) var prefixCount: Int { unsafe headerPointer.pointee.prefixCount }
     @inline(__always) var isLeaf: Bool { unsafe headerPointer.pointee.isLeaf }
     var isFull: Bool { count == TreeNode.capacity }
+    @inline(__always) var oldest: Revision { unsafe headerPointer.pointee.oldest }
+
+    /// The subtree has gained a key that was created at this revision.
+    @inline(__always)
+    func lowerOldest(to revision: Revision) {
+        if revision < oldest { unsafe headerPointer.pointee.oldest = revision }
+    }
 
     @inline(__always) var heads: UnsafeMutablePointer<UInt64> {
         unsafe withUnsafeMutablePointerToElements { unsafe $0 }
@@ -157,6 +166,7 @@ extension TreeNode {
         unsafe (records + index).initialize(to: record)
         unsafe (heads + index + 1).update(from: heads + index, count: moved)
         count += 1
+        lowerOldest(to: record.createdRevision)
         setHead(at: index)
     }
 
@@ -174,6 +184,7 @@ extension TreeNode {
     func replaceRecord(at index: Int, by record: Record) -> Record {
         let old = unsafe records[index]
         unsafe records[index] = record
+        lowerOldest(to: record.createdRevision)
         setHead(at: index)
         return old
     }
@@ -183,6 +194,7 @@ extension TreeNode {
         let children = unsafe self.children
         unsafe (children + index + 1).moveInitialize(from: children + index, count: present - index)
         unsafe (children + index).initialize(to: child)
+        lowerOldest(to: child.oldest)
     }
 
     /// Removes a child from the `present` ones.
@@ -207,6 +219,13 @@ extension TreeNode {
             }
         }
         unsafe heads[index] = key.head(at: prefixCount)
+    }
+
+    /// Computes ``oldest`` from the node's records and children.
+    func rebuildOldest() {
+        unsafe headerPointer.pointee.oldest = .largest
+        for i in 0..<count { lowerOldest(to: unsafe records[i].createdRevision) }
+        if !isLeaf { for i in 0...count { lowerOldest(to: unsafe children[i].oldest) } }
     }
 
     /// Computes the shared prefix and all heads again.

@@ -86,6 +86,7 @@ struct CommandGenerator: RandomNumberGenerator {
         case .compact:
             Command.appendCompact(
                 before: Revision(UInt64(below(Int(store.revision.rawValue)))), at: at, to: &out)
+        case .expireReplies: Command.appendExpireReplies(at: at, to: &out)
         case .settings:
             let limits = Store.HistoryLimits(historyEvents: 1 + below(300), historyBytes: 1 + below(200_000))
             Command.append(limits, at: at, to: &out)
@@ -93,7 +94,7 @@ struct CommandGenerator: RandomNumberGenerator {
         switch kind {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin:
             if idempotencyKey != nil { named.append(out) }
-        case .none, .members, .expire, .settings, .compact: break
+        case .none, .members, .expire, .settings, .compact, .expireReplies: break
         }
         return out
     }

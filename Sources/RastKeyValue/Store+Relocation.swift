@@ -1,0 +1,92 @@
+// Moves a store's records to new allocations, so that those left by large deletes share fewer pages.
+
+/// The progress of moving all records of a store.
+public struct Relocation: Sendable {
+    /// The store at the beginning. While it is held, the allocator cannot put a copy in the place of an old
+    /// record, and each node and chunk is copied too.
+    public let original: Store
+    fileprivate var phase = Phase.keys(.all)
+    /// The latest moved record of each key that a later event replaces.
+    fileprivate var replaced = Tree()
+
+    fileprivate enum Phase: Sendable {
+        case keys(KeyRange)
+        case leases(tree: Int, KeyRange)
+        case replies(after: UInt64)
+        case events(after: EventID)
+    }
+
+    public init(of store: Store) { original = store }
+}
+
+extension Store {
+    /// Moves the next few hundred records. The content stays the same, and commands may be applied between
+    /// the calls.
+    ///
+    /// - Returns: false if no record is left.
+    public mutating func relocate(_ relocation: inout Relocation) -> Bool {
+        switch relocation.phase {
+        case .keys(let range):
+            relocation.phase = tree.relocate(range).map { .keys($0) } ?? .leases(tree: 0, .all)
+        case .leases(Leases.treeCount, _): relocation.phase = .replies(after: 0)
+        case .leases(let number, let range):
+            let rest = leases.relocate(tree: number, range)
+            relocation.phase = .leases(tree: rest == nil ? number + 1 : number, rest ?? .all)
+        case .replies(let index):
+            let last = storedReplies.relocate(after: index)
+            relocation.phase = last.map { .replies(after: $0) } ?? .events(after: .end(of: Revision(0)))
+        case .events(let id):
+            let tree = tree
+            let last = history.replaceChunk(after: id) { $0.relocated(tree, &relocation.replaced) }
+            guard let last, last.revision <= relocation.original.revision else { return false }
+            relocation.phase = .events(after: last)
+        }
+        return true
+    }
+}
+
+extension Event {
+    /// An equal event, which shares its records with the keys and with the earlier events as before.
+    fileprivate func relocated(_ tree: Tree, _ replaced: inout Tree) -> Event {
+        let earlier = record.withKey { replaced.remove($0) }
+        let previous = previous.map { $0.revision == earlier?.revision ? earlier ?? $0 : $0.relocated }
+        if kind == .put, let current = record.withKey({ tree.record($0) }), current.revision == revision {
+            return Event(kind, current, previous: previous, at: revision, place: place)
+        }
+        let moved = record.relocated
+        if kind == .put { replaced.put(moved) }
+        return Event(kind, moved, previous: previous, at: revision, place: place)
+    }
+}
+
+extension Tree {
+    /// Moves the first records of a range. Returns the rest of the range, or nil if nothing was left.
+    mutating func relocate(_ range: KeyRange) -> KeyRange? {
+        var records: [Record] = []
+        var bytes = 0
+        forEach(in: range, limit: EventHistory.chunkEvents) { record in
+            records.append(record)
+            bytes += min(record.byteCount, Record.relocatedBytesMax)
+            return bytes < EventHistory.chunkBytes
+        }
+        for record in records { put(record.relocated) }
+        return records.last.map { range.after($0.key) }
+    }
+}
+
+extension Record {
+    /// A larger record fills most of its pages wherever it is.
+    fileprivate static let relocatedBytesMax = 16 << 10
+
+    /// An equal record, in a new allocation unless it is large.
+    var relocated: Record {
+        guard byteCount <= Self.relocatedBytesMax else { return self }
+        return withBytes(from: 0, count: byteCount) { bytes in
+            let typeEnd = keyCount + contentTypeCount
+            return Record(
+                key: bytes.extracting(0..<keyCount), value: bytes.extracting(typeEnd..<bytes.count),
+                contentType: bytes.extracting(keyCount..<typeEnd), revision: revision,
+                createdRevision: createdRevision, version: version, expiry: expiry)
+        }
+    }
+}

@@ -73,6 +73,7 @@ public struct Metrics: Sendable {
     public var freeBytes: UInt64 = 0
     public var reserveBytes: UInt64 = 0
     public var logBytes: UInt64 = 0
+    public var scrub = ScrubMetrics()
     public var connections: UInt64 = 0
     public var connectionBytes: UInt64 = 0
     /// The end of the first certificate of this node, in seconds since 1970.
@@ -195,6 +196,7 @@ public struct Metrics: Sendable {
             "rast_disk_reserve_bytes", "Free space reserved for a snapshot; with less, writes are refused.",
             reserveBytes)
         text.gauge("rast_disk_log_bytes", "Size of the log on disk.", logBytes)
+        scrub.append(to: &text)
         text.gauge(
             "rast_certificate_expiry_timestamp_seconds",
             "Time at which a certificate of this node expires; 0 without one.", certificateExpiry)
@@ -236,7 +238,7 @@ extension RequestCounts.Series {
 }
 
 /// The metrics text while it is written.
-private struct MetricsText {
+struct MetricsText {
     var bytes: [UInt8] = []
 
     mutating func head(_ name: StaticString, _ help: StaticString, _ type: StaticString) {

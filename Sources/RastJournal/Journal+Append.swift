@@ -130,6 +130,8 @@ extension Journal {
         batches.recordedCommit = commitToRecord
         var total = 0
         for slice in batch { total += slice.count }
+        space.overheadBytes += UInt64(total - bytes)
+        space.unmeasuredBytes += UInt64(total)
         files.active?.end = active.end + UInt64(total)
         files.segments[files.segments.count - 1].bytes = active.end + UInt64(total)
         return active.end + UInt64(batch[0].count)
@@ -179,7 +181,12 @@ extension Journal {
             space.failure = nil
             return
         }
-        guard !space.isReserved, !spare.isInFlight, spare.prepared < settings.segmentBytes else { return }
+        guard !spare.isInFlight, spare.prepared < settings.segmentBytes, mayGrowSpare else { return }
+        if space.isReserved {
+            space.reserveForLog -= settings.prepareBytes
+            let size = min(spare.prepared + settings.prepareBytes, settings.segmentBytes)
+            return prepareSpare(upTo: size, into: &operations)
+        }
         // The spare is late if its prepared share is less than the filled share of the active segment.
         let isLate =
             Double(spare.prepared) * Double(active.bytes)

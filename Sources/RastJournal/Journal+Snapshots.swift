@@ -45,10 +45,13 @@ extension Journal {
         return true
     }
 
+    /// Whether the file of an incoming snapshot exists.
+    public var hasIncoming: Bool { incoming.next > 0 || incoming.hasLeftoverFile }
+
     /// Discards the incoming snapshot, if there is one.
     public mutating func discardIncoming(into operations: inout [DiskOperation]) {
         guard failure == nil, shutdown == .none, isStarted else { return }
-        if incoming.next > 0 || incoming.hasLeftoverFile {
+        if hasIncoming {
             enqueue(.remove(.incoming), reaching: .removed(.incoming), to: &operations)
         }
         incoming = IncomingTransfer(transfer: incoming.transfer + 1)
@@ -129,10 +132,14 @@ extension Journal {
         let base: LogIndex
         /// The length of the header and all batches.
         var bytes: UInt64
+        /// The size of the file, with its unused end.
+        var fileBytes: UInt64 = 0
         /// The highest index in the segment, including replaced entries; 0 if it has no valid entry.
         var highest = LogIndex.zero
         /// The size of the file, if it may be reused: this process wrote it, and has found no corruption.
         var reusableBytes: UInt64?
+        /// The file is corrupted or missing. It is removed as soon as a snapshot covers it (rule 33).
+        var isCorrupted = false
     }
 
     /// Removes files that a snapshot covers: older snapshots, and the first segments.
@@ -141,7 +148,8 @@ extension Journal {
     ///
     /// - Parameters:
     ///   - id: the last entry of the snapshot, which is verified, and durable under its name.
-    ///   - retained: the minimum size of the remaining log, from which slow peers can catch up.
+    ///   - retained: the minimum size of the remaining log, from which slow peers can catch up. Less
+    ///     remains if its files take twice that space.
     ///   - operations: receives the disk operations.
     public mutating func compact(
         to id: EntryID, keepingBytes retained: UInt64, into operations: inout [DiskOperation]
@@ -164,12 +172,18 @@ extension Journal {
     mutating func removeSegments(keepingBytes retained: UInt64) {
         guard let snapshot, files.active != nil else { return }
         var left = files.segments.reduce(0) { $0 + $1.bytes }
+        var filesLeft = files.segments.dropLast().reduce(0) { $0 + $1.fileBytes }
+        let lastCorrupted = files.segments.lastIndex(where: \.isCorrupted) ?? -1
         var count = 0
         for (index, segment) in files.segments.dropLast().enumerated() {
-            // Peers cannot catch up from a segment without valid entries, so it need not be retained.
-            let isRemovable = segment.highest == .zero || left - segment.bytes >= retained
-            guard segment.highest <= snapshot.index, isRemovable else { break }
             left -= segment.bytes
+            filesLeft -= segment.fileBytes
+            // Peers cannot catch up from a corrupted segment, or one without valid entries. And frequent
+            // starts leave many files that are almost empty.
+            let isUseless = segment.highest == .zero || index <= lastCorrupted
+            guard segment.highest <= snapshot.index, isUseless || max(left, filesLeft / 2) >= retained else {
+                break
+            }
             // The snapshot must cover the base of the first remaining segment.
             if files.segments[index + 1].base <= snapshot.index { count = index + 1 }
         }

@@ -111,10 +111,11 @@ extension Journal {
             to: &operations)
         enqueue(.rename(.spare(number), to: .segment(number)), to: &operations)
         enqueue(.syncFolder(.log), to: &operations)
+        if let last = files.active { space.overheadBytes += last.bytes - last.end + UInt64(pageBytes) }
         files.active = ActiveSegment(number: number, bytes: size, end: end)
         files.segments.append(
             SegmentSummary(
-                number: number, base: base.index, bytes: end,
+                number: number, base: base.index, bytes: end, fileBytes: size,
                 reusableBytes: size <= settings.segmentBytes ? size : nil))
         files.spare = nil
         batches.recordedDurable = max(batches.recordedDurable, durable)
@@ -142,6 +143,7 @@ extension Journal {
                 .spare(spare.number), offset: spare.prepared, bytes: size - spare.prepared,
                 isAllocatedOnly: hasLargeBatches),
             reaching: .prepared(spare.number, from: spare.prepared), to: &operations)
+        space.unmeasuredBytes += size - spare.prepared
         files.spare?.prepared = size
         files.spare?.isInFlight = true
     }

@@ -12,6 +12,9 @@ struct Freshness: Sendable {
     /// After a pause of this process, heartbeats may have waited in their socket for as long.
     var distrustedUntil = Instant(nanoseconds: 0)
 
+    /// After a suspension of the machine, a leader trusts no contact from before this time.
+    var contactsValidFrom = Instant(nanoseconds: 0)
+
     mutating func heard(commit: LogIndex, applied: LogIndex, at now: Instant) {
         guard now >= distrustedUntil else { return }
         currentAt = time(applied: applied)
@@ -25,6 +28,15 @@ struct Freshness: Sendable {
 }
 
 extension Replica {
+    /// The machine was suspended, and the clock stood still. So all earlier contacts, and the messages that
+    /// wait in sockets, are older than the clock shows.
+    public mutating func resumedFromSuspension() {
+        let trustedFrom = now + settings.electionTimeout
+        freshness = Freshness()
+        freshness.distrustedUntil = trustedFrom
+        freshness.contactsValidFrom = trustedFrom
+    }
+
     /// Whether the applied state is known to have been the cluster's within `limit`.
     public func isFresh(within limit: Interval) -> Bool {
         guard clusterIdentity == .consistent else { return false }
@@ -35,7 +47,10 @@ extension Replica {
         return raft.log.term(at: applied) == raft.term
             && raft.membership.isQuorum { id in
                 id == settings.node
-                    || peers.contains { $0.id == id && $0.incarnation != nil && now - $0.lastHeard <= limit }
+                    || peers.contains {
+                        $0.id == id && $0.incarnation != nil && now - $0.lastHeard <= limit
+                            && $0.lastHeard >= freshness.contactsValidFrom
+                    }
             }
     }
 }

@@ -193,7 +193,7 @@ extension Replica {
             effects.append(.failed(ticket, .overloaded))
             return nil
         }
-        guard !raft.lacksDiskSpace else {
+        guard !raft.lacksDiskSpace || growth.bytes == 0 && hasSpaceForDeletes else {
             effects.append(.failed(ticket, .diskFull))
             return nil
         }

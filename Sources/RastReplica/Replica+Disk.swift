@@ -1,13 +1,20 @@
 // Completed disk operations, and entries read from disk.
 public import RaftCore
+internal import RastKeyValue
 public import RastWire
 
 /// The space and the health of this node's disk, as the journal has reported them.
 struct DiskCondition: Sendable {
     /// The free space for entries; nil if there is plenty.
     var bytesLeft: UInt64?
-    /// After a refusal for lack of space, all entries are refused until there is plenty again.
-    var refusesEntries = false
+    /// The space that a refused append needed. All entries are refused until there is that much.
+    var refusedBytes: UInt64?
+    /// The log and the next snapshot may not fit if the log grows much further.
+    var isSpaceShort = false
+    /// On a leader that refuses writes for lack of space: the largest size of the store since then.
+    var storeBytesWhenFull = 0
+    /// The revision up to which much was deleted since then, and its time.
+    var deleted: (through: Revision, at: Instant)?
     /// The last reported value of ``OperatorEvent/majorityDiskFull(_:)``.
     var isMajorityFull = false
     var hasFailed = false
@@ -71,6 +78,16 @@ extension Replica {
             step(.fetched(for: peer))
             step(.connectionLost(to: peer))
         }
+    }
+
+    /// Whether the disk and the log are in a state in which bad files can be replaced from memory (rule 33).
+    public var mayScrub: Bool { isRunning && raft.votingStatus == .healthy && !disk.hasFailed }
+
+    /// Whether this node replaces a corrupted entry that it has read for `peer` from its own state. The other
+    /// voters, if there are any, could not elect a leader that repairs it.
+    public func repairsOwnLog(readFor peer: NodeID) -> Bool {
+        let id = settings.node
+        return mayScrub && peer != id && !raft.membership.isQuorum { $0 != id }
     }
 
     /// An entry on disk is corrupted. This node steps down, and is repaired after its next start (rule 12).

@@ -78,6 +78,17 @@ extension Replica {
                 bytes, offset: chunk.offset, isLast: chunk.offset + UInt64(bytes.count) == chunk.bytes))
     }
 
+    /// Ends a transfer whose entries this node has got in another way. Returns whether the file of the
+    /// incoming snapshot is no longer needed.
+    public mutating func releasesIncomingSnapshot() -> Bool {
+        if let one = incomingSnapshot, canReceiveAnother, stateIntegrity == .trusted,
+            raft.votingStatus == .healthy, one.snapshot.index <= applied
+        {
+            dropIncomingSnapshot(one.snapshot)
+        }
+        return incomingSnapshot == nil
+    }
+
     private var canReceiveAnother: Bool {
         guard let incomingSnapshot else { return true }
         guard case .receiving = incomingSnapshot.phase else { return false }
@@ -168,6 +179,7 @@ extension Replica {
         repair = nil
         applied = id.index
         nextSnapshot.logBytes = 0
+        nextSnapshot.overheadBytes = 0
         clusterClock.follow(store.clusterTime, at: now, leads: false)
         waiting.skip(through: id.index) { effects.append(.failed($0, .timedOut(.unknown))) }
         markDirectory(for: opened.head.configuration)
@@ -179,11 +191,10 @@ extension Replica {
         guard let one = incomingSnapshot, case .installing(let own, let stored) = one.phase,
             own.sequence <= write.sequence
         else { return }
-        snapshot = stored
+        adopt(stored)
         effects.append(.report(.installedSnapshot(stored.id, bytes: stored.bytes)))
         answerChunk(next: stored.bytes, isInstalled: true)
         incomingSnapshot = nil
-        nextSnapshot.allowsCompaction = true
         becomeTrusted()
     }
 

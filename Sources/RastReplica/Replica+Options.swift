@@ -47,6 +47,9 @@ extension Replica {
         /// A snapshot is taken when the log has grown by this many bytes or entries since the last one.
         public var snapshotBytes = defaultSnapshotBytes
         public var snapshotEntries = UInt64(defaultSnapshotEntries)
+        /// Whether that limit is only a minimum, and grows with the snapshot.
+        public var growsSnapshotBytes = false
+        public var growsSnapshotEntries = false
         /// The time after which a failed snapshot is tried again.
         public var snapshotRetryTime: Interval = .milliseconds(30_000)
         /// The same for the snapshot of a repaired state.

@@ -14,6 +14,8 @@ struct OutgoingSnapshotTransfer: Sendable {
     var chunkSentAt = Instant(nanoseconds: 0)
     /// Whether the peer was sent the whole file once.
     var wasFullySent = false
+    /// Whether the peer's last response asked for the first chunk, for example because its disk is full.
+    var hasStartedOver = false
     /// The earliest time for the next chunk. It limits the transfer rate, and the retries to a peer that
     /// accepts nothing.
     var resumeAt: Instant
@@ -84,7 +86,7 @@ extension Replica {
         guard let bytes, UInt64(bytes.count) == min(chunkBytes, one.snapshot.bytes - offset) else {
             // The file is missing or too short. The leader writes a new snapshot, and sends that instead.
             outgoingSnapshots.remove(at: at)
-            nextSnapshot.isForced = true
+            if one.snapshot == self.snapshot { replaceSnapshot() }
             step(.connectionLost(to: peer))
             return
         }
@@ -118,6 +120,7 @@ extension Replica {
         let isOpening = next == outgoingSnapshots[at].snapshot.bytes
         outgoingSnapshots[at].isChunkInFlight = false
         outgoingSnapshots[at].lastAnswer = now
+        outgoingSnapshots[at].hasStartedOver = next == 0
         outgoingSnapshots[at].resumeAt =
             isOpening ? now + settings.electionTimeout : goesOn ? due + pause : now + settings.heartbeat
         outgoingSnapshots[at].offset = min(next, outgoingSnapshots[at].snapshot.bytes)

@@ -26,6 +26,9 @@ struct SnapshotInProgress: Sendable {
     let configuration: ClusterConfiguration
     /// The bytes of log entries that it covers in addition to the previous one.
     let bytes: Int
+    /// The same for ``SnapshotSchedule/overheadBytes``.
+    let overheadBytes: Int
+    let began: Instant
     /// Whether it replaces a snapshot of a diverged state.
     let isOfRepairedState: Bool
     /// The clients that requested it.
@@ -37,12 +40,29 @@ struct SnapshotSchedule: Sendable {
     var inProgress: SnapshotInProgress?
     /// The bytes of the entries applied since the last snapshot.
     var logBytes = 0
+    /// The further disk space that the log has taken since then, mostly for padding.
+    var overheadBytes = 0
     /// The end of the pause after a failed snapshot.
     var notBefore = Instant(nanoseconds: 0)
     /// A snapshot is needed even though the log is short.
     var isForced = false
+    /// The file of the last snapshot is unusable. It is replaced even if no entry follows it.
+    var replacesLast = false
+    /// The log up to this entry has a corrupted file, so a snapshot must cover it.
+    var mustCover = LogIndex.zero
     /// A newer snapshot allows the disk to remove log entries.
     var allowsCompaction = false
+    /// Snapshots that were replaced before the journal knew them. The next compaction removes them.
+    var outdated: [EntryID] = []
+    /// The number of snapshots that this process has stored.
+    var storedCount: UInt64 = 0
+    /// ``Replica/stateBytes`` when the last snapshot began; nil before the first one of this process.
+    var lastStateBytes: Int?
+    /// A full disk causes no further snapshot before this time.
+    var restsUntil = Instant(nanoseconds: 0)
+
+    /// The disk space of the log since the last snapshot.
+    var diskBytes: Int { logBytes + overheadBytes }
 }
 
 extension Replica {
@@ -50,12 +70,47 @@ extension Replica {
     mutating func takeSnapshotIfDue() {
         // Until a received snapshot is durable, its entries would count as growth of the log.
         if case .installing = incomingSnapshot?.phase { return }
-        guard nextSnapshot.inProgress == nil, now >= nextSnapshot.notBefore, let index = snapshotDue else {
-            return
-        }
-        let isLarge = nextSnapshot.logBytes >= settings.snapshotBytes
-        guard isLarge || applied - index >= settings.snapshotEntries || nextSnapshot.isForced else { return }
+        guard nextSnapshot.inProgress == nil, let index = snapshotDue else { return }
+        if disk.bytesLeft != nil, snapshotFreesSpace { return takeSnapshot() }
+        guard now >= nextSnapshot.notBefore else { return }
+        let repairsLog = index < nextSnapshot.mustCover && nextSnapshot.mustCover <= applied
+        // While a peer delays the compaction, a further snapshot would only take space.
+        let isLong = isLogLong(entries: applied - index) && !isCompactionDelayed
+        guard isLong || repairsLog || nextSnapshot.isForced || nextSnapshot.replacesLast else { return }
         takeSnapshot()
+    }
+
+    /// Whether the log since the last snapshot, with this many entries, is worth a new one (decision 26).
+    private func isLogLong(entries: UInt64) -> Bool {
+        let bytes = nextSnapshot.diskBytes
+        let isLong = bytes >= settings.snapshotBytes || entries >= settings.snapshotEntries
+        if disk.isSpaceShort { return isLong || bytes >= max(Self.shortSpaceLogBytes, nextSnapshotBytes) }
+        guard isLong else { return false }
+        // After large deletes, the next snapshot is smaller than the last one.
+        let grown = min(Int(snapshot?.bytes ?? 0), store.memoryBytes) / 2 * 3
+        let grownEntries = UInt64(grown / Self.smallEntryBytes)
+        return bytes >= max(settings.snapshotBytes, settings.growsSnapshotBytes ? grown : 0)
+            || entries >= max(settings.snapshotEntries, settings.growsSnapshotEntries ? grownEntries : 0)
+    }
+
+    /// The size of an entry with a short key and value. It limits the entries that a start replays.
+    private static let smallEntryBytes = 128
+    /// The least log for which a disk that is short of space gets an early snapshot: a segment.
+    private static let shortSpaceLogBytes = 64 << 20
+
+    /// The log has taken this much disk space besides its entries.
+    public mutating func logOverheadGrew(by bytes: Int) { nextSnapshot.overheadBytes += bytes }
+
+    /// The number of snapshots that this process has stored. It tells two files of the same entry apart.
+    public var storedSnapshotCount: UInt64 { nextSnapshot.storedCount }
+
+    /// The last snapshot's file is corrupted or missing. Writes a new one from memory (rule 33).
+    public mutating func replaceSnapshot() { nextSnapshot.replacesLast = true }
+
+    /// Compacts the log as soon as a snapshot covers `index`, and takes that snapshot (rule 33).
+    public mutating func replaceLog(through index: LogIndex) {
+        nextSnapshot.mustCover = max(nextSnapshot.mustCover, index, LogIndex(1))
+        nextSnapshot.allowsCompaction = true
     }
 
     /// The index of the last snapshot, or nil if no new one is needed or possible.
@@ -64,7 +119,8 @@ extension Replica {
         // A diverged state is never written. A repaired one replaces the old snapshot, even at the same
         // index.
         guard isRunning, !disk.hasFailed, stateIntegrity != .diverged else { return nil }
-        return applied > index || stateIntegrity == .repaired && applied > .zero ? index : nil
+        let replacesLast = stateIntegrity == .repaired || nextSnapshot.replacesLast
+        return applied > index || replacesLast && applied > .zero ? index : nil
     }
 
     /// Takes a snapshot of the applied state for a client. Answered by `.snapshotted` or `.failed`.
@@ -83,8 +139,10 @@ extension Replica {
 
     private mutating func takeSnapshot() {
         guard let (metadata, store) = frozen else { return }
+        nextSnapshot.lastStateBytes = stateBytes
         nextSnapshot.inProgress = SnapshotInProgress(
             id: metadata.last, configuration: metadata.configuration, bytes: nextSnapshot.logBytes,
+            overheadBytes: nextSnapshot.overheadBytes, began: now,
             isOfRepairedState: stateIntegrity == .repaired)
         nextSnapshot.isForced = false
         effects.append(.takeSnapshot(metadata, store))
@@ -92,13 +150,13 @@ extension Replica {
 
     /// The snapshot was written, synced, read back and verified.
     public mutating func snapshotTaken(_ id: EntryID, sum: UInt32, bytes: UInt64) {
-        guard let taken = nextSnapshot.inProgress, taken.id == id else { return }
-        nextSnapshot.inProgress = nil
+        guard let taken = endSnapshot(id) else { return }
         // A snapshot installed meanwhile may be newer.
-        if snapshot.map({ $0.id.index < id.index }) ?? true
-            || stateIntegrity == .repaired && snapshot?.id == id
-        {
-            snapshot = StoredSnapshot(id: id, configuration: taken.configuration, sum: sum, bytes: bytes)
+        if let snapshot, snapshot.id.index > id.index {
+            nextSnapshot.outdated.append(id)
+        } else if snapshot?.id != id || stateIntegrity == .repaired || nextSnapshot.replacesLast {
+            adopt(StoredSnapshot(id: id, configuration: taken.configuration, sum: sum, bytes: bytes))
+            nextSnapshot.overheadBytes = max(0, nextSnapshot.overheadBytes - taken.overheadBytes)
             nextSnapshot.logBytes = max(0, nextSnapshot.logBytes - taken.bytes)
             effects.append(.report(.snapshotTaken(id, bytes: bytes)))
         }
@@ -107,10 +165,28 @@ extension Replica {
         if stateIntegrity == .repaired, taken.isOfRepairedState { becomeTrusted() }
     }
 
+    private mutating func endSnapshot(_ id: EntryID) -> SnapshotInProgress? {
+        guard let taken = nextSnapshot.inProgress, taken.id == id else { return nil }
+        nextSnapshot.inProgress = nil
+        // Snapshots take at most half of the time of a node with a full disk.
+        nextSnapshot.restsUntil = now + (now - taken.began) + .milliseconds(100)
+        return taken
+    }
+
+    /// A snapshot is durable, and replaces the last one.
+    mutating func adopt(_ stored: StoredSnapshot) {
+        if nextSnapshot.allowsCompaction, let last = snapshot?.id, last != stored.id {
+            nextSnapshot.outdated.append(last)
+        }
+        snapshot = stored
+        nextSnapshot.storedCount += 1
+        nextSnapshot.replacesLast = false
+        nextSnapshot.allowsCompaction = true
+    }
+
     /// The snapshot could not be written. The log keeps its entries, and the replica retries later.
     public mutating func snapshotFailed(_ id: EntryID) {
-        guard let taken = nextSnapshot.inProgress, taken.id == id else { return }
-        nextSnapshot.inProgress = nil
+        guard let taken = endSnapshot(id) else { return }
         // A repaired node does not serve until its state is durable, so it retries sooner.
         let isRepaired = stateIntegrity == .repaired
         nextSnapshot.notBefore = now + (isRepaired ? settings.repairRetryTime : settings.snapshotRetryTime)
@@ -123,11 +199,21 @@ extension Replica {
         guard nextSnapshot.allowsCompaction, let snapshot, !disk.hasFailed, stateIntegrity != .diverged else {
             return
         }
-        guard outgoingSnapshots.allSatisfy({ $0.snapshot == snapshot || !$0.isResponsive(at: now) }) else {
-            return
-        }
+        if isCompactionDelayed { return }
         nextSnapshot.allowsCompaction = false
         effects.append(.compact(snapshot.id))
+        // The journal removes a snapshot that is older than its newest one.
+        for id in nextSnapshot.outdated { effects.append(.compact(id)) }
+        nextSnapshot.outdated = []
+    }
+
+    /// Whether a peer holds a part of an outdated snapshot, and gets the rest. A full disk does not wait for
+    /// that.
+    private var isCompactionDelayed: Bool {
+        disk.bytesLeft == nil
+            && outgoingSnapshots.contains {
+                $0.snapshot != snapshot && $0.isResponsive(at: now) && !$0.hasStartedOver
+            }
     }
 
     /// The disk no longer has the entries up to `index`.

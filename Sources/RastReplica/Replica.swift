@@ -165,7 +165,7 @@ public struct Replica: Sendable {
             readmitRolledBackPeers()
             transferIfDiskStalls()
             proposeExpiry()
-            reportFullMajority()
+            reviewDiskSpace()
             reportStoreSize()
         }
         guard self.now >= nextExpiry else { return }
@@ -224,9 +224,25 @@ public struct Replica: Sendable {
     /// lead.
     public mutating func transferLeadership(to peer: NodeID?) {
         guard isRunning, raft.role == .leader else { return }
+        recordClusterTime()
         step(.transfer(to: peer))
     }
 
     /// Refuses all client requests from now on.
-    public mutating func close() { isClosing = true }
+    public mutating func close() {
+        recordClusterTime()
+        isClosing = true
+    }
+
+    /// Whether this leader has proposed entries that are not applied. A shutdown waits for them.
+    public var hasOpenProposals: Bool { raft.role == .leader && applied < raft.log.lastIndex }
+
+    /// Writes the cluster time to the log while keys can expire. The next leader continues from there
+    /// (rule 21).
+    private mutating func recordClusterTime() {
+        guard store.nextExpiry != nil, !hasOpenProposals, mayProposeUpkeep, let place = proposeEntry() else {
+            return
+        }
+        append(at: place) { Command.appendNone(at: $0, to: &$1) }
+    }
 }

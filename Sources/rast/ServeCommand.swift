@@ -61,10 +61,18 @@ struct ServeCommand: ParsableCommand {
     var maxValueSize = NodeConfiguration.Defaults.valueBytesMax
     @Option(help: ArgumentHelp("The size of each log file.", valueName: "bytes"))
     var segmentSize = NodeConfiguration.Defaults.segmentBytes
-    @Option(help: ArgumentHelp("Take a snapshot after this much new log.", valueName: "bytes"))
-    var snapshotBytes = NodeConfiguration.Defaults.snapshotBytes
-    @Option(help: ArgumentHelp("Take a snapshot after this many new entries.", valueName: "count"))
-    var snapshotEntries = NodeConfiguration.Defaults.snapshotEntries
+    @Option(
+        help: ArgumentHelp(
+            "Take a snapshot after this much new log on disk. The default grows with the snapshot. "
+                + "(default: \(NodeConfiguration.Defaults.snapshotBytes))",
+            valueName: "bytes"))
+    var snapshotBytes: Int?
+    @Option(
+        help: ArgumentHelp(
+            "Take a snapshot after this many new entries. The default grows with the snapshot. "
+                + "(default: \(NodeConfiguration.Defaults.snapshotEntries))",
+            valueName: "count"))
+    var snapshotEntries: Int?
     @Option(
         help: ArgumentHelp(
             "How much log to retain after a snapshot, for followers that are slightly behind.",
@@ -72,9 +80,14 @@ struct ServeCommand: ParsableCommand {
     var logTail = NodeConfiguration.Defaults.logTailBytes
     @Option(
         help: ArgumentHelp(
-            "Free disk space to reserve for the next snapshot; at least 1.2 times the size of the last one.",
+            "Free disk space to reserve for deletes and the next snapshot; more if that one is large.",
             valueName: "bytes"))
     var diskReserve = NodeConfiguration.Defaults.diskReserveBytes
+    @Option(
+        help: ArgumentHelp(
+            "How often to reread snapshot and log, and to replace bad files; off or 0 for never.",
+            valueName: "time"))
+    var scrubInterval = "\(NodeConfiguration.Defaults.scrubInterval.milliseconds / 3_600_000)h"
     @Option(
         help: ArgumentHelp(
             "The number of events to retain for watches. The leader's value applies.", valueName: "count"))
@@ -196,6 +209,7 @@ struct ServeCommand: ParsableCommand {
         configuration.snapshotEntries = snapshotEntries
         configuration.logTailBytes = logTail
         configuration.diskReserveBytes = diskReserve
+        configuration.scrubInterval = try checkedScrubInterval()
         configuration.store.historyEvents = historyEvents
         configuration.store.historyBytes = historyBytes
         configuration.storeBytesMax = maxStoreBytes
@@ -240,6 +254,17 @@ struct ServeCommand: ParsableCommand {
     /// Splits a comma-separated list. The user of each list rejects empty parts.
     private func list(_ text: String?) -> [String] {
         text?.split(separator: ",", omittingEmptySubsequences: false).map(String.init) ?? []
+    }
+
+    private func checkedScrubInterval() throws(UsageError) -> Interval? {
+        let time = interval(scrubInterval)
+        if scrubInterval == "off" || time?.nanoseconds == 0 { return nil }
+        guard let time, time.milliseconds >= 100 else {
+            throw UsageError(
+                "--scrub-interval expects off, or a time from 100ms on such as 24h, not \"\(scrubInterval)\"."
+            )
+        }
+        return time
     }
 
     private func time(

@@ -210,7 +210,7 @@ struct DiskOperationTests {
             member.endIteration(after: 10)
             member.drain()
         }
-        member.journal.isSpaceReserved = true
+        member.journal.measured(free: 1 << 20, reserve: 2 << 20, nextSnapshot: 1 << 20)
         let all = try #require(member.journal.remainingCapacity)
         #expect(all > member.settings.segmentBytes / 2)
         member.append(1)
@@ -227,7 +227,7 @@ struct DiskOperationTests {
             member.drain()
         }
         #expect(member.journal.isFull && !isPreparing)
-        member.journal.isSpaceReserved = false
+        member.journal.measured(free: 3 << 20, reserve: 2 << 20, nextSnapshot: 1 << 20)
         #expect(member.journal.remainingCapacity == nil)
         member.endIteration(after: 10)
         #expect(member.queue.contains { if case .prepare = $0.action { true } else { false } })

@@ -156,7 +156,7 @@ struct ReuseTests {
         #expect(member.spareCount == 5 && member.journal.reusableBytes == 208 << 10)
         switch reason {
         case .idleLog: member.now = member.now + member.settings.reuseTime
-        case .fullDisk: member.journal.isSpaceReserved = true
+        case .fullDisk: member.journal.measured(free: 0, reserve: 1, nextSnapshot: 0)
         case .request: member.journal.releaseReusable()
         case .restart: member = try Member.started(member.disk)
         }

@@ -284,6 +284,47 @@ struct SnapshotTests {
         }
     }
 
+    enum DelayEnd: CaseIterable { case peerStartsOver, diskFills }
+
+    @Test(
+        "a transfer delays compaction only while it advances and there is space", arguments: DelayEnd.allCases
+    )
+    func delayedCompaction(end: DelayEnd) throws {
+        var (member, sent) = try sender()
+        let term = member.replica.raft.term.rawValue
+        member.response(by: 3, term: term, .chunkReceived(snapshot: sent, next: 1_000, isInstalled: false))
+        var taken: [EntryID] = []
+        for ticket in 90...91 as ClosedRange<UInt64> {
+            member.put("one", "more", ticket: ticket)
+            member.acknowledge()
+            member.effects = []
+            member.replica.takeSnapshot(for: Ticket(ticket + 10))
+            let id = member.completeSnapshot()
+            taken.append(try #require(id))
+            #expect(member.takeEffects().compactions.isEmpty)
+        }
+        switch end {
+        case .diskFills: member.replica.diskSpaceLeft(1 << 20)
+        case .peerStartsOver:
+            member.response(by: 3, term: term, .chunkReceived(snapshot: sent, next: 0, isInstalled: false))
+        }
+        member.endIteration()
+        #expect(member.takeEffects().compactions == taken.reversed(), "the one in between is removed too")
+    }
+
+    @Test("the file of an interrupted transfer is released once the log has its entries")
+    func interruptedTransfer() {
+        var member = Member(2, of: [1, 2, 3])
+        member.request(by: 1, term: 3, sent(0), lines: Array(repeating: 1, count: 1_000))
+        member.replica.received(upTo: 1_000)
+        member.request(
+            by: 1, term: 3, append(after: 0, of: 0, [(3, 9)]), lines: lines(from: 1, count: 9, term: 3))
+        let isReleasedEarly = member.replica.releasesIncomingSnapshot()
+        member.request(by: 1, term: 3, .heartbeat(commit: LogIndex(9), round: 1))
+        let isReleased = member.replica.releasesIncomingSnapshot()
+        #expect(!isReleasedEarly && isReleased)
+    }
+
     // Receiver ----------------------------------------------------------------------------------------------
 
     /// The content of the leader's snapshot at entry 9 of term 3.
@@ -475,7 +516,7 @@ struct SnapshotTests {
 }
 
 extension [Effect] {
-    fileprivate var compactions: [EntryID] {
+    var compactions: [EntryID] {
         compactMap { if case .compact(let id) = $0 { id } else { nil } }
     }
 }

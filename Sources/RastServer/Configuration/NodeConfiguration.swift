@@ -28,13 +28,16 @@ public struct NodeConfiguration: Sendable {
     public var electionTimeout = Defaults.electionTimeout
     public var valueBytesMax = Defaults.valueBytesMax
     public var segmentBytes = Defaults.segmentBytes
-    /// A snapshot is taken after this many bytes or entries of the log.
-    public var snapshotBytes = Defaults.snapshotBytes
-    public var snapshotEntries = Defaults.snapshotEntries
+    /// A snapshot is taken after this many bytes or entries of the log; nil: the default, or more for a
+    /// large snapshot.
+    public var snapshotBytes: Int?
+    public var snapshotEntries: Int?
     /// The part of the log that stays though a snapshot covers it.
     public var logTailBytes = Defaults.logTailBytes
     /// The disk space that is kept free for the next snapshot. After a large snapshot it is more (rule 13).
     public var diskReserveBytes = Defaults.diskReserveBytes
+    /// The time between two checks of all files; nil for none (rule 33).
+    public var scrubInterval: Interval? = Defaults.scrubInterval
     /// The limits of the store while this node leads. They must be the same on all nodes.
     public var store = Store.HistoryLimits.standard
     /// The memory that the store may take while this node leads; nil: the rest of the process's memory.
@@ -72,6 +75,7 @@ public struct NodeConfiguration: Sendable {
         public static let snapshotEntries: Int = Replica.Options.defaultSnapshotEntries
         public static let logTailBytes = 64 << 20
         public static let diskReserveBytes = 64 << 20
+        public static let scrubInterval = Interval.milliseconds(24 * 3_600_000)
         public static let connectionsMax = 10_000
         public static let connectionBytesMax = 256 << 20
         public static let headTime = Interval.milliseconds(10_000)
@@ -164,10 +168,10 @@ public struct NodeConfiguration: Sendable {
         if segmentBytes < (1 << 20) || segmentBytes > (1 << 30) {
             throw UsageError("--segment-size expects 1048576 to 1073741824 bytes.")
         }
-        if snapshotBytes < (64 << 10) || snapshotBytes > (1 << 40) {
+        if let snapshotBytes, snapshotBytes < (64 << 10) || snapshotBytes > (1 << 40) {
             throw UsageError("--snapshot-bytes expects 65536 to 1099511627776 bytes.")
         }
-        if snapshotEntries < 100 || snapshotEntries > 1_000_000_000 {
+        if let snapshotEntries, snapshotEntries < 100 || snapshotEntries > 1_000_000_000 {
             throw UsageError("--snapshot-entries expects 100 to 1000000000.")
         }
         if logTailBytes < 0 || logTailBytes > (1 << 40) {

@@ -82,6 +82,7 @@ extension NodeConfiguration {
         Flag("--segment-size", \.segmentBytes),
         Flag("--snapshot-bytes", \.snapshotBytes),
         Flag("--snapshot-entries", \.snapshotEntries),
+        Flag("--scrub-interval", \.scrubInterval),
         Flag("--history-events", \.store.historyEvents),
         Flag("--history-bytes", \.store.historyBytes),
         Flag("--max-store-bytes", \.storeBytesMax),

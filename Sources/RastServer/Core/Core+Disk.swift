@@ -68,10 +68,14 @@ extension Core {
         switch result {
         case .addresses(let place, let addresses): peers.resolved(place, addresses)
         case .usage(let usage): take(usage)
+        case .scrubbed(let result): scrubber.completed(result)
         case .entries(let blocks, let peer): replica.loaded(blocks, for: peer)
         case .unreadable(.corrupted(let corruption), _, let peer) where corruption.index <= journal.base:
             // Its file was removed before it was read, since a snapshot covers it.
             replica.loaded([], for: peer)
+        case .unreadable(.corrupted(let corruption), _, let peer) where replica.repairsOwnLog(readFor: peer):
+            scrubber.report(ScrubFinding(corruption))
+            replica.notLoaded(for: peer)
         case .unreadable(.corrupted(let corruption), let after, _):
             log.critical("\(corruption)")
             journal.store(corruption: corruption, into: &buffers.operations)
@@ -101,18 +105,15 @@ extension Core {
 
     // Disk space ------------------------------------------------------------------------------------------
 
-    /// Has the data directory measured, at most once a second. The reader thread does it, since it may block.
+    /// Has the data directory measured: once a second, and more often while the log approaches the reserve.
+    /// The reader thread does it, since it may block.
     mutating func measureDisk() {
-        if now < diskSpace.measuredAt + 1_000_000_000 { return }
+        if !journal.takeMeasurementRequest(), now < diskSpace.measuredAt + 1_000_000_000 { return }
         diskSpace.measuredAt = now
         reader.measure()
     }
 
-    /// The free space that writes may not use: it is kept for one snapshot, which may then free the log.
-    var diskReserve: UInt64 {
-        let last = replica.snapshot?.bytes ?? 0
-        return max(UInt64(configuration.diskReserveBytes), last + last / 5)
-    }
+    var diskReserve: UInt64 { replica.diskReserve(atLeast: UInt64(configuration.diskReserveBytes)) }
 
     private mutating func take(_ usage: DiskUsage) {
         diskSpace.usage = usage
@@ -123,13 +124,13 @@ extension Core {
         let left = free + usage.draftBytes + usage.keptBytes + journal.reusableBytes
         if free + usage.draftBytes < diskReserve + journal.settings.segmentBytes { journal.releaseReusable() }
         if left - usage.keptBytes < diskReserve, usage.keptBytes > 0 { reader.removeKept() }
-        // A full disk counts as full until there is a little more, so that the state does not alternate.
-        let reserve = journal.isSpaceReserved ? diskReserve + diskReserve / 16 : diskReserve
-        journal.isSpaceReserved = left < reserve
+        journal.measured(free: left, reserve: diskReserve, nextSnapshot: UInt64(replica.nextSnapshotBytes))
+        replica.diskHeadroom(journal.headroom)
     }
 
     /// Tells the replica, before it decides, whether the disk is full. A full leader transfers leadership.
     mutating func reportDiskSpace() {
+        replica.logOverheadGrew(by: journal.takeOverheadBytes())
         journal.isWaitingForSpace = disk.isWaitingForSpace
         if journal.isFull {
             replica.diskSpaceLeft(journal.remainingCapacity)
@@ -147,7 +148,7 @@ extension Core {
         log.error(
             """
             \(fullDiskReason). Writes are refused with 507 where this node leads, and another takes over if \
-            it can; reads go on. \(DiskSpaceRecord.advice)
+            it can; reads and deletes go on. \(DiskSpaceRecord.advice)
             """)
     }
 
@@ -182,7 +183,7 @@ struct DiskUsage: Sendable {
     var logBytes: UInt64 = 0
     /// Nil where the system does not say.
     var freeBytes: UInt64?
-    /// Snapshots that are being written or received.
+    /// Snapshots that are being written, received or replaced.
     var draftBytes: UInt64 = 0
     /// Corrupted files that are kept for people, and may be removed for space.
     var keptBytes: UInt64 = 0

@@ -21,20 +21,33 @@ extension Core {
         peers.now = now
         measureDisk()
         replica.tick(Instant(nanoseconds: now))
+        noteSuspension()
         expireTransfer()
         monitorMembers()
         publish()
     }
 
+    private mutating func noteSuspension() {
+        let suspended = suspendedNanoseconds()
+        if suspended > suspendedTime + Self.suspensionMin { replica.resumedFromSuspension() }
+        suspendedTime = max(suspendedTime, suspended)
+    }
+    /// Smaller differences come from reading two clocks.
+    private static let suspensionMin: UInt64 = 10_000_000
+
     /// Carries out what the replica has decided. The replies are complete afterwards.
     mutating func finishIteration() {
         reportLostRequests()
         reportDiskSpace()
+        scrub()
         replica.iterationEnded()
         if replica.contacts.version != peers.contactsVersion { peers.update(to: replica.contacts) }
         replica.takeEffects(into: &buffers.effects)
         for effect in buffers.effects { carryOut(effect) }
         buffers.effects.removeAll(keepingCapacity: true)
+        if journal.hasIncoming, replica.releasesIncomingSnapshot() {
+            journal.discardIncoming(into: &buffers.operations)
+        }
         noteApplied()
         meters.noteCommitted(through: replica.raft.commit, at: now)
         journal.iterationEnded(
@@ -117,7 +130,8 @@ extension Core {
         case .storeDataLoss: journal.storeDataLoss(into: &buffers.operations)
         case .clearCorruption: journal.clearCorruption(into: &buffers.operations)
         case .load(let after, let through, let peer): load(after: after, through: through, for: peer)
-        case .takeSnapshot(let metadata, let store): worker.take(metadata, of: store)
+        case .takeSnapshot(let metadata, let store):
+            worker.take(metadata, of: store, headroom: journal.headroom)
         case .snapshotted(let ticket, let snapshot):
             // Operators request snapshots to free disk space.
             journal.releaseReusable()

@@ -75,7 +75,7 @@ extension Core {
         health.isStopping = true
     }
 
-    var hasWaitingRequests: Bool { replica.hasWaiting }
+    var hasWaitingRequests: Bool { replica.hasWaiting || replica.hasOpenProposals }
 
     /// Whether there is a member to which leadership should be transferred.
     var leadsOthers: Bool {

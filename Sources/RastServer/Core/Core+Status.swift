@@ -116,6 +116,7 @@ extension Core {
         metrics.commits = meters.commits
         metrics.applies = meters.applies
         metrics.loops = meters.loops
+        metrics.scrub = meters.scrub
         for place in peers.otherPlaces {
             let member = peers.members[place]
             metrics.peers.append(.init(id: member.id.rawValue, roundTrips: member.roundTrips))

@@ -19,6 +19,7 @@ struct Core: ~Copyable {
     let log: Logger
     var replica: Replica
     var journal: Journal
+    var scrubber: Scrubber
     let disk: DiskThread
     var dispatch = DiskDispatch()
     let reader: ReaderThread
@@ -38,6 +39,8 @@ struct Core: ~Copyable {
     var health: MemberHealth
     /// Nanoseconds of the monotonic clock at the beginning of the iteration.
     var now: UInt64
+    /// The time for which the machine has been suspended, as far as the replica knows it.
+    var suspendedTime = suspendedNanoseconds()
     var buffers = Buffers()
     var end = End.none
 
@@ -80,6 +83,7 @@ struct Core: ~Copyable {
             seed: .random(in: 0 ... .max))
         replica.progress.stopwatch = { monotonicNanoseconds() }
         journal = recovered.journal
+        scrubber = Scrubber(.init(interval: configuration.scrubInterval))
         replies = Array(repeating: [], count: 1 + configuration.ioThreadCount)
         diskSpace = DiskSpaceRecord(usage: directory.usage())
         meters = CoreMeters()
@@ -106,8 +110,10 @@ struct Core: ~Copyable {
         settings.electionTimeout = configuration.electionTimeout
         settings.readRoundTimeout = .milliseconds(2)
         settings.appendDelay = .milliseconds(10)
-        settings.snapshotBytes = configuration.snapshotBytes
-        settings.snapshotEntries = UInt64(configuration.snapshotEntries)
+        settings.snapshotBytes = configuration.snapshotBytes ?? settings.snapshotBytes
+        settings.snapshotEntries = configuration.snapshotEntries.map(UInt64.init) ?? settings.snapshotEntries
+        settings.growsSnapshotBytes = configuration.snapshotBytes == nil
+        settings.growsSnapshotEntries = configuration.snapshotEntries == nil
         settings.store = configuration.store
         settings.storeBytesMax = configuration.storeBytesMax ?? .max
         settings.cacheBytesMax = configuration.logCacheBytes
@@ -144,6 +150,7 @@ enum BackgroundResult: Sendable {
     /// The addresses of the host name of the peer at this place in ``PeerLinks/members``.
     case addresses(ofPeerAt: SlotToken, [SocketAddress])
     case usage(DiskUsage)
+    case scrubbed(ScrubResult)
     /// Entries were read for a peer.
     case entries([EntryBlock], for: NodeID)
     /// They could not be read.

@@ -14,6 +14,7 @@ struct CoreMeters {
     var applies = Histogram()
     /// Iterations of the event loop.
     var loops = Histogram()
+    var scrub = ScrubMetrics()
     /// The time that this iteration has taken to apply entries, in nanoseconds.
     var applying: UInt64 = 0
 

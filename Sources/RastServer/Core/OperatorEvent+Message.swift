@@ -1,6 +1,7 @@
 // The replica's events as log messages for the operator: what has happened, and what to do.
 internal import Logging
 internal import RaftCore
+internal import RastKeyValue
 internal import RastReplica
 internal import RastWire
 

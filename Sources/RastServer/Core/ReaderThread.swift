@@ -8,6 +8,7 @@ final class ReaderThread: Sendable {
     private enum ReadTask: Sendable {
         case entries([Extent], after: LogIndex, for: NodeID)
         case snapshot(EntryID, offset: UInt64, count: Int, for: NodeID)
+        case scrub(ScrubRead)
         case measure
         case removeKept
     }
@@ -39,6 +40,12 @@ final class ReaderThread: Sendable {
         tasks.put(.snapshot(id, offset: offset, count: count, for: peer))
     }
 
+    /// Reads a part of a file from the disk itself. The scrubber has one read in flight, so no limit applies.
+    func scrub(_ read: ScrubRead) {
+        var batch = [ReadTask.scrub(read)]
+        tasks.put(all: &batch)
+    }
+
     /// Measures what the directory takes.
     func measure() { tasks.put(.measure) }
 
@@ -48,6 +55,7 @@ final class ReaderThread: Sendable {
     private static func carryOut(_ task: ReadTask, in directory: DataDirectory) -> BackgroundResult {
         switch task {
         case .measure: return .usage(measure(directory))
+        case .scrub(let read): return .scrubbed(read.carryOut(on: UncachedStorage(directory)))
         case .removeKept:
             _ = directory.removeKept()
             return .usage(measure(directory))
@@ -67,6 +75,10 @@ final class ReaderThread: Sendable {
 
     private static func measure(_ directory: DataDirectory) -> DiskUsage {
         var usage = directory.usage()
+        // A new snapshot has its name a moment before the old one is removed.
+        let snapshots = ((try? directory.snapshotFiles()) ?? []).filter { !$0.file.isDraft }
+        let newest = (try? Journal.snapshots(in: directory))?.first.map(File.snapshot)
+        usage.draftBytes += snapshots.reduce(0) { $0 + ($1.file == newest ? 0 : $1.bytes) }
         usage.openDescriptors = ProcessNumbers.openDescriptors()
         return usage
     }

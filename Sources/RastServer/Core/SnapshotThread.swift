@@ -14,7 +14,7 @@ internal import RastWire
 /// the log is being written, this work is throttled.
 final class SnapshotThread: Sendable {
     private enum SnapshotTask: Sendable {
-        case take(SnapshotMetadata, Store)
+        case take(SnapshotMetadata, Store, logBytesMax: UInt64)
         case open
         case release(Store)
     }
@@ -44,8 +44,10 @@ final class SnapshotThread: Sendable {
 
     deinit { tasks.close() }
 
-    /// Takes a snapshot of this frozen store.
-    func take(_ metadata: SnapshotMetadata, of store: Store) { tasks.put(.take(metadata, store)) }
+    /// Takes a snapshot of this frozen store. `headroom` is the disk space that the log may take.
+    func take(_ metadata: SnapshotMetadata, of store: Store, headroom: UInt64) {
+        tasks.put(.take(metadata, store, logBytesMax: min(LogGrowthLimit.initialBytes, headroom / 2)))
+    }
 
     /// Reads back the snapshot that was received.
     func open() { tasks.put(.open) }
@@ -64,7 +66,9 @@ final class SnapshotThread: Sendable {
             } catch {
                 return .opened(nil, reason: error.description)
             }
-        case .take(let metadata, let store):
+        case .take(let metadata, let store, let logBytesMax):
+            log.growthLimit.begin(allowing: logBytesMax)
+            defer { log.growthLimit.end() }
             let result = take(metadata, store, disk, log)
             // The next attempt has another name, so the draft would take its space until the next start.
             if case .snapshotFailed(let id, _) = result { try? disk.carryOut(.remove(.snapshotDraft(id))) }
@@ -76,7 +80,7 @@ final class SnapshotThread: Sendable {
         _ metadata: SnapshotMetadata, _ store: Store, _ disk: PosixDisk, _ log: DiskThread
     ) -> BackgroundResult {
         // The log grows until the snapshot is there, so the pauses are limited to 30 s.
-        let throttle = BackgroundThrottle(for: log, pausesMax: 30_000_000_000)
+        let throttle = BackgroundThrottle(for: log, pausesMax: 30_000_000_000, isSnapshot: true)
         var taking = SnapshotWriter(metadata, of: store)
         if let failure = carryOut(&taking, disk, throttle) {
             return .snapshotFailed(metadata.last, reason: failure.message)
@@ -106,7 +110,8 @@ final class SnapshotThread: Sendable {
                 if !action.mayFail(by: error) { return error }
             }
             taking.took(nanoseconds: monotonicNanoseconds() - began)
-            throttle.pause()
+            guard case .write(_, _, let slices, _) = action else { continue }
+            throttle.pause(after: slices.reduce(0) { $0 + $1.count })
         }
         return nil
     }

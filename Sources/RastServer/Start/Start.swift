@@ -196,7 +196,8 @@ extension Node {
         settings.firstSegmentBytes = min(settings.firstSegmentBytes, settings.segmentBytes)
         // Enough for the log between two snapshots, with padding and the unused ends of segments.
         settings.reusableBytesMax = max(
-            2 * UInt64(min(configuration.snapshotBytes, 1 << 30)), settings.segmentBytes)
+            2 * UInt64(min(configuration.snapshotBytes ?? NodeConfiguration.Defaults.snapshotBytes, 1 << 30)),
+            settings.segmentBytes)
         return settings
     }
 

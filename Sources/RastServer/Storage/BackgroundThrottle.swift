@@ -14,6 +14,8 @@ final class BackgroundThrottle {
     private var batches: UInt64
     /// How long all further pauses may take together.
     private var left: UInt64
+    /// The log's growth is limited by the progress of this task.
+    private let isSnapshot: Bool
 
     /// A pause takes this many times the processor time of the step before it: the task gets a quarter of a
     /// core.
@@ -27,20 +29,23 @@ final class BackgroundThrottle {
     /// - Parameters:
     ///   - log: the thread whose writes have priority.
     ///   - pausesMax: how long all pauses may take together.
-    init(for log: DiskThread, pausesMax: UInt64 = .max) {
+    ///   - isSnapshot: whether the task is a snapshot, for which the log may have to wait.
+    init(for log: DiskThread, pausesMax: UInt64 = .max, isSnapshot: Bool = false) {
+        self.isSnapshot = isSnapshot
         self.log = log
         left = pausesMax
         began = threadNanoseconds()
         batches = log.batches
     }
 
-    /// A step is done. Sleeps if the log was written meanwhile.
-    func pause() {
+    /// A step is done, which has written or read `bytes`. Sleeps if the log was written meanwhile.
+    func pause(after bytes: Int = 0) {
+        if isSnapshot { log.growthLimit.advance(by: bytes) }
         let taken = threadNanoseconds() - began
         guard taken >= Self.stepTimeMin else { return }
         let before = batches
         batches = log.batches
-        if batches != before {
+        if batches != before, !(isSnapshot && log.growthLimit.isNear) {
             let time = min(Self.pauseRatio * taken, Self.pauseMax, left)
             left -= time
             // There is no event to wait for: the pause limits the task's rate.
@@ -62,7 +67,7 @@ struct ThrottledStorage<Source: Storage>: Storage {
     }
 
     func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? {
-        throttle.pause()
+        throttle.pause(after: count)
         return try source.read(file, offset: offset, count: count)
     }
 }

@@ -2,6 +2,7 @@
 internal import Glibc
 internal import RastJournal
 internal import RastNetwork
+internal import RastWire
 internal import Synchronization
 
 /// The outcome of one operation.
@@ -31,6 +32,7 @@ final class DiskThread: Sendable {
     private let waitsForSpace = Atomic(false)
     private let lastRefusal = Mutex<DiskFailure?>(nil)
     private let isClosed = Atomic(false)
+    let growthLimit = LogGrowthLimit()
 
     /// Whether an operation found no disk space. It is repeated until it succeeds.
     var isWaitingForSpace: Bool { waitsForSpace.load(ordering: .relaxed) }
@@ -125,6 +127,9 @@ final class DiskThread: Sendable {
         guard let disk = state.disk else { return }
         for operation in batch {
             var failure = state.firstFailure
+            if case .write(.segment, _, let slices, _) = operation.action {
+                growthLimit.admit(slices.reduce(0) { $0 + UInt64($1.count) })
+            }
             let began = monotonicNanoseconds()
             if failure == nil {
                 do throws(DiskFailure) {

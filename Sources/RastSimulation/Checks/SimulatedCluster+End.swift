@@ -1,5 +1,6 @@
 // The end of a run: after the last fault, all nodes must become healthy and equal within a time limit.
 internal import RaftCore
+internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica
 
@@ -59,6 +60,7 @@ extension SimulatedCluster {
             guard node.health == .healthy || node.process?.replica.raft.votingStatus == .healthy else {
                 return "node \(node.id) is not healthy"
             }
+            if node.process?.scrubber.isRepairing == true { return "node \(node.id) keeps a corrupted file" }
             guard applied == nil || applied == its else {
                 return "node \(node.id) has applied \(its), another one \(applied ?? .zero)"
             }

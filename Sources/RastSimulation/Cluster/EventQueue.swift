@@ -21,6 +21,8 @@ enum SimulationEvent {
     case loadChunk(ChunkRead, generation: Int)
     /// The received snapshot has been read back.
     case open(Int, generation: Int)
+    /// A part of a file has been read for the scrub.
+    case scrub(Int, generation: Int, ScrubRead)
     case crash(Int, generation: Int, isPower: Bool)
     case restart(Int)
     case pause(Int)

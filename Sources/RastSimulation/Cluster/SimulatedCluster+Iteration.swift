@@ -57,6 +57,7 @@ extension SimulatedCluster {
         node.isIterationDue = false
         if let pendingViolation { throw pendingViolation }
         node.process?.updateDiskSpace()
+        try scrub(node)
         node.process?.replica.iterationEnded()
         var effects: [Effect] = []
         swap(&effects, &node.effects)
@@ -78,6 +79,7 @@ extension SimulatedCluster {
         for effect in effects { try carryOut(effect, node) }
         effects.removeAll(keepingCapacity: true)
         swap(&effects, &node.effects)
+        node.process?.discardUnusedIncoming(into: &node.operations)
         guard let commit = node.process?.replica.raft.commit else { return }
         node.process?.journal.iterationEnded(now: node.clock(at: now), commit: commit, into: &node.operations)
         startDisk(node)
@@ -227,6 +229,11 @@ extension SimulatedCluster {
                 guard node.health == .corrupted else {
                     throw Violation(
                         "disk: node \(node.id) reads corrupted data without a fault: \(corruption)")
+                }
+                if process.replica.repairsOwnLog(readFor: peer) {
+                    process.scrubber.report(ScrubFinding(corruption))
+                    process.replica.notLoaded(for: peer)
+                    break
                 }
                 node.process?.journal.store(corruption: corruption, into: &node.operations)
                 node.process?.replica.foundCorruption(at: max(corruption.index, after.next))

@@ -183,6 +183,8 @@ public final class SimulatedCluster {
         case .work(let index, let generation): try work(nodes[index], generation, event)
         case .loadChunk(let chunk, let generation): try loadChunk(chunk, generation, event)
         case .open(let index, let generation): try open(nodes[index], generation, event)
+        case .scrub(let index, let generation, let read):
+            try readForScrub(nodes[index], generation, read, event)
         case .crash(let index, let generation, let isPower):
             if nodes[index].generation == generation { crash(nodes[index], isPower: isPower) }
         case .restart(let index): try restart(nodes[index])

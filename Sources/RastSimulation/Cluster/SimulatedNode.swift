@@ -76,6 +76,7 @@ final class SimulatedNode {
     /// The last applied entry that was checked.
     var checkedIndex = 0
     var health = DataHealth.healthy
+    var flipped = FlippedFiles()
     var isStarted = false
     /// The cluster's id that this process has sent, and that was found on its disk.
     var announcedCluster: (generation: Int, id: ClusterID)?
@@ -126,6 +127,7 @@ final class SimulatedNode {
     final class MemberProcess {
         var replica: Replica
         var journal: Journal
+        var scrubber: Scrubber
 
         /// A stored property: reading it copies nothing else.
         var leads: Bool { replica.raft.leadership != nil }
@@ -146,7 +148,26 @@ final class SimulatedNode {
         func peerURL(of id: NodeID) -> String? { read(&replica) { $0.contacts[id]?.peerURL } }
 
         func checkInvariants() { read(&replica) { $0.checkInvariants() } }
-        func updateDiskSpace() { replica.diskSpaceLeft(read(&journal) { $0.remainingCapacity }) }
+        func updateDiskSpace() {
+            replica.logOverheadGrew(by: journal.takeOverheadBytes() / Self.overheadDivisor)
+            replica.diskSpaceLeft(read(&journal) { $0.remainingCapacity })
+        }
+        /// Simulated snapshot intervals are as small as a few pages, so padding counts less.
+        private static let overheadDivisor = 64
+
+        func scrub(at now: Instant, into operations: inout [DiskOperation]) -> [ScrubEvent] {
+            guard scrubber.isDue(at: now), read(&replica, { $0.mayScrub }) else { return [] }
+            let (stored, version) = read(&replica) { ($0.snapshot, $0.storedSnapshotCount) }
+            let snapshot = stored.map {
+                ScrubbedSnapshot(id: $0.id, sum: $0.sum, bytes: $0.bytes, version: version)
+            }
+            return scrubber.advance(now: now, &journal, snapshot: snapshot, into: &operations)
+        }
+
+        func discardUnusedIncoming(into operations: inout [DiskOperation]) {
+            guard read(&journal, { $0.hasIncoming }), replica.releasesIncomingSnapshot() else { return }
+            journal.discardIncoming(into: &operations)
+        }
 
         /// Passes the value `inout`: a computed property on a class's stored struct would first copy the
         /// struct.
@@ -155,7 +176,8 @@ final class SimulatedNode {
             part(&owner)
         }
 
-        init(_ replica: Replica, _ journal: Journal) {
+        init(_ replica: Replica, _ journal: Journal, _ scrubber: Scrubber) {
+            self.scrubber = scrubber
             self.replica = replica
             self.journal = journal
         }

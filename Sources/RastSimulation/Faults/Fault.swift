@@ -55,10 +55,12 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case writeReplayed
     /// A log segment began in the file of an earlier one.
     case segmentReused
+    /// A scrub has replaced a corrupted file.
+    case fileRepaired
 
     /// The kinds that can be injected.
     public static let injected = allCases.filter {
-        $0 != .snapshotTaken && $0 != .snapshotInstalled && $0 != .writeReplayed && $0 != .segmentReused
+        ![.snapshotTaken, .snapshotInstalled, .writeReplayed, .segmentReused, .fileRepaired].contains($0)
     }
 }
 

@@ -51,7 +51,7 @@ extension SimulatedCluster {
         case .messageDropped, .messageDuplicated, .messageDelayed, .messageReordered, .messageCorrupted,
             .laneLost, .crashedInOperation, .sectorLost, .sectorTorn, .nameLost, .syncFailed, .syncSlow,
             .readFailed, .diskFull, .clientMessageLost, .snapshotTaken, .writeReplayed, .crashedInSnapshot,
-            .segmentReused,
+            .segmentReused, .fileRepaired,
             .snapshotInstalled, .membersChanged, .memberMoved, .versionChanged:
             return
         }
@@ -119,7 +119,7 @@ extension SimulatedCluster {
             var isKept = keepsMost || node.random.happens(300_000)
             // Events of its own disk and timers are never lost.
             switch event {
-            case .disk, .endIteration, .load, .work, .loadChunk, .open: isKept = true
+            case .disk, .endIteration, .load, .work, .loadChunk, .open, .scrub: isKept = true
             case .tick, .request, .answer, .lost, .crash, .restart, .pause, .wake, .heal, .nodeFault,
                 .stepLastingFault, .startCalls, .repeatCall, .clientRequest, .clientResponse, .clientTimeout,
                 .workloadStep, .workloadRequest, .workloadResponse, .watcherStep, .outlivedLeader, .grow,
@@ -228,6 +228,8 @@ extension SimulatedCluster {
         counts.count(stops ? .bitRotted : .bitRottedWhileRunning)
         node.health = .corrupted
         node.disk.flip(byte.file, at: byte.offset, bit: UInt8(random.index(8)))
+        node.flipped.all.append(byte.file)
+        node.flipped.last = node.isUp ? (byte.file, node.generation, 0) : nil
         line(node, "has a bit flipped in \(byte.file) at \(byte.offset)")
     }
 

@@ -1,0 +1,78 @@
+// The journal's part of a scrub: the content that its files must have, and their replacement (rule 33).
+internal import RaftCore
+internal import RastWire
+
+extension Journal {
+    /// Whether the journal can write new files now.
+    var canReplaceFiles: Bool {
+        isStarted && failure == nil && shutdown == .none && files.active != nil && space.failure == nil
+            && !space.isWaiting
+    }
+
+    /// Whether this operation and all before it are complete.
+    func hasCompleted(_ operation: UInt64) -> Bool {
+        queue.operations.first.map { $0.id > operation } ?? true
+    }
+
+    var isCleanupComplete: Bool { cleanup.steps.isEmpty && !cleanup.isInFlight }
+
+    /// A number that changes when existing bytes of the file are written again; nil if it is not in use.
+    func version(of file: File) -> UInt64? {
+        if file == .vote { return vote.count }
+        if file == .identity { return format.rawValue }
+        return files.segments.contains { file == .segment($0.number) } ? 0 : nil
+    }
+
+    /// The content of a file once all operations in flight are complete.
+    func expectedContent(of file: File, _ snapshot: ScrubbedSnapshot?) -> ScrubRead.ExpectedContent? {
+        if case .snapshot = file { return snapshot.map { .snapshot($0, sumBefore: 0) } }
+        if file == .vote { return .vote(count: vote.count) }
+        if file == .identity {
+            return cluster.map { .identity(Identity(cluster: $0, node: node, format: format)) }
+        }
+        return files.segments.first { file == .segment($0.number) }
+            .map { .segment($0.number, end: max($0.bytes, UInt64(pageBytes))) }
+    }
+
+    /// Writes `vote` or `rast.json` again.
+    mutating func rewrite(_ finding: ScrubFinding, into operations: inout [DiskOperation]) {
+        if finding.file == .vote {
+            // The bad slot comes first, so that the other one stays valid meanwhile.
+            if case .corrupted(let offset?) = finding.problem { vote.slot = offset / UInt64(pageBytes) }
+            // The file may be missing, so its name is synced too.
+            vote.isNew = true
+            writeVote(.intermediate, into: &operations)
+        } else if let cluster {
+            writeIdentity(cluster, .intermediate, into: &operations)
+        }
+    }
+
+    /// Writes no further batch to a bad segment. The next compaction that can removes it, with all before it.
+    ///
+    /// - Returns: the entry that a snapshot must cover for that.
+    mutating func abandonSegment(
+        _ number: UInt64, isMissing: Bool, into operations: inout [DiskOperation]
+    ) -> LogIndex {
+        guard let position = files.segments.firstIndex(where: { $0.number == number }) else { return .zero }
+        files.segments[position].isCorrupted = true
+        files.segments[position].reusableBytes = nil
+        if isMissing { replaceSpares(into: &operations) }
+        if number == files.active?.number {
+            chooseSpare()
+            activateSpare(
+                after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, into: &operations)
+        }
+        // The log cannot begin with a segment whose header the start could not read.
+        let next = files.segments[(position + 1)...].first { $0.base != LogIndex(maxSafeInteger) }
+        return files.segments[...position].reduce(next?.base ?? .zero) { max($0, $1.highest) }
+    }
+
+    /// The spares may be missing too, and a failed renaming of one would be fatal.
+    private mutating func replaceSpares(into operations: inout [DiskOperation]) {
+        for spare in files.pool.spares + [files.spare].compactMap({ $0 }) {
+            enqueue(.remove(.spare(spare.number)), reaching: .removed(.spare(spare.number)), to: &operations)
+        }
+        files.pool.spares = []
+        files.spare = files.spare.map { Spare(number: $0.number) }
+    }
+}

@@ -1,0 +1,80 @@
+// The disk space of the log: how it is counted, and how it grows into the reserve (rule 13).
+import RaftCore
+import RastJournal
+import RastWire
+import Testing
+
+@Suite("Disk space of the log")
+struct LogSpaceTests {
+    private func segmentBytes(_ member: Member) throws -> Int {
+        try member.disk.logFiles().reduce(0) { if case .segment = $1.file { $0 + Int($1.bytes) } else { $0 } }
+    }
+
+    @Test("entries and overhead add up to the size of the segments, also after restarts")
+    func overhead() throws {
+        var member = try Member.started()
+        for _ in 0..<40 {
+            member.append(1, commandBytes: 5_000)
+            member.flush()
+        }
+        let entries = member.log.reduce(0) { $0 + $1.count }
+        let unused = try segmentBytes(member) - entries - member.journal.takeOverheadBytes()
+        #expect(
+            (0..<Int(member.settings.segmentBytes)).contains(unused), "only the end of the active segment")
+        #expect(member.journal.takeOverheadBytes() == 0)
+        for _ in 0..<20 { member = try Member.started(member.disk) }
+        let uncounted = try segmentBytes(member) - entries - member.journal.takeOverheadBytes()
+        #expect((0...24 << 10).contains(uncounted))
+    }
+
+    @Test("almost empty files behind a snapshot take at most twice the retained size")
+    func tail() throws {
+        var member = try Member.started()
+        var settings = member.settings
+        settings.firstSegmentBytes = settings.segmentBytes
+        for _ in 0..<20 {
+            member = try Member.started(member.disk, settings: settings)
+            member.append(1)
+            member.flush()
+        }
+        member.commit = 20
+        member.compact(to: 20, keepingBytes: 100 << 10)
+        #expect((256 << 10...320 << 10).contains(try segmentBytes(member)))
+    }
+
+    @Test("on a full disk, the log takes the part of the reserve that the next snapshot does not need")
+    func reserve() throws {
+        func writes(spare: UInt64) throws -> Int {
+            var member = try Member.started()
+            member.journal.measured(free: (1 << 20) + spare, reserve: 2 << 20, nextSnapshot: 1 << 20)
+            var count = 0
+            while count < 1_000, try #require(member.journal.remainingCapacity) > 0 || count < 2 {
+                member.append(1)
+                member.flush()
+                member.endIteration()
+                member.drain()
+                member.endIteration()
+                member.drain()
+                count += 1
+            }
+            return count
+        }
+        #expect(try writes(spare: 0) < 5)
+        #expect((40...70).contains(try writes(spare: 256 << 10)))
+    }
+
+    @Test("a growing log asks for measurements more often the nearer it is to the reserve")
+    func measurements() throws {
+        func requests(headroom: UInt64) throws -> Int {
+            var member = try Member.started()
+            member.journal.measured(free: headroom, reserve: 0, nextSnapshot: 0)
+            return (0..<50).count { _ in
+                member.append(1)
+                member.flush()
+                return member.journal.takeMeasurementRequest()
+            }
+        }
+        #expect(try requests(headroom: 1 << 30) == 0)
+        #expect(try requests(headroom: 64 << 10) >= 20)
+    }
+}

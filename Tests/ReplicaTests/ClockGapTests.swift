@@ -1,0 +1,48 @@
+// Time that a node's clock does not measure: between a stop and a start, and while the machine is suspended.
+import RaftCore
+import RastKeyValue
+import RastReplica
+import Testing
+
+@Suite("Gaps in the clock")
+struct ClockGapTests {
+    @Test(
+        "a leader records the cluster time when it stops or transfers leadership", arguments: [true, false])
+    func recordsTime(stops: Bool) {
+        for lifetime in [Lifetime.unbounded, .ttl(milliseconds: 6_000)] {
+            var member = Member(1, of: [1, 2, 3])
+            member.elect()
+            let key = Array("a".utf8)
+            member.replica.put(
+                key: key.span, value: key.span, contentType: key.span, precondition: .none,
+                lifetime: lifetime,
+                for: Ticket(1), until: member.later(1_000))
+            member.endIteration()
+            member.acknowledge()
+            let before = member.replica.store.clusterTime.milliseconds
+            member.advance(200)
+            if stops { member.replica.close() } else { member.replica.transferLeadership(to: nil) }
+            member.endIteration()
+            #expect(member.replica.hasOpenProposals == (lifetime != .unbounded))
+            member.acknowledge()
+            let recorded = member.replica.store.clusterTime.milliseconds - before
+            #expect(recorded == (lifetime == .unbounded ? 0 : 200) && !member.replica.hasOpenProposals)
+        }
+    }
+
+    @Test("after a suspension, neither earlier heartbeats nor waiting ones make a state fresh")
+    func suspension() {
+        var network = TestNetwork(3)
+        network.advance(3_000)
+        func freshCount() -> Int {
+            network.members.count { $0.replica.isFresh(within: .milliseconds(60_000)) }
+        }
+        #expect(freshCount() == 3)
+        for index in 0..<3 { network.members[index].replica.resumedFromSuspension() }
+        #expect(freshCount() == 0)
+        network.advance(200)
+        #expect(freshCount() == 0)
+        network.advance(2_000)
+        #expect(freshCount() == 3)
+    }
+}

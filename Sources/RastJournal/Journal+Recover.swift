@@ -135,7 +135,7 @@ extension Journal {
             corrupted: directory.corrupted + corrupted.map { .snapshot($0) }
                 + log.corrupted.map { .segment($0) },
             segment: segment, keepsLog: keepsLog)
-        let journal = Journal(
+        var journal = Journal(
             settings: settings, node: node, incarnation: incarnation, cluster: directory.cluster,
             format: directory.format, plan: plan, vote: vote,
             files: LogFiles(map: log.map, segments: segments),
@@ -143,6 +143,7 @@ extension Journal {
                 sequence: sequence, durable: sequence, recordedDurable: sequence, lastWithEntries: sequence,
                 term: log.term, commit: log.commit),
             base: log.base.index, end: log.last, snapshot: snapshot)
+        journal.countRecoveredFiles(in: directory)
         let recovered = RecoveryReport(
             cluster: directory.cluster, incarnation: incarnation, hardState: vote.held,
             hasLostData: vote.hasLostData,

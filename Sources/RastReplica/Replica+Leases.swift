@@ -69,7 +69,7 @@ extension Replica {
 
     /// Proposes an entry that ends expired leases and keys. Only one is in progress at a time.
     mutating func proposeExpiry() {
-        guard raft.role == .leader, isServing, proposedLeaseEnds.expiry == nil, !raft.lacksDiskSpace,
+        guard raft.role == .leader, isServing, proposedLeaseEnds.expiry == nil, hasSpaceForDeletes,
             !hashCheck.lacksMajority,
             clusterIdentity == .consistent, let isLeaseDue = leaseClock?.isDue(now)
         else { return }

@@ -56,7 +56,7 @@ extension Frontend {
             self.request(.offer(key: connections[slot].key, valueBytes: 0), for: slot)
             return .wait
         }
-        if request.action.isWrite, core.isLeader, core.lacksDiskSpace {
+        if request.action == .put, core.isLeader, core.lacksDiskSpace {
             refuse(slot, .diskFull)
             return .next
         }
@@ -199,8 +199,6 @@ extension Frontend {
 
     /// Writes whose body is parsed, or that concern many keys.
     private mutating func write(_ action: RequestAction, _ slot: Int, _ body: ByteSlice) {
-        // Checked here too, so that no body is parsed in vain.
-        if core.isLeader, core.lacksDiskSpace { return refuse(slot, .diskFull) }
         let hasBody = action == .transaction || action == .grant
         let idempotencyKey = connections[slot].idempotencyKey(hasBody ? body : ByteSlice([]))
         let (lease, listing) = (

@@ -14,17 +14,6 @@ extension RequestAction {
         }
     }
 
-    /// Whether it becomes an entry of the log.
-    var isWrite: Bool {
-        switch self {
-        case .put, .delete, .transaction, .deleteRange, .grant, .revoke: true
-        case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .transfer,
-            .changeMembers,
-            .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .token, .options, .peer, .etcd:
-            false
-        }
-    }
-
     /// Whether only the leader executes it.
     var isForLeader: Bool {
         switch self {

@@ -28,11 +28,10 @@ final class SnapshotThread: Sendable {
         try Thread(named: "snapshots") {
             // (On Linux, this is the priority of the calling thread alone.)
             _ = nice(10)
-            let disk = PosixDisk(directory)
             var taken: [SnapshotTask] = []
             while tasks.take(into: &taken) {
                 for task in taken {
-                    guard let result = Self.carryOut(task, disk, log) else { continue }
+                    guard let result = Self.carryOut(task, in: directory, log) else { continue }
                     results.put(result)
                     wake.notify()
                 }
@@ -55,18 +54,20 @@ final class SnapshotThread: Sendable {
     func release(_ store: Store) { tasks.put(.release(store)) }
 
     private static func carryOut(
-        _ task: SnapshotTask, _ disk: PosixDisk, _ log: DiskThread
+        _ task: SnapshotTask, in directory: DataDirectory, _ log: DiskThread
     ) -> BackgroundResult? {
         switch task {
         case .release: return nil
         case .open:
             do throws(SnapshotError) {
-                let decoded = try SnapshotReader.decode(.incoming, from: UncachedStorage(disk.directory))
+                let decoded = try SnapshotReader.decode(.incoming, from: UncachedStorage(directory))
                 return .opened(OpenedSnapshot(decoded), reason: "")
             } catch {
                 return .opened(nil, reason: error.description)
             }
         case .take(let metadata, let store, let logBytesMax):
+            // It closes its files at the end. An open file would keep its space after its removal.
+            let disk = PosixDisk(directory)
             log.growthLimit.begin(allowing: logBytesMax)
             defer { log.growthLimit.end() }
             let result = take(metadata, store, disk, log)

@@ -1688,8 +1688,9 @@ components:
           example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write was not confirmed in time; it may yet be applied., code: timeout, outcome: unknown }
     DiskFull:
       description: >-
-        The write had no effect. Reads continue. `disk_full`: the disk is full. `store_full`: the store has reached its
-        memory limit (`--max-store-bytes`). It uses `memoryBytes` of `maxBytes`, and still accepts deletes.
+        The write had no effect. Reads continue. `disk_full`: the disk is full, and deletes continue from its reserve.
+        `store_full`: the store has reached its memory limit (`--max-store-bytes`). It uses `memoryBytes` of
+        `maxBytes`, and still accepts deletes.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }

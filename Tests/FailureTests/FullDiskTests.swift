@@ -104,6 +104,51 @@ extension Failures {
         }
 
         @Test(
+            "deletes through both APIs work on disks that data have filled, and end that state",
+            .enabled(if: canMount), arguments: [1, 3])
+        func deletes(count: Int) throws {
+            try withCluster(of: count, isStarted: false) { cluster in
+                for id in cluster.ids { try startSmall(cluster, id) }
+                try cluster.ready()
+                func send(_ method: String, _ path: String, _ body: String? = nil) -> Int {
+                    var call = HTTPCall(url: cluster.url(1, path))
+                    (call.method, call.body, call.milliseconds) = (
+                        method, body.map { Array($0.utf8) }, 10_000
+                    )
+                    return cluster.sendUntilDecided(call).status
+                }
+                for key in ["a", "b", "c", "d"] { try cluster.store(1, key) }
+                for id in 7...8 {
+                    #expect(send("POST", "/v3/lease/grant", #"{"ID":\#(id),"TTL":600}"#) == 200)
+                }
+                let value = String(repeating: "v", count: 512 << 10)
+                var written = 0
+                // A snapshot frees the log, and ends the first refusals. So write until the disks stay full.
+                var acceptedAt = Date()
+                let isFull = Clock.poll(seconds: 90) {
+                    written += 1
+                    if put(cluster, 1, "large/\(written)", value).status != 507 { acceptedAt = Date() }
+                    return acceptedAt.timeIntervalSinceNow < -1.5
+                }
+                try #require(isFull)
+                #expect(send("DELETE", "/kv/a") == 200)
+                #expect(send("POST", "/txn", #"{"then":[{"delete":{"key":"b"}}]}"#) == 200)
+                #expect(send("DELETE", "/leases/7") == 200)
+                #expect(send("POST", "/v3/kv/deleterange", #"{"key":"Yw=="}"#) == 200)
+                #expect(
+                    send("POST", "/v3/kv/txn", #"{"success":[{"request_delete_range":{"key":"ZA=="}}]}"#)
+                        == 200)
+                #expect(send("POST", "/v3/lease/revoke", #"{"ID":8}"#) == 200)
+                #expect(send("DELETE", "/kv?prefix=large/") == 200)
+                let hasSpace = Clock.poll(seconds: 60) {
+                    cluster.ids.allSatisfy { condition(cluster, $0) == "whole" }
+                }
+                #expect(hasSpace, "\(cluster.log(1))")
+                #expect(Clock.poll(seconds: 10) { put(cluster, 1, "after").status == 201 })
+            }
+        }
+
+        @Test(
             "a leader with a full disk transfers leadership, and a full majority serves only reads",
             .enabled(if: canMount))
         func fillUp() throws {

@@ -12,7 +12,8 @@ package final class PosixDisk {
         let file: File
         let descriptor: Descriptor
     }
-    /// Files that were written lately; at most ``openMax``.
+    /// Files that are still being written; at most ``openMax``. An open file keeps its space when another
+    /// thread removes it.
     private var open = SlotMap<OpenFile>()
     private static let openMax = 8
     /// Batches are assembled here, so that each is one call, aligned for direct I/O.
@@ -36,6 +37,8 @@ package final class PosixDisk {
         switch action {
         case .write(let file, let offset, let slices, let isSynced):
             let raw = try descriptor(of: file)
+            // The next write must find the file that has the name then.
+            defer { if file == .vote { forget(file) } }
             try write(slices, at: offset, to: raw, file)
             if isSynced { try check(fdatasync(raw), "sync", file) }
         case .prepare(let file, let offset, let bytes, let isAllocatedOnly):
@@ -75,6 +78,7 @@ package final class PosixDisk {
         let result = rename(file, as: to)
         if result < 0 { throw failure("rename \(path)/\(file) to \(path)/\(to)", -result) }
         forget(to)
+        guard to.isLog else { return forget(file) }
         for slot in 0..<open.limit where open.isTaken(slot) && open[slot].file == file {
             guard let moved = open.remove(open.token(at: slot)) else { continue }
             remember(to, moved.intoDescriptor())

@@ -1,0 +1,101 @@
+// A running node finds bad files on its disk, replaces them, and frees the space of old ones (rules 26, 33).
+import Foundation
+import Testing
+
+extension Failures {
+    @Suite("Files of a running node", .serialized)
+    struct Scrubbing {
+        private func metric(_ cluster: TestCluster, _ name: String) -> Int? {
+            let line = cluster.get(1, "/metrics")?.text.split(separator: "\n").first {
+                $0.hasPrefix(name + " ")
+            }
+            return line.flatMap { Int($0.dropFirst(name.count + 1)) }
+        }
+
+        private func snapshot(_ cluster: TestCluster) throws {
+            var call = HTTPCall.post(cluster.url(1, "/cluster/snapshot"), "")
+            call.milliseconds = 20_000
+            try #require(cluster.ask(call).status == 200)
+        }
+
+        /// Flips a bit of the first occurrence of `text` in a file.
+        private func flip(_ text: String, in path: String) throws {
+            let bytes = try Data(contentsOf: URL(filePath: path))
+            let offset = try #require(bytes.firstRange(of: Data(text.utf8))).lowerBound
+            let handle = try FileHandle(forWritingTo: URL(filePath: path))
+            try handle.seek(toOffset: UInt64(offset))
+            try handle.write(contentsOf: [bytes[offset] ^ 1])
+            try handle.close()
+        }
+
+        private func newest(_ folder: String) throws -> String {
+            let names = try FileManager.default.contentsOfDirectory(atPath: folder)
+            let numbered = names.filter { $0.hasSuffix(".ndjson") }.map {
+                (Int($0.prefix(while: \.isNumber)) ?? 0, $0)
+            }
+            return folder + "/" + (try #require(numbered.max { $0 < $1 })).1
+        }
+
+        @Test("a single node replaces each kind of bad file, and has all keys after a crash")
+        func replaces() throws {
+            try withCluster(of: 1, isStarted: false) { cluster in
+                try cluster.start(1, ["--scrub-interval", "100ms"])
+                try cluster.ready()
+                let data = cluster[1].data
+                try cluster.store(1, "old")
+                try snapshot(cluster)
+                try cluster.store(1, "new")
+                let faults: [() throws -> Void] = [
+                    { try flip("\"new\"", in: newest(data + "/log")) },
+                    { try flip("\"old\"", in: newest(data + "/snapshot")) },
+                    { try flip("term", in: data + "/vote") },
+                    { try flip("cluster", in: data + "/rast.json") },
+                    { try FileManager.default.removeItem(atPath: data + "/vote") },
+                    { try FileManager.default.removeItem(atPath: newest(data + "/snapshot")) },
+                    { try FileManager.default.removeItem(atPath: newest(data + "/log")) },
+                ]
+                for (number, fault) in faults.enumerated() {
+                    try fault()
+                    let isRepaired = Clock.poll(seconds: 20) {
+                        metric(cluster, "rast_scrub_repaired_files_total") == number + 1
+                    }
+                    try #require(isRepaired, "fault \(number): \(cluster.log(1))")
+                    try cluster.store(1, "after-\(number)")
+                }
+                #expect(metric(cluster, "rast_scrub_bad_files_total") == faults.count)
+                let lastPass = try #require(metric(cluster, "rast_scrub_last_pass_timestamp_seconds"))
+                #expect(abs(Double(lastPass) - Date().timeIntervalSince1970) < 60)
+                #expect(cluster.logs(1, "is missing: this node replaces it from memory"))
+                cluster.kill(1)
+                try cluster.start(1)
+                try cluster.ready()
+                #expect(cluster.status(1, "store", "keys") as? Int == faults.count + 2)
+                #expect(cluster.condition(1) == "whole")
+            }
+        }
+
+        @Test("no removed file stays open, and lone writes cause snapshots by their size on disk")
+        func space() throws {
+            try withCluster(of: 1, isStarted: false) { cluster in
+                let flags = ["--segment-size", "1048576", "--snapshot-bytes", "200000", "--log-tail", "0"]
+                try cluster.start(1, flags + ["--snapshot-entries", "1000000"])
+                try cluster.ready()
+                for number in 0..<300 { try cluster.store(1, "a", "\(number)") }
+                #expect(cluster.log(1).ranges(of: "snapshot at entry").count >= 2)
+                try snapshot(cluster)
+                let folder = "/proc/\(try #require(cluster[1].process?.id))/fd"
+                var open: [String] = []
+                let isFreed = Clock.poll(seconds: 10) {
+                    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+                    open = names.compactMap {
+                        try? FileManager.default.destinationOfSymbolicLink(atPath: "\(folder)/\($0)")
+                    }
+                    let snapshots = try? FileManager.default.contentsOfDirectory(
+                        atPath: cluster[1].data + "/snapshot")
+                    return snapshots?.count == 1 && !open.contains { $0.hasSuffix("(deleted)") }
+                }
+                #expect(isFreed, "\(open)")
+            }
+        }
+    }
+}

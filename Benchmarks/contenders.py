@@ -35,8 +35,9 @@ USED_PORTS = set()
 
 def free_port():
     """A free port below the ephemeral range, so that no client connection takes it. Never returns a port twice."""
+    first, last = os.environ.get("TEST_PORTS", "10000-31999").split("-")
     while True:
-        port = random.randrange(10_000, 32_000)
+        port = random.randint(int(first), int(last))
         if port in USED_PORTS:
             continue
         with socket.socket() as probe:

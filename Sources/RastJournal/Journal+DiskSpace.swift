@@ -73,6 +73,8 @@ extension Journal {
         for index in files.segments.indices {
             let number = files.segments[index].number
             files.segments[index].fileBytes = directory.segments.first { $0.number == number }?.bytes ?? 0
+            // The start has read no batch of a log whose snapshot is lost, so a scrub expects none.
+            if plan?.keepsLog == true, files.map.ranges.isEmpty { files.segments[index].bytes = 0 }
         }
         let covered = snapshot?.index ?? .zero
         let ranges = files.map.ranges

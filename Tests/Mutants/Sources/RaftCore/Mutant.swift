@@ -184,6 +184,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case snapshotLacksEvents
     /// A node whose state differs from a majority keeps serving (rule 25).
     case divergedStateIgnored
+    /// A scrub verifies only the first part of each segment (rule 33).
+    case scrubEndsSegmentEarly
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

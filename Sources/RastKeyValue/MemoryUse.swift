@@ -47,11 +47,6 @@ extension Store {
 
     /// The part of ``memoryBytes`` that belongs to replies stored under idempotency keys.
     public var storedReplyMemoryBytes: Int { storedReplies.memoryBytes }
-
-    /// Whether a reply is stored under this idempotency key. O(log n).
-    public func hasStoredReply(_ idempotencyKey: [UInt8]) -> Bool {
-        storedReplies.reply(for: idempotencyKey) != nil
-    }
 }
 
 extension EventHistory {
@@ -98,6 +93,7 @@ public struct StoreGrowth: Hashable, Sendable {
         let then = Self(transaction.then, isIdempotent: isIdempotent)
         let otherwise = Self(transaction.otherwise, isIdempotent: isIdempotent)
         bytes = max(then.bytes, otherwise.bytes)
+        digitBytes = max(then.digitBytes, otherwise.digitBytes)
         if isIdempotent {
             let replyBytes = Self.replyBytes + max(then.answerBytes, otherwise.answerBytes)
             answerBytes = Self.answerBytes(

@@ -65,8 +65,8 @@ extension Store {
         }
         exchangeTrees(with: &changeSet)
         commit(changeSet, .expire)
-        // Each key and lease is removed from two trees, and a follower may apply many such entries at once.
-        effort += 2 * (changeSet.changes.count + ended.count)
+        // A key leaves two trees, and leases count too: a follower may apply many such entries at once.
+        effort += changeSet.changes.count + 2 * ended.count
         for id in ended { stateHash.mix(id) }
         return .none
     }

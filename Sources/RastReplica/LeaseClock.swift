@@ -1,99 +1,95 @@
 // Deadlines of leases by the leader's own clock (rules 21 and 22).
-internal import HeapModule
 internal import RaftCore
+internal import RastKeyValue
 
 /// The deadlines of all leases. Only the leader has them, and each new leader starts them anew.
+///
+/// No call takes long with millions of leases. Those of earlier leaders are loaded over several iterations,
+/// and the deadlines are in parts, each of which grows, shrinks and is copied on its own.
 struct LeaseClock: Sendable {
-    private struct LeaseTime {
-        /// The time at which this leader applied the grant; zero for leases from earlier leaders.
-        let granted: Instant
-        var deadline: Instant
-        /// The time of the lease's valid queue entry: its deadline, or the time of the next check.
-        var queued: Instant
+    private var parts = [LeaseDeadlines](repeating: LeaseDeadlines(), count: partCount)
+    private static let partCount = 64
+    /// The part in which the last ``takeDue(_:checks:except:)`` stopped.
+    private var nextPart = 0
+    /// No part has a check before this time.
+    private var nextCheck = Instant(nanoseconds: .max)
+    /// Keepalives to earlier leaders are not known, so their leases get the full time from this moment.
+    private let start: Instant
+    /// The store's leases after this id are not loaded yet; nil when all are.
+    private var loadedThrough: UInt64? = 0
+    /// More leases or keys may be due, so the next iteration must not wait.
+    var isBehind = false
+
+    init(at now: Instant) { start = now }
+
+    var isLoading: Bool { loadedThrough != nil }
+
+    /// Parts get different shares of the ids, so that they do not all grow in the same iteration.
+    private static func part(of lease: UInt64) -> Int {
+        let fraction = Int((lease &* 0x9E37_79B9_7F4A_7C15) >> 48)
+        return ((fraction + (fraction * fraction) >> 16) * partCount) >> 17
     }
-    private struct QueueEntry: Comparable {
-        let at: Instant
-        let lease: UInt64
-        static func < (a: QueueEntry, b: QueueEntry) -> Bool {
-            a.at == b.at ? a.lease < b.lease : a.at < b.at
+
+    /// Loads the deadlines of at most `limit` further leases of earlier leaders.
+    mutating func load(from store: borrowing Store, limit: Int) {
+        guard let first = loadedThrough else { return }
+        var left = limit
+        loadedThrough = nil
+        store.forEachLease(after: first) { lease in
+            if deadline(lease.id) == nil { set(lease.id, until: inheritedDeadline(of: lease)) }
+            left -= 1
+            if left == 0 { loadedThrough = lease.id }
+            return left > 0
         }
     }
 
-    /// The time after which a lease that cannot expire yet is checked again.
-    private static let retryTime: Interval = .milliseconds(10)
+    private func inheritedDeadline(of lease: Lease) -> Instant {
+        start + .milliseconds(lease.ttlMilliseconds)
+    }
 
-    private var leaseTimes: [UInt64: LeaseTime] = [:]
-    /// Leases by the time of their next check. A keepalive does not move the queue entry; the lease is queued
-    /// again at that time.
-    private var queue = Heap<QueueEntry>()
-    /// The number of queue entries whose lease is gone or has another valid entry.
-    private var stale = 0
+    /// Whether a lease has expired, or must be queued again.
+    ///
+    /// None expires while leases are loaded, because it could be loaded again before its entry is applied.
+    func isDue(_ now: Instant) -> Bool { nextCheck <= now && !isLoading }
 
-    /// Whether the first queue entry must be processed: its lease has expired, or must be queued again.
-    func isDue(_ now: Instant) -> Bool { queue.min.map { $0.at <= now } ?? false }
+    /// The time at which a loaded or granted lease expires.
+    func deadline(_ lease: UInt64) -> Instant? { parts[Self.part(of: lease)].deadline(lease) }
 
-    /// The time at which the lease expires, or nil if there is no such lease.
-    func deadline(_ lease: UInt64) -> Instant? { leaseTimes[lease]?.deadline }
+    /// The time at which a lease of the store expires, or nil if an entry that ends it is proposed.
+    func deadline(of lease: Lease) -> Instant? {
+        deadline(lease.id) ?? (isLoading ? inheritedDeadline(of: lease) : nil)
+    }
 
-    /// Whether this lease existed at that time. An earlier lease may have had the same id.
+    /// Whether this lease of the store existed at that time. An earlier lease may have had the same id.
     func wasGranted(_ lease: UInt64, by moment: Instant) -> Bool {
-        leaseTimes[lease].map { $0.granted <= moment } ?? false
+        parts[Self.part(of: lease)].granted(lease).map { $0 <= moment } ?? isLoading
     }
 
     /// Starts the time of a lease that was just granted.
     mutating func grant(_ lease: UInt64, at now: Instant, until deadline: Instant) {
-        remove(lease)
-        leaseTimes[lease] = LeaseTime(granted: now, deadline: deadline, queued: deadline)
-        queue.insert(QueueEntry(at: deadline, lease: lease))
+        parts[Self.part(of: lease)].grant(lease, at: now, until: deadline)
+        nextCheck = min(nextCheck, deadline)
     }
 
     /// Sets the lease's deadline, replacing the previous one.
     mutating func set(_ lease: UInt64, until deadline: Instant) {
-        let known = leaseTimes[lease]
-        let granted = known?.granted ?? Instant(nanoseconds: 0)
-        if let known, known.queued <= deadline {
-            leaseTimes[lease] = LeaseTime(granted: granted, deadline: deadline, queued: known.queued)
-        } else {
-            leaseTimes[lease] = LeaseTime(granted: granted, deadline: deadline, queued: deadline)
-            queue.insert(QueueEntry(at: deadline, lease: lease))
-            if known != nil { countStaleEntry() }
-        }
+        parts[Self.part(of: lease)].set(lease, until: deadline)
+        nextCheck = min(nextCheck, deadline)
     }
 
     /// Removes a lease that has ended.
-    mutating func remove(_ lease: UInt64) {
-        if leaseTimes.removeValue(forKey: lease) != nil { countStaleEntry() }
-    }
+    mutating func remove(_ lease: UInt64) { parts[Self.part(of: lease)].remove(lease) }
 
-    /// Counts a queue entry that is no longer valid. The queue is rebuilt when most entries are invalid,
-    /// because their time may be a day away.
-    private mutating func countStaleEntry() {
-        stale += 1
-        guard stale > leaseTimes.count + 64 else { return }
-        let leaseTimes = leaseTimes
-        queue = Heap(queue.unordered.filter { leaseTimes[$0.lease]?.queued == $0.at })
-        stale = 0
-    }
-
-    /// Removes and returns expired leases, the earliest first, at most `limit`. Leases in `waiting` stay, and
-    /// are checked again after `retryTime`.
-    mutating func takeDue(_ now: Instant, limit: Int, except waiting: Set<UInt64>) -> [UInt64] {
+    /// Checks at most `checks` leases, and removes and returns the expired ones, except those in `waiting`.
+    mutating func takeDue(_ now: Instant, checks: Int, except waiting: Set<UInt64>) -> [UInt64] {
         var due: [UInt64] = []
-        while due.count < limit, let first = queue.min, first.at <= now {
-            queue.removeMin()
-            guard let known = leaseTimes[first.lease], known.queued == first.at else {
-                stale -= 1
-                continue
-            }
-            guard known.deadline > now || waiting.contains(first.lease) else {
-                leaseTimes[first.lease] = nil
-                due.append(first.lease)
-                continue
-            }
-            let next = known.deadline > now ? known.deadline : now + Self.retryTime
-            leaseTimes[first.lease]?.queued = next
-            queue.insert(QueueEntry(at: next, lease: first.lease))
+        var checks = checks
+        for _ in parts.indices where checks > 0 {
+            nextPart = (nextPart + 1) % Self.partCount
+            parts[nextPart].takeDue(now, except: waiting, checks: &checks, into: &due)
         }
+        nextCheck = parts.lazy.compactMap(\.nextCheck).min() ?? Instant(nanoseconds: .max)
+        isBehind = due.isEmpty && nextCheck <= now
         return due
     }
 }

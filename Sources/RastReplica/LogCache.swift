@@ -101,6 +101,12 @@ struct LogCache: Sendable {
         }
     }
 
+    /// Removes all blocks that ``trim(to:keepingAfter:)`` can, and frees their capacity.
+    mutating func release(keepingAfter needed: LogIndex) {
+        trim(to: 0, keepingAfter: needed)
+        blocks = Deque(Array(blocks))
+    }
+
     /// The position of the block that contains `index`.
     private func position(of index: LogIndex) -> Int? {
         guard let first = blocks.first, index >= first.block.first else { return nil }

@@ -53,6 +53,9 @@ extension Replica {
             progress.effortLeft -= 1 + bytes / ApplyProgress.bytesPerEffort + store.effort - effort
             proposalBytes = max(0, proposalBytes - bytes)
             nextSnapshot.logBytes += bytes
+            if storeLimit.shares.hasReservations {
+                storeLimit.shares.settle(next, bytes: store.lastStoredReplyBytes, at: now)
+            }
             if leaseClock != nil { noteLease(reply, at: next) }
             if !isAwaited { continue }
             answerWaiting(for: next, reply)

@@ -14,7 +14,12 @@ extension Replica {
         let growth = StoreGrowth(
             keyCount: key.count, contentTypeCount: contentType.count, valueCount: value.count,
             lifetime: lifetime, idempotencyKey: idempotencyKey)
-        guard let place = propose(growth, replacing: key, idempotencyKey, for: ticket, until: deadline) else {
+        let place = place(growth, replacing: key, idempotencyKey, for: ticket, until: deadline) {
+            Command.appendPut(
+                key: key, value: value, contentType: contentType, precondition: precondition,
+                lifetime: lifetime, idempotencyKey: idempotencyKey, at: $0, to: &$1)
+        }
+        guard let place else {
             return
         }
         let time = clusterTime
@@ -32,17 +37,10 @@ extension Replica {
         for ticket: Ticket,
         until deadline: Instant
     ) {
-        guard
-            let place = propose(
-                StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline)
-        else { return }
-        let time = clusterTime
-        let before = cache.bytes
-        cache.append(index: place.index, term: place.term) {
+        propose(StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline) {
             Command.appendDelete(
-                key: key, precondition: precondition, idempotencyKey: idempotencyKey, at: time, to: &$0)
+                key: key, precondition: precondition, idempotencyKey: idempotencyKey, at: $0, to: &$1)
         }
-        proposalBytes += cache.bytes - before
     }
 
     /// Runs a transaction at one revision. Answered by `.replied` or `.failed`.
@@ -91,18 +89,15 @@ extension Replica {
     ) {
         if prefixes != nil, refuses(.restrictedRevoke, ticket) { return }
         if lease > Lease.idMax, refuses(.pastRevisions, ticket) { return }
-        guard
-            let place = propose(
-                StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline)
-        else { return }
-        proposedLeaseEnds.addRevocation(of: lease, at: place.index)
-        append(at: place) {
+        let growth = StoreGrowth(idempotencyKey: idempotencyKey)
+        let place = propose(growth, idempotencyKey, for: ticket, until: deadline) {
             if let prefixes {
                 Command.appendRevoke(lease, within: prefixes, idempotencyKey: idempotencyKey, at: $0, to: &$1)
             } else {
                 Command.appendRevoke(lease, idempotencyKey: idempotencyKey, at: $0, to: &$1)
             }
         }
+        if let place { proposedLeaseEnds.addRevocation(of: lease, at: place.index) }
     }
 
     /// Drops the history before a revision. Answered by `.replied` or `.failed`.
@@ -155,12 +150,14 @@ extension Replica {
     }
 
     /// Proposes the command that `append` encodes, if this node may propose. Otherwise the request fails.
+    @discardableResult
     private mutating func propose(
         _ growth: StoreGrowth, _ idempotencyKey: IdempotencyKey?, for ticket: Ticket, until deadline: Instant,
         _ append: (ClusterTime, inout [UInt8]) -> Void
-    ) {
-        guard let place = propose(growth, idempotencyKey, for: ticket, until: deadline) else { return }
-        self.append(at: place, append)
+    ) -> EntryID? {
+        let place = place(growth, idempotencyKey, for: ticket, until: deadline, append)
+        if let place { self.append(at: place, append) }
+        return place
     }
 
     /// Encodes the command of a proposed entry.
@@ -171,7 +168,7 @@ extension Replica {
         proposalBytes += cache.bytes - before
     }
 
-    /// Proposes an entry. If this node may not propose, the request fails.
+    /// Proposes an entry, whose command the caller must then append. If this node may not propose, the request fails.
     ///
     /// - Parameters:
     ///   - growth: the memory that the write adds to the store.
@@ -179,11 +176,11 @@ extension Replica {
     ///   - idempotencyKey: the client's idempotency key.
     ///   - ticket: the client.
     ///   - deadline: the end of the client's time limit.
+    ///   - encode: appends the command, in case it must be tried on a copy of the store.
     /// - Returns: the entry's id; nil if the request failed.
-    private mutating func propose(
+    private mutating func place(
         _ growth: StoreGrowth, replacing key: Span<UInt8> = Span(), _ idempotencyKey: IdempotencyKey?,
-        for ticket: Ticket,
-        until deadline: Instant
+        for ticket: Ticket, until deadline: Instant, _ encode: (ClusterTime, inout [UInt8]) -> Void
     ) -> EntryID? {
         guard isServing, raft.leadership != nil else {
             effects.append(.failed(ticket, unavailableFailure))
@@ -197,14 +194,6 @@ extension Replica {
             effects.append(.failed(ticket, .diskFull))
             return nil
         }
-        // Most writes fit. This test of plain fields saves them a call that copies the whole replica.
-        let taken = store.memoryBytes + max(waiting.growthBytes, proposalBytes)
-        if taken + growth.bytes + growth.answerBytes > settings.storeBytesMax,
-            let failure = checkMemory(for: growth, replacing: key, idempotencyKey)
-        {
-            effects.append(.failed(ticket, failure))
-            return nil
-        }
         guard !hashCheck.lacksMajority else {
             effects.append(.failed(ticket, .noLeader(.noStateMajority)))
             return nil
@@ -213,7 +202,16 @@ extension Replica {
             effects.append(.failed(ticket, .noLeader(unavailability)))
             return nil
         }
+        // Most writes fit. This test of plain fields saves them a call that copies the whole replica.
+        let taken = store.memoryBytes + max(waiting.growthBytes, proposalBytes)
+        if growth.answerBytes > 0 || taken + growth.bytes > settings.storeBytesMax,
+            let failure = checkMemory(for: growth, replacing: key, idempotencyKey, encode)
+        {
+            effects.append(.failed(ticket, failure))
+            return nil
+        }
         guard let place = proposeEntry() else {
+            storeLimit.projection = nil
             effects.append(.failed(ticket, .noLeader(.election)))
             return nil
         }

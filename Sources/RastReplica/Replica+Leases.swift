@@ -42,7 +42,7 @@ extension Replica {
         }
         let end = arrival + .milliseconds(found.ttlMilliseconds)
         // A later keepalive may have been processed before this one.
-        if let known = leaseClock?.deadline(lease), known < end { leaseClock?.set(lease, until: end) }
+        if let known = leaseClock?.deadline(of: found), known < end { leaseClock?.set(lease, until: end) }
         return .alive(found)
     }
 
@@ -55,8 +55,11 @@ extension Replica {
     /// A function like ``remaining(_:)``, for the current state of all leases.
     public var remainingTimes: (UInt64) -> Interval? {
         let (clock, now) = (leaseClock, now)
+        let unloaded = clock?.isLoading == true ? store.forNewCluster() : nil
         return { lease in
-            guard let deadline = clock?.deadline(lease) else { return nil }
+            let deadline =
+                clock?.deadline(lease) ?? unloaded?.lease(lease).flatMap { clock?.deadline(of: $0) }
+            guard let deadline else { return nil }
             return deadline > now ? deadline - now : .milliseconds(0)
         }
     }
@@ -69,9 +72,9 @@ extension Replica {
 
     /// Proposes an entry that ends expired leases and keys. Only one is in progress at a time.
     mutating func proposeExpiry() {
-        guard raft.role == .leader, isServing, proposedLeaseEnds.expiry == nil, hasSpaceForDeletes,
-            !hashCheck.lacksMajority,
-            clusterIdentity == .consistent, let isLeaseDue = leaseClock?.isDue(now)
+        leaseClock?.isBehind = false
+        leaseClock?.load(from: store, limit: settings.leasesPerIteration)
+        guard mayProposeUpkeep, proposedLeaseEnds.expiry == nil, let isLeaseDue = leaseClock?.isDue(now)
         else { return }
         let time = clusterTime
         let nextExpiry = store.nextExpiry
@@ -97,7 +100,7 @@ extension Replica {
     /// The expired leases without those that a proposed entry revokes: after that entry, the id may belong to
     /// a new lease.
     private mutating func takeDueLeases() -> [UInt64] {
-        leaseClock?.takeDue(now, limit: Self.expiredMax, except: proposedLeaseEnds.revokedLeases) ?? []
+        leaseClock?.takeDue(now, checks: Self.expiredMax, except: proposedLeaseEnds.revokedLeases) ?? []
     }
 
     /// The leader has applied the entry at `index`. Its effect is recorded before the next entry is applied,
@@ -118,6 +121,7 @@ extension Replica {
     private mutating func finishExpiry(through index: LogIndex) {
         guard let expiry = proposedLeaseEnds.expiry, expiry.index <= index else { return }
         proposedLeaseEnds.expiry = nil
+        leaseClock?.isBehind = true
         for lease in expiry.leases where store.lease(lease) != nil { leaseClock?.set(lease, until: now) }
     }
 
@@ -125,12 +129,8 @@ extension Replica {
     mutating func updateLeases() {
         proposedLeaseEnds.forgetRevocations(through: applied)
         guard raft.role == .leader, leaseClock == nil, raft.log.term(at: applied) == raft.term else { return }
-        // Keepalives to earlier leaders are not known, so each lease gets its full time.
-        var clock = LeaseClock()
-        store.forEachLease { lease in
-            clock.set(lease.id, until: now + .milliseconds(lease.ttlMilliseconds))
-            return true
-        }
+        var clock = LeaseClock(at: now)
+        clock.load(from: store, limit: settings.leasesPerIteration)
         leaseClock = clock
     }
 }

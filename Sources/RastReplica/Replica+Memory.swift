@@ -48,70 +48,141 @@ struct StoreWarnings: Sendable {
 extension Replica {
     /// Whether this node refuses writes that add to the store, or would refuse them as leader.
     public var isStoreFull: Bool {
-        storeWarnings.isRefusing || store.memoryBytes >= settings.storeBytesMax
+        storeLimit.warnings.isRefusing || storeLimit.countedBytes(of: store) >= settings.storeBytesMax
     }
 
-    /// The failure of a write for which the store has no memory, or nil if it may proceed.
+    /// The failure of a put whose value has not arrived yet, or nil if the store may have memory for it.
+    public func refusal(of growth: StoreGrowth, replacing key: Span<UInt8>) -> RequestFailure? {
+        let fits = storeBytesTaken + growth.bytes <= settings.storeBytesMax
+        return fits || growth.bytes <= store.memoryBytes(ofKey: key) ? nil : storeFullFailure
+    }
+
+    private var storeFullFailure: RequestFailure {
+        .storeFull(bytes: store.memoryBytes, bytesMax: settings.storeBytesMax)
+    }
+
+    /// The maximum growth by entries that are not applied yet. For those of earlier leaders, only the length
+    /// of their lines is known.
+    private var proposedGrowthBytes: Int { max(waiting.growthBytes, proposalBytes) }
+
+    private var storeBytesTaken: Int { storeLimit.countedBytes(of: store) + proposedGrowthBytes }
+
+    /// Decides whether the store has memory for a write, which must then be proposed as the next entry.
     ///
-    /// Proposed entries count too, so that concurrent clients stay within the limit.
+    /// Upper bounds decide for most writes. Any other one is tried on a copy of the store that has all
+    /// proposed entries, so that concurrent writes cannot use the same freed memory twice.
     ///
     /// - Parameters:
-    ///   - growth: the memory that the write adds to the store.
+    ///   - growth: the most memory that the write adds to the store.
     ///   - key: the key that a put replaces; otherwise empty.
     ///   - idempotencyKey: the client's idempotency key.
-    /// - Returns: the failure for the client; nil if the store has memory for the write.
-    public func refusal(
-        of growth: StoreGrowth, replacing key: Span<UInt8> = Span(), idempotencyKey: [UInt8]?
-    ) -> RequestFailure? {
-        let added = growth.bytes + growth.answerBytes
-        let bytesMax = settings.storeBytesMax
-        if storeBytesTaken + added <= bytesMax { return nil }
-        // The write was already applied, and its response is stored.
-        if let idempotencyKey, store.hasStoredReply(idempotencyKey) { return nil }
-        if growth.bytes == 0 {
-            // Deletes must succeed, because only they free memory. Their stored responses take some, and may
-            // use a part of the limit.
-            let answers = store.storedReplyMemoryBytes + waiting.growthBytes + growth.answerBytes
-            let isAllowed = growth.answerBytes == 0 || answers <= max(bytesMax / 4, Self.answerBytesMin)
-            return isAllowed ? nil : .idempotencyFull
-        }
-        // An earlier proposed entry may delete this key. So the new value counts in full among the proposed
-        // entries.
-        if !key.isEmpty, added <= store.memoryBytes(ofKey: key) { return nil }
-        return .storeFull(bytes: store.memoryBytes, bytesMax: bytesMax)
-    }
-
-    /// The memory of the store, and the maximum growth by entries that are not applied yet.
-    private var storeBytesTaken: Int {
-        // For entries of earlier leaders, only the length of their lines is known.
-        store.memoryBytes + max(waiting.growthBytes, proposalBytes)
-    }
-
-    /// The minimum memory for stored responses of deletes in a full store, even if its limit is small.
-    private static let answerBytesMin = 16 << 20
-
-    /// Like ``refusal(of:replacing:idempotencyKey:)``, and reports the first refusal to the operator.
+    ///   - encode: appends the write's command.
+    /// - Returns: the failure for the client; nil if the write is admitted.
     mutating func checkMemory(
-        for growth: StoreGrowth, replacing key: Span<UInt8>, _ idempotencyKey: IdempotencyKey?
+        for growth: StoreGrowth, replacing key: Span<UInt8>, _ idempotencyKey: IdempotencyKey?,
+        _ encode: (ClusterTime, inout [UInt8]) -> Void
     ) -> RequestFailure? {
-        let failure = refusal(of: growth, replacing: key, idempotencyKey: idempotencyKey?.key)
-        if case .storeFull(let bytes, let bytesMax) = failure,
-            storeWarnings.refuse(growth.bytes + growth.answerBytes, beside: storeBytesTaken, of: bytesMax)
-        {
-            effects.append(.report(.storeFull(bytes: bytes, bytesMax: bytesMax)))
+        let (index, owner) = (raft.log.lastIndex.next, idempotencyKey?.owner ?? 0)
+        let isOverwrite = !key.isEmpty && growth.bytes <= store.memoryBytes(ofKey: key)
+        let fits =
+            growth.bytes == 0 || storeBytesTaken + growth.bytes <= settings.storeBytesMax
+            || isOverwrite && applied >= storeLimit.lastTrial && raft.log.term(at: applied) == raft.term
+        let replyFits =
+            idempotencyKey == nil
+            || storeLimit.admits(reply: growth.answerBytes, of: owner, in: store, plus: proposedGrowthBytes)
+        if fits, replyFits {
+            storeLimit.shares.reserve(growth.answerBytes, for: owner, at: index)
+            return nil
         }
-        return failure
+        guard let before = projectedStore() else { return .overloaded }
+        var command: [UInt8] = []
+        encode(clusterTime, &command)
+        var after = before
+        storeLimit.trialEffortLeft -= after.tryOut(command.span, index: index)
+        guard fits || storeLimit.admits(after, insteadOf: before, digitBytes: growth.digitBytes) else {
+            return refuseGrowth(by: growth.bytes)
+        }
+        let reply = after.lastStoredReplyBytes
+        // Before format 4, only writes remove expired replies.
+        let removesReplies = logFormat < .replyExpiry && after.storedReplyCount <= before.storedReplyCount
+        guard reply == 0 || removesReplies || storeLimit.admits(reply: reply, of: owner, in: before) else {
+            return .idempotencyFull
+        }
+        storeLimit.shares.reserve(reply, for: owner, at: index)
+        storeLimit.projection?.store = after
+        if !isOverwrite || after.dataMemoryBytes > before.dataMemoryBytes { storeLimit.lastTrial = index }
+        return nil
+    }
+
+    /// The store after all proposed entries; nil if this iteration has no time left to apply them.
+    private mutating func projectedStore() -> Store? {
+        dropOutdatedProjection()
+        var projected = storeLimit.projection.take()?.store ?? store
+        defer { storeLimit.projection = StoreProjection(store: projected, base: applied, term: raft.term) }
+        var index = max(LogIndex(projected.appliedIndex), applied)
+        while index < raft.log.lastIndex, storeLimit.trialEffortLeft > 0 {
+            index = index.next
+            var effort = 0
+            let isHere = cache.withCommand(at: index) { effort = projected.tryOut($0, index: index) }
+            guard isHere else { return nil }
+            storeLimit.trialEffortLeft -= effort
+        }
+        return storeLimit.trialEffortLeft > 0 ? projected : nil
+    }
+
+    /// A projection has its own copies of the records that the store has gained since.
+    private mutating func dropOutdatedProjection() {
+        guard let base = storeLimit.projection?.base else { return }
+        if base != applied || storeLimit.projection?.term != raft.term { storeLimit.projection = nil }
+    }
+
+    /// Reports the first refusal to the operator.
+    private mutating func refuseGrowth(by bytes: Int) -> RequestFailure {
+        let (taken, bytesMax) = (storeBytesTaken, settings.storeBytesMax)
+        if storeLimit.warnings.refuse(bytes, beside: taken, of: bytesMax) {
+            effects.append(.report(.storeFull(bytes: store.memoryBytes, bytesMax: bytesMax)))
+        }
+        return storeFullFailure
+    }
+
+    /// The time for which writes can remove expired replies, before the leader proposes an entry for it.
+    private static let replyExpiryDelay: UInt64 = 5_000
+
+    /// Releases what the limit no longer needs. Called once an iteration.
+    mutating func maintainStoreLimit() {
+        storeLimit.trialEffortLeft = StoreLimit.trialEffortMax
+        dropOutdatedProjection()
+        storeLimit.shares.expire(by: now)
+        guard raft.role == .leader else {
+            storeLimit.leastDataBytes = .max
+            return
+        }
+        guard let expiry = store.nextReplyExpiry, applied >= storeLimit.lastReplyExpiry,
+            clusterTime.milliseconds > expiry.milliseconds + Self.replyExpiryDelay, logFormat >= .replyExpiry,
+            mayProposeUpkeep, let place = proposeEntry()
+        else { return }
+        storeLimit.lastReplyExpiry = place.index
+        append(at: place) { Command.appendExpireReplies(at: $0, to: &$1) }
     }
 
     /// Warns the operator when the store approaches this node's limit. Followers warn too: they must apply
     /// entries for which the leader had enough memory.
     mutating func reportStoreSize() {
-        let bytes = store.memoryBytes
-        if storeWarnings.reachesNextStep(bytes, of: settings.storeBytesMax) {
+        let bytes = storeLimit.countedBytes(of: store)
+        if storeLimit.warnings.reachesNextStep(bytes, of: settings.storeBytesMax) {
             effects.append(.report(.storeNearsLimit(bytes: bytes, bytesMax: settings.storeBytesMax)))
         }
-        if storeWarnings.isOver(storeBytesTaken, of: settings.storeBytesMax) {
+        if storeLimit.warnings.isOver(bytes + proposedGrowthBytes, of: settings.storeBytesMax) {
             effects.append(.report(.storeBelowLimit))
         }
+    }
+}
+
+extension Store {
+    /// Applies a command to a projection, and returns the effort.
+    fileprivate mutating func tryOut(_ command: Span<UInt8>, index: LogIndex) -> Int {
+        let before = effort
+        _ = apply(command, index: index.rawValue, isAwaited: false)
+        return 1 + command.count / (4 * ApplyProgress.bytesPerEffort) + effort - before
     }
 }

@@ -6,6 +6,7 @@ public import RastWire
 extension Replica {
     public struct Options: Sendable {
         public static let defaultCacheBytesMax = 64 << 20
+        public static let defaultReplyBytes = 16 << 20
         public static let defaultSnapshotBytes = 256 << 20
         public static let defaultSnapshotEntries = 1_000_000
 
@@ -41,6 +42,10 @@ extension Replica {
         public var proposalBytesMax = defaultCacheBytesMax
         /// The store's memory limit while this node leads; see ``Store/memoryBytes``.
         public var storeBytesMax = Int.max
+        /// The memory for stored replies that does not count toward that limit (rule 33).
+        public var replyBytes = defaultReplyBytes
+        /// The number of leases of earlier leaders whose deadlines a new leader sets in one iteration.
+        public var leasesPerIteration = 4_000
         public var readsMax = 20_000
         /// The time without a completed write after which a leader transfers leadership (rule 13).
         public var stallTime: Interval = .milliseconds(2_000)

@@ -67,7 +67,8 @@ public struct Replica: Sendable {
     var isStarted = false
     var isClosing = false
     var disk = DiskCondition()
-    var storeWarnings = StoreWarnings()
+    var storeLimit: StoreLimit
+    var upkeep = StoreUpkeep()
     var clusterClock: ClusterClock
     /// Deadlines of leases, on a leader that has applied its first entry.
     var leaseClock: LeaseClock?
@@ -93,6 +94,7 @@ public struct Replica: Sendable {
     public init(settings: Options, recovered: RecoveredState, seed: UInt64) {
         self.settings = settings
         store = recovered.replay.store
+        storeLimit = StoreLimit(settings)
         clusterClock = ClusterClock(store.clusterTime)
         checkpoints = recovered.replay.checkpoints
         snapshot = recovered.snapshot
@@ -159,6 +161,7 @@ public struct Replica: Sendable {
             announce()
         }
         if case .checking = clusterIdentity { updateClusterIdentity() }
+        continueUpkeep()
         if isRunning {
             step(.tick(now: self.now))
             if hasUnappliedEntries { applyCommitted() }
@@ -166,6 +169,7 @@ public struct Replica: Sendable {
             transferIfDiskStalls()
             proposeExpiry()
             reviewDiskSpace()
+            maintainStoreLimit()
             reportStoreSize()
         }
         guard self.now >= nextExpiry else { return }

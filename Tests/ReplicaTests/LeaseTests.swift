@@ -308,3 +308,50 @@ struct LeaseTests {
         }
     }
 }
+
+@Suite("Leases of an earlier leader")
+struct InheritedLeaseTests {
+    /// A new leader with leases 1 to `count` of 5 s each.
+    private func leader(count: UInt64, perIteration: Int) -> Member {
+        var store = Store()
+        for id in 1...count {
+            var command: [UInt8] = []
+            Command.appendGrant(id, ttlMilliseconds: 5_000, at: .zero, to: &command)
+            _ = store.apply(command.span, index: id)
+        }
+        var member = Member(1, of: [1], runs: [Message.Run(term: Term(1), count: count)], store: store) {
+            $0.leasesPerIteration = perIteration
+        }
+        while member.left(1) == nil { member.advance(10) }
+        return member
+    }
+
+    @Test("they are loaded over several iterations, and meanwhile can be renewed, revoked and granted again")
+    func loading() {
+        var member = leader(count: 100, perIteration: 1)
+        #expect(member.left(100) == 5_000 && member.left(101) == nil)
+        member.advance(500)
+        #expect(member.replica.hasUpkeep && member.left(100) == 4_500)
+        #expect(member.keepAlive(99, since: member.now, ticket: 1) != .absent)
+        member.revoke(98, ticket: 2)
+        member.grant(98, 9_000, ticket: 3)
+        member.endIteration()
+        member.advance(4_490)
+        #expect(!member.replica.hasUpkeep && member.replica.store.leaseCount == 100)
+        member.advance(10)
+        #expect(member.replica.store.leaseCount == 2 && member.left(99) == 500 && member.left(98) == 4_500)
+    }
+
+    @Test("an iteration checks a limited number of leases, and asks for the next one at once")
+    func together() {
+        var member = leader(count: 5_000, perIteration: 5_000)
+        member.jump(1_000)
+        for lease: UInt64 in 2...5_000 { _ = member.keepAlive(lease, since: member.now, ticket: 1) }
+        member.jump(3_960)
+        #expect(member.replica.hasUpkeep, "renewed leases are still being queued again")
+        member.advance(30)
+        #expect(!member.replica.hasUpkeep && member.replica.store.leaseCount == 4_999)
+        member.jump(1_000)
+        #expect(member.replica.hasUpkeep && member.replica.store.leaseCount == 999)
+    }
+}

@@ -52,6 +52,12 @@ struct Member {
         }
     }
 
+    /// Lets time pass in one step, and then 20 ms in two more.
+    mutating func jump(_ milliseconds: UInt64) {
+        self.milliseconds += milliseconds
+        advance(20)
+    }
+
     /// Ends the iteration, and completes disk operations if `hasQuickDisk` is set.
     mutating func endIteration() {
         replica.iterationEnded()

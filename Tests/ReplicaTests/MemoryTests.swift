@@ -106,7 +106,9 @@ struct MemoryTests {
         member.replica.grant(nil, ttlMilliseconds: 1_000, for: Ticket(2), until: until)
         let put = Transaction.Step.put(key: [0x61], value: [], contentType: [])
         member.replica.transact(Transaction(then: [put]), for: Ticket(3), until: until)
-        member.replica.transact(Transaction(otherwise: [put]), for: Ticket(4), until: until)
+        let absent = Comparison(key: [0x61], .exists(true))
+        member.replica.transact(
+            Transaction(comparisons: [absent], otherwise: [put]), for: Ticket(4), until: until)
         member.endIteration()
         let effects = member.takeEffects()
         for ticket: UInt64 in 2...4 { #expect(isStoreFull(effects.failure(of: ticket))) }
@@ -142,32 +144,7 @@ struct MemoryTests {
         #expect(put("A", 1).answers(to: 1) == ["written"])
         _ = fill(&member)
         #expect(put("A", 2).answers(to: 2) == ["replayed"])
-        #expect(isStoreFull(put("B", 3).failure(of: 3)))
-    }
-
-    @Test("a full store accepts deletes with idempotency keys until their responses take too much memory")
-    func named() {
-        var member = leader(200_000)
-        _ = fill(&member)
-        let read = Transaction(then: [.get(key: [0x61])])
-        var taken = 0
-        while taken < 1_000 {
-            let idempotencyKey = IdempotencyKey(key: Array("\(taken)".utf8), request: .init(high: 1, low: 2))
-            member.replica.transact(
-                read, idempotencyKey: idempotencyKey, for: Ticket(2), until: member.later(1_000))
-            member.endIteration()
-            if let failure = member.takeEffects().failure(of: 2) {
-                #expect(failure == .idempotencyFull)
-                break
-            }
-            taken += 1
-        }
-        // Each response may take 64 KiB, and all together 16 MiB.
-        #expect((200...256).contains(taken))
-        let key = Array("k1".utf8)
-        member.replica.delete(key: key.span, precondition: .none, for: Ticket(3), until: member.later(1_000))
-        member.acknowledge()
-        #expect(member.takeEffects().failure(of: 3) == nil, "without a key, no response is stored")
+        #expect(put("B", 3).answers(to: 3) == ["written"])
     }
 
     @Test("a follower applies all committed writes, and warns when it approaches its own limit")

@@ -110,8 +110,7 @@ extension Core {
         let growth = StoreGrowth(
             keyCount: key.count, contentTypeCount: 0, valueCount: count, idempotencyKey: nil)
         let bytes = key.bytes
-        return replica.refusal(
-            of: growth, replacing: bytes.span.extracting(key.range), idempotencyKey: nil)
+        return replica.refusal(of: growth, replacing: bytes.span.extracting(key.range))
     }
 
     // Failures --------------------------------------------------------------------------------------------

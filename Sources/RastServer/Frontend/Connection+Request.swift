@@ -135,6 +135,7 @@ extension Connection {
         if let name = security?.token?.name, let own = key?.key {
             // One token must neither replay nor block the writes of another.
             key?.key = Hexadecimal.digits(of: Crypto.sha256(Array(name.utf8) + [0] + own))
+            key?.setOwner(Array(name.utf8))
         }
         return key
     }

@@ -171,6 +171,7 @@ extension SimulatedCluster {
         // Soon, to get a snapshot whose configuration has only this node.
         if !isGrown { settings.snapshotEntries = node.random.draw(2...30) }
         settings.chunkBytes = 1 << Int(node.random.draw(11...15))
+        if plan.seed >> 8 & 1 == 0 { settings.leasesPerIteration = 1 }
         settings.readRoundTimeout = .milliseconds(2)
         settings.appendDelay = .milliseconds(10)
         settings.snapshotBytesPerSecond = 8 << 20

@@ -1,0 +1,69 @@
+// Work on the store that changes no result: indexing its history, and moving its records together.
+internal import RaftCore
+public import RastKeyValue
+
+/// The progress of work that is spread over iterations.
+struct StoreUpkeep: Sendable {
+    /// The applied index at the last step of indexing.
+    fileprivate var applied = LogIndex.zero
+    /// The time of the next step, unless no entry was applied since the last one.
+    fileprivate var nextIndexing = Instant(nanoseconds: 0)
+    /// Whether the last step found events to index.
+    fileprivate var isIndexing = false
+    fileprivate var relocation: Relocation?
+    fileprivate var isRelocating = false
+
+    /// So indexing takes about a hundredth of the time while entries are applied.
+    fileprivate static let indexingPause: Interval = .milliseconds(100)
+    /// These move about 2,000 records.
+    fileprivate static let relocationSteps = 8
+}
+
+extension Replica {
+    /// Whether the next iteration has work on the store or on leases, though no event arrives.
+    public var hasUpkeep: Bool {
+        upkeep.isRelocating || upkeep.isIndexing && upkeep.applied == applied
+            || isRunning && (leaseClock?.isLoading == true || leaseClock?.isBehind == true)
+    }
+
+    /// Whether a snapshot holds a second copy of the store, or soon will.
+    public var hasSecondStore: Bool {
+        nextSnapshot.inProgress != nil || incomingSnapshot != nil || repair != nil
+    }
+
+    /// Drops the cached entries that are durable and applied. Peers get them from the disk.
+    public mutating func releaseLogCache() { cache.release(keepingAfter: min(raft.durable, applied)) }
+
+    /// Begins to move the store's records to new allocations. Until the result of ``takeRelocatedStore()`` is
+    /// freed, there are two copies.
+    public mutating func relocateStore() {
+        guard upkeep.relocation == nil else { return }
+        upkeep.relocation = Relocation(of: store)
+        upkeep.isRelocating = true
+    }
+
+    /// The store's old records, once all are moved. Freeing them takes long.
+    public mutating func takeRelocatedStore() -> Store? {
+        upkeep.isRelocating ? nil : upkeep.relocation.take()?.original
+    }
+
+    /// Does a few milliseconds of the work.
+    mutating func continueUpkeep() {
+        if upkeep.isRelocating { continueRelocation() }
+        guard now >= upkeep.nextIndexing || upkeep.isIndexing && upkeep.applied == applied else { return }
+        // Several steps in a row follow only on a pause without entries.
+        upkeep.isIndexing = store.indexHistory() && upkeep.applied == applied
+        upkeep.applied = applied
+        upkeep.nextIndexing = now + StoreUpkeep.indexingPause
+    }
+
+    private mutating func continueRelocation() {
+        guard var relocation = upkeep.relocation.take() else { return }
+        // There is no memory for a third copy.
+        if hasSecondStore { upkeep.isRelocating = false }
+        for _ in 0..<StoreUpkeep.relocationSteps where upkeep.isRelocating {
+            upkeep.isRelocating = store.relocate(&relocation)
+        }
+        upkeep.relocation = relocation
+    }
+}

@@ -1,0 +1,65 @@
+// How the store's memory is divided between keys and the replies stored for idempotency keys (rule 33).
+internal import RaftCore
+internal import RastKeyValue
+
+/// The store after the leader's proposed entries, or after the first ones of them.
+struct StoreProjection: Sendable {
+    var store: Store
+    /// The applied index and the term for which it is valid.
+    let base: LogIndex
+    let term: Term
+}
+
+/// The limits of the store's memory, and the state that a leader needs to admit writes.
+struct StoreLimit: Sendable {
+    private let bytesMax: Int
+    /// The memory for stored replies that does not count toward `bytesMax`.
+    private let replyBytes: Int
+    var warnings = StoreWarnings()
+    var shares = ReplyShares()
+    var projection: StoreProjection?
+    /// The last entry that may use memory which a proposed entry frees. Until it is applied, the size of a
+    /// key in the store does not show whether an overwrite is harmless.
+    var lastTrial = LogIndex.zero
+    /// The effort that this iteration still has for the projection.
+    var trialEffortLeft = trialEffortMax
+    /// The least memory of keys and leases that a trial of this leader has seen.
+    var leastDataBytes = Int.max
+    /// The last proposed entry that removes expired replies.
+    var lastReplyExpiry = LogIndex.zero
+
+    static let trialEffortMax = 2 * ApplyProgress.effortMax
+    /// The memory by which the digits of counters may enlarge a full store.
+    private static let digitBytesMax = 1 << 20
+
+    init(_ settings: Replica.Options) {
+        bytesMax = settings.storeBytesMax
+        replyBytes = settings.replyBytes
+    }
+
+    /// The memory that counts toward the limit.
+    func countedBytes(of store: borrowing Store) -> Int {
+        store.dataMemoryBytes + max(0, store.storedReplyMemoryBytes - replyBytes)
+    }
+
+    /// Whether a write may change the keys and leases in this way. `digitBytes` is from its ``StoreGrowth``.
+    mutating func admits(_ after: borrowing Store, insteadOf before: borrowing Store, digitBytes: Int) -> Bool
+    {
+        leastDataBytes = min(leastDataBytes, before.dataMemoryBytes)
+        let added = after.dataMemoryBytes - before.dataMemoryBytes
+        if added <= 0 || countedBytes(of: before) + added <= bytesMax { return true }
+        return added <= digitBytes && after.count <= before.count
+            && after.dataMemoryBytes - Self.digitBytesMax <= max(bytesMax, leastDataBytes)
+    }
+
+    /// Whether a reply of this size may be stored, if the store grows by `proposed` bytes before.
+    ///
+    /// Replies get their own memory, and half of what keys leave free. A token gets no more of that than it
+    /// leaves to the others.
+    func admits(reply: Int, of owner: UInt64, in store: borrowing Store, plus proposed: Int = 0) -> Bool {
+        let pool = replyBytes + max(0, bytesMax - store.dataMemoryBytes) / 2
+        let taken = store.storedReplyBytes + proposed + reply
+        guard owner != 0 else { return taken <= pool }
+        return taken + shares.bytes(of: owner) + reply <= min(pool, IdempotencyKey.bytesMax)
+    }
+}

@@ -1,0 +1,165 @@
+// A full store accepts writes that do not enlarge it, and stored replies take only their share (rule 33).
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
+import Testing
+
+private typealias Step = Transaction.Step
+
+private func put(_ key: String, bytes: Int, lifetime: Lifetime = .unbounded) -> Step {
+    .put(
+        key: Array(key.utf8), value: Array(repeating: 0x78, count: bytes), contentType: [], lifetime: lifetime
+    )
+}
+
+private func delete(_ key: String) -> Step { .delete(key: Array(key.utf8)) }
+
+extension Member {
+    /// A single member whose store has these keys, and a limit of `extra` bytes more than they take.
+    fileprivate static func leader(_ steps: [Step], extra: Int, replyBytes: Int = 1 << 20) -> Member {
+        var store = Store()
+        var command: [UInt8] = []
+        Command.append(Transaction(then: steps), at: .zero, to: &command)
+        _ = store.apply(command.span, index: 1)
+        return leader(store, limit: store.memoryBytes + extra, replyBytes: replyBytes)
+    }
+
+    fileprivate static func leader(_ store: Store, limit: Int, replyBytes: Int) -> Member {
+        let runs = [Message.Run(term: Term(1), count: store.appliedIndex)]
+        var member = Member(1, of: [1], runs: runs, store: store) {
+            ($0.storeBytesMax, $0.replyBytes) = (limit, replyBytes)
+        }
+        member.elect()
+        member.advance(2_000)
+        _ = member.takeEffects()
+        return member
+    }
+
+    /// Proposes a transaction without ending the iteration.
+    fileprivate mutating func send(
+        _ steps: [Step], once: String? = nil, token: String? = nil, ticket: UInt64 = 1
+    ) {
+        var key = once.map { IdempotencyKey(key: Array($0.utf8), request: .init(high: 1, low: 2)) }
+        if let token { key?.setOwner(Array(token.utf8)) }
+        replica.transact(
+            Transaction(then: steps), idempotencyKey: key, for: Ticket(ticket), until: later(900))
+    }
+
+    /// The answers to ticket 1, without their details.
+    fileprivate mutating func answers() -> [String] {
+        advance(10)
+        return takeEffects().answers(to: 1).map { String($0.prefix { $0 != "(" }) }
+    }
+
+    fileprivate mutating func write(_ steps: [Step], once: String? = nil, token: String? = nil) -> String {
+        send(steps, once: once, token: token)
+        return answers().joined()
+    }
+
+    /// Stores replies of 5 KB until one is refused, and returns their number.
+    fileprivate mutating func storeReplies(named name: String, token: String?) -> Int {
+        let steps = [Step.get(key: [0x61]), delete("absent")]
+        for count in 0..<500 {
+            let answer = write(steps, once: "\(name)\(count)", token: token)
+            guard answer != "transacted" else { continue }
+            #expect(answer == "idempotencyFull")
+            return count
+        }
+        return 500
+    }
+}
+
+@Suite("A full store")
+struct FullStoreTests {
+    @Test("writes that do not enlarge it succeed, also above a lowered limit", arguments: [0, -10_000])
+    func accepted(extra: Int) {
+        let keys = [put("big", bytes: 20_000), put("state", bytes: 4), .add(key: [0x6E], amount: 9)]
+        var member = Member.leader(
+            keys + [put("ttl", bytes: 9, lifetime: .ttl(milliseconds: 90_000))], extra: extra)
+        let writes: [[Step]] = [
+            [put("state", bytes: 4)], [put("ttl", bytes: 9, lifetime: .ttl(milliseconds: 80_000))],
+            [.update(key: Array("big".utf8), value: nil, lifetime: .unbounded)],
+            [.withPrevious(put("state", bytes: 4)), .get(key: [0x6E])],
+            [.add(key: [0x6E], amount: 1_000_000_000_000_000_000)],
+            [delete("big"), put("other", bytes: 10_000), put("state", bytes: 9_000)],
+        ]
+        for (number, steps) in writes.enumerated() {
+            #expect(member.write([put("new", bytes: 0)]) == "storeFull")
+            #expect(member.write([.add(key: [0x6D], amount: 1)]) == "storeFull")
+            #expect(member.write(steps, once: "\(number)", token: "app") == "transacted", "write \(number)")
+        }
+        #expect(member.write([delete("other"), put("third", bytes: 12_000)]) == "storeFull")
+        let put = Transaction(
+            comparisons: [Comparison(key: [0x6E], .exists(false))], then: [put("n", bytes: 9_999)])
+        member.replica.transact(put, for: Ticket(1), until: member.later(900))
+        #expect(member.answers() == ["transacted"], "the branch that is taken decides")
+    }
+
+    @Test("writes in one batch cannot use the same freed memory twice")
+    func batch() {
+        var member = Member.leader([put("big", bytes: 20_000)], extra: 0)
+        member.send([delete("big"), put("one", bytes: 20_000)])
+        member.send([delete("big"), put("two", bytes: 20_000)])
+        member.send([delete("one"), put("new", bytes: 20_000)])
+        member.put("big", String(repeating: "x", count: 20_000), ticket: 1)
+        #expect(member.answers().sorted() == ["storeFull", "storeFull", "transacted", "transacted"])
+        #expect(member.replica.store.count == 1)
+    }
+
+    @Test("no mix of concurrent writes exceeds the limit", arguments: 1...4)
+    func concurrent(seed: UInt64) {
+        var random = Random(seed: seed)
+        func draw(_ bound: UInt64) -> Int { Int(random.next() % bound) }
+        var member = Member.leader((0..<8).map { put("\($0)", bytes: 2_000) }, extra: 0)
+        let limit = member.replica.settings.storeBytesMax
+        member.hasQuickDisk = false
+        var writes: [WriteID] = []
+        for _ in 0..<600 {
+            let (key, bytes) = (draw(16), 1_000 * (1 + draw(3)))
+            switch draw(8) {
+            case 0: member.send([delete("\(key)")])
+            case 1...3: member.send([delete("\((key + 1 + draw(15)) % 16)"), put("\(key)", bytes: bytes)])
+            case 4...6: member.put("\(key)", String(repeating: "x", count: bytes), ticket: 1)
+            default: if !writes.isEmpty { member.replica.persisted(writes.removeFirst()) }
+            }
+            member.advance(10)
+            for case .persist(let write, _, _, _) in member.takeEffects() { writes.append(write) }
+            #expect(member.replica.store.memoryBytes <= limit)
+        }
+        #expect(member.replica.store.revision > Revision(100))
+    }
+
+    @Test("stored replies leave half of the free memory to keys", arguments: [nil, "app"])
+    func replies(token: String?) {
+        var member = Member.leader([put("a", bytes: 5_000)], extra: 200_000, replyBytes: 100_000)
+        let count = member.storeReplies(named: "r", token: token)
+        #expect((token == nil ? 34...39 : 17...19).contains(count))
+        #expect(member.write([.get(key: [0x61]), delete("absent")], once: "r0", token: token) == "replayed")
+        #expect(member.write([put("new", bytes: 99_000)]) == "transacted")
+    }
+
+    @Test("a token leaves idempotency keys to others, under each new leader too")
+    func shares() {
+        var member = Member.leader([put("a", bytes: 5_000)], extra: 0, replyBytes: 200_000)
+        let limit = member.replica.settings.storeBytesMax
+        for term in 1...3 {
+            #expect(member.storeReplies(named: "\(term) ", token: "greedy") > 0)
+            #expect(member.write([put("a", bytes: 5_000)], once: "o\(term)", token: "other") == "transacted")
+            #expect(member.write([], once: "1 0", token: "greedy") == "replayed")
+            member = Member.leader(member.replica.store, limit: limit, replyBytes: 200_000)
+        }
+    }
+
+    @Test("replies are kept for ten minutes, and then removed without a write")
+    func expiry() {
+        var member = Member.leader([put("a", bytes: 5_000)], extra: 0, replyBytes: 100_000)
+        let count = member.storeReplies(named: "r", token: "app")
+        member.jump(599_000)
+        #expect(member.replica.store.storedReplyCount == count)
+        #expect(member.storeReplies(named: "s", token: "app") == 0)
+        member.jump(7_000)
+        #expect(member.replica.store.storedReplyCount == 0)
+        #expect(member.storeReplies(named: "t", token: "app") == count)
+    }
+}

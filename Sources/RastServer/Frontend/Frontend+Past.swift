@@ -3,26 +3,26 @@ internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork
 
-/// Undoes many events on another thread. The loop reads ``store`` only after the chunk has arrived.
+/// Finds many past keys on another thread. The loop reads ``store`` only after the chunk has arrived.
 final class RewoundStore: ChunkSource, @unchecked Sendable {
     private(set) var store: Store?
     let staleness: Staleness?
     private let revision: Revision
-    private let range: KeyRange
+    private let keys: PastKeys
 
-    init(_ store: Store?, to revision: Revision, in range: KeyRange, _ staleness: Staleness?) {
+    init(_ store: Store?, to revision: Revision, for keys: PastKeys, _ staleness: Staleness?) {
         self.store = store
         self.revision = revision
-        self.range = range
+        self.keys = keys
         self.staleness = staleness
     }
 
     func next() -> [UInt8]? {
-        store = try? store?.rewound(to: revision, in: range)
+        store = try? store?.rewound(to: revision, for: keys)
         return []
     }
 
-    func copy() -> RewoundStore { RewoundStore(store, to: revision, in: range, staleness) }
+    func copy() -> RewoundStore { RewoundStore(store, to: revision, for: keys, staleness) }
 
     func cancel() { store = nil }
 }
@@ -36,12 +36,13 @@ extension Frontend {
         defer { budget.noteLargeResponse() }
         let range =
             connections[slot].current.request.listing?.range ?? KeyRange(key: connections[slot].decodedKey)
+        let keys = connections[slot].current.request.listing?.pastKeys ?? PastKeys(range)
         do throws(OperationFailure) {
             respond(
-                past: try store.rewound(to: past, in: range, scansMax: Self.loopScansMax), staleness, slot)
+                past: try store.rewound(to: past, for: keys, scansMax: Self.loopScansMax), staleness, slot)
         } catch .tooManyScans {
             if awaitsOthers(slot) { return }
-            let source = RewoundStore(store, to: past, in: range, staleness)
+            let source = RewoundStore(store, to: past, for: keys, staleness)
             let response = CompressedResponse(source, .past(source), bytesHeld: 0)
             compress(response, slot)
             compressNext(response, slot)

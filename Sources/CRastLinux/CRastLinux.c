@@ -190,6 +190,8 @@ void rast_name_thread(const char *name) { pthread_setname_np(pthread_self(), nam
 
 void rast_use_one_malloc_arena(void) { mallopt(M_ARENA_MAX, 1); }
 
+void rast_trim_heap(void) { malloc_trim(0); }
+
 void rast_ignore_broken_pipes(void) { signal(SIGPIPE, SIG_IGN); }
 
 int rast_sync_file_system(int descriptor) { return syncfs(descriptor); }

@@ -52,7 +52,10 @@ public func raiseOpenFilesLimit(to wanted: Int) -> Int {
 ///
 /// With several arenas, memory that one thread frees is not reused by others. A store that another thread
 /// loads would need additional memory.
-public func useSingleMallocArena() { rast_use_one_malloc_arena() }
+public func useSingleMallocArena() {
+    rast_use_one_malloc_arena()
+    MallocHeap.own()
+}
 
 /// Ignores SIGPIPE, so that a write to a broken connection returns an error.
 public func ignoreBrokenPipes() { rast_ignore_broken_pipes() }

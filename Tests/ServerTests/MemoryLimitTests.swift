@@ -124,7 +124,9 @@ private final class Root {
             let plan = MemoryPlan(memory: megabytes << 20, for: usual)
             #expect(plan.storeBytes > 0 && plan.storeBytes >= before)
             if megabytes >= 256 {
-                #expect(2 * plan.storeBytes + plan.connectionBytes + plan.logCacheBytes < memory)
+                let copy = plan.storeBytes + plan.history.memoryBytes + plan.replyBytes
+                #expect(2 * copy + plan.connectionBytes + plan.logCacheBytes + 32 << 20 < memory)
+                #expect((plan.history == usual.store) == (megabytes > 512))
                 #expect(plan.storeBytes > memory / 8, "\(megabytes) MiB: \(plan)")
             }
             before = plan.storeBytes

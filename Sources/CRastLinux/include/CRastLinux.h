@@ -76,6 +76,9 @@ int rast_processes(struct rast_process *processes, int capacity);
 void rast_name_thread(const char *name);
 /// Makes all threads share one malloc arena.
 void rast_use_one_malloc_arena(void);
+
+/// Returns the free pages of the heap to the kernel.
+void rast_trim_heap(void);
 /// Ignores SIGPIPE in this process.
 void rast_ignore_broken_pipes(void);
 /// Syncs the file system of an open file. Returns 0, or -1 with errno.

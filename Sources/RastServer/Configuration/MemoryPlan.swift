@@ -2,15 +2,19 @@
 internal import Glibc
 internal import Logging
 internal import RastAPI
-internal import RastKeyValue
+public import RastKeyValue
 internal import RastReplica
 
 /// The parts of a process's memory.
 ///
 /// The constants come from measurements with stores of 100 to 400 MB, in values of 20 bytes to 1 MB.
 public struct MemoryPlan: Hashable, Sendable {
-    /// For keys, leases and kept responses.
+    /// For keys and leases, and for stored responses beyond `replyBytes`.
     public let storeBytes: Int
+    /// For the stored responses of idempotency keys.
+    public let replyBytes: Int
+    /// The limits of the history.
+    public let history: Store.HistoryLimits
     /// For the bodies and responses of all connections.
     public let connectionBytes: Int
     /// For entries that are kept for peers, or not applied yet.
@@ -19,10 +23,12 @@ public struct MemoryPlan: Hashable, Sendable {
     /// The memory of a node without keys.
     private static let programBytes = 24 << 20
     private static let logCacheBytesMax = Replica.Options.defaultCacheBytesMax
-    /// The most memory that a full store takes, in tenths of its size.
+    /// A snapshot's chunk may have an event and its previous value as Base64, in an array that has doubled.
+    private static let snapshotBufferValues = 6
+    /// The most memory that a full store takes with its history and responses, in tenths of their size.
     ///
-    /// There are two copies while all keys are overwritten during a snapshot, and while a follower reads a
-    /// snapshot that replaces its store. The allocator adds a tenth.
+    /// There are two copies of all three while keys are overwritten during a snapshot, and while a follower
+    /// reads a snapshot that replaces its store. The allocator adds a tenth.
     private static let storeTenths = 22
 
     /// - Parameters:
@@ -36,8 +42,21 @@ public struct MemoryPlan: Hashable, Sendable {
         // The kernel needs a part for sockets, page tables, and files that are being written.
         let left =
             memory - memory / 16 - Self.programBytes - connectionBytes - logCacheBytes
-            - configuration.store.memoryBytes
-        storeBytes = max(left / Self.storeTenths * 10, memory / 16, 1 << 20)
+            - Self.snapshotBufferValues * configuration.valueBytesMax
+        let oneCopy = max(0, left / Self.storeTenths * 10)
+        history = Self.fit(configuration.store, into: max(oneCopy / 5 * 2, memory / 16, 1 << 20))
+        let wanted = max(Replica.Options.defaultReplyBytes, (configuration.storeBytesMax ?? oneCopy) / 4)
+        replyBytes = min(wanted, IdempotencyKey.bytesMax, max(memory / 32, 1 << 20))
+        storeBytes = max(oneCopy - history.memoryBytes - replyBytes, memory / 16, 1 << 20)
+    }
+
+    /// Lowers the default limits of the history to this much memory. Limits that flags have set stay.
+    private static func fit(_ limits: Store.HistoryLimits, into bytes: Int) -> Store.HistoryLimits {
+        guard limits == .standard, limits.memoryBytes > bytes else { return limits }
+        // Coarse steps give equal machines equal limits, although their free addresses differ a little.
+        let steps = max(1, 64 * bytes / limits.memoryBytes)
+        return Store.HistoryLimits(
+            historyEvents: limits.historyEvents * steps / 64, historyBytes: limits.historyBytes * steps / 64)
     }
 
     /// The memory for each store if `count` nodes share this machine; nil if its memory is not known.
@@ -81,7 +100,16 @@ extension NodeConfiguration {
                 """)
             connectionBytesMax = plan.connectionBytes
         }
+        if plan.history != store {
+            log.warning(
+                """
+                memory is short here (\(limit)): the history keeps \(plan.history.historyEvents) events and \
+                \(plan.history.historyBytes) bytes, less than the defaults
+                """)
+            store = plan.history
+        }
         logCacheBytes = plan.logCacheBytes
+        replyBytes = plan.replyBytes
         if let storeBytesMax, storeBytesMax > plan.storeBytes {
             log.warning(
                 """

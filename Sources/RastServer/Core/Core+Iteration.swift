@@ -22,6 +22,7 @@ extension Core {
         measureDisk()
         replica.tick(Instant(nanoseconds: now))
         noteSuspension()
+        reclaimer.check(&replica, now: now)
         expireTransfer()
         monitorMembers()
         publish()

@@ -41,6 +41,7 @@ struct Core: ~Copyable {
     var now: UInt64
     /// The time for which the machine has been suspended, as far as the replica knows it.
     var suspendedTime = suspendedNanoseconds()
+    var reclaimer = MemoryReclaimer()
     var buffers = Buffers()
     var end = End.none
 
@@ -116,6 +117,7 @@ struct Core: ~Copyable {
         settings.growsSnapshotEntries = configuration.snapshotEntries == nil
         settings.store = configuration.store
         settings.storeBytesMax = configuration.storeBytesMax ?? .max
+        settings.replyBytes = configuration.replyBytes
         settings.cacheBytesMax = configuration.logCacheBytes
         settings.proposalBytesMax = configuration.logCacheBytes
         return settings
@@ -123,7 +125,7 @@ struct Core: ~Copyable {
 
     /// Whether there is something to do though no event comes.
     var hasWork: Bool {
-        replica.hasEffects || replica.hasUnappliedEntries || !buffers.operations.isEmpty
+        replica.hasEffects || replica.hasUnappliedEntries || replica.hasUpkeep || !buffers.operations.isEmpty
             || replies.contains { !$0.isEmpty } || !peers.lostRequests.isEmpty || dispatch.hasOwnOutcome
     }
 

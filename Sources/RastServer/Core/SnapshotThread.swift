@@ -30,13 +30,13 @@ final class SnapshotThread: Sendable {
             _ = nice(10)
             var taken: [SnapshotTask] = []
             while tasks.take(into: &taken) {
-                for task in taken {
+                while !taken.isEmpty {
+                    // This may be the last reference to a store, which the next task must not find in memory.
+                    let task = taken.removeFirst()
                     guard let result = Self.carryOut(task, in: directory, log) else { continue }
                     results.put(result)
                     wake.notify()
                 }
-                // This may release the last reference to a store, which takes a while.
-                taken.removeAll()
             }
         }.detach()
     }

@@ -1690,7 +1690,8 @@ components:
       description: >-
         The write had no effect. Reads continue. `disk_full`: the disk is full, and deletes continue from its reserve.
         `store_full`: the store has reached its memory limit (`--max-store-bytes`). It uses `memoryBytes` of
-        `maxBytes`, and still accepts deletes.
+        `maxBytes`, and still accepts writes that do not
+        enlarge it.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }

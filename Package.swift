@@ -74,6 +74,10 @@ let package = Package(
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "HeapModule", package: "swift-collections"),
             ], settings: deterministic),
+        target(
+            "RastService",
+            ["RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastKeyValue", "RaftCore"],
+            settings: deterministic),
         target("RastAPI", ["RastHTTP", "RastJSON", "RastKeyValue"], settings: deterministic),
         target("RastAccess", ["RastJSON", "RastHTTP", "RastKeyValue", "RastAPI"], settings: deterministic),
         target(
@@ -83,7 +87,7 @@ let package = Package(
             "RastSimulation",
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
-                "RastKeyValue", "RastJSON",
+                "RastKeyValue", "RastJSON", "RastService",
             ],
             settings: deterministic + [unchecked]),
         // The shell: system calls, server and command line.
@@ -95,7 +99,7 @@ let package = Package(
             "RastServer",
             [
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
-                "RastSnapshot", "RastWire", "RaftCore",
+                "RastService", "RastSnapshot", "RastWire", "RaftCore",
                 "RastKeyValue", "RastAccess", "RastEtcdAPI", "RastTLS", "CRastAssets", "CRastLinux",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
@@ -112,7 +116,7 @@ let package = Package(
             name: "rast",
             dependencies: [
                 "RastServer", "RastBlockingClient", "RastLoad", "RastSimulation", "RastSnapshot",
-                "RastJournal", "RastNetwork", "RastWire", "RastImport",
+                "RastJournal", "RastNetwork", "RastWire", "RastImport", "RastService",
                 "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
@@ -129,6 +133,13 @@ let package = Package(
             .optimised),
         tests(
             "Replica", ["RastReplica", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastJSON"]),
+        tests(
+            "Service",
+            [
+                "RastService", "RastSnapshot", "RastReplica", "RastJournal", "RastWire", "RastKeyValue",
+                "RaftCore",
+            ],
+            .optimised),
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),
         tests("EtcdAPI", ["RastEtcdAPI", "RastAPI", "RastKeyValue"]),
@@ -141,7 +152,7 @@ let package = Package(
             [
                 "RastServer",
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
-                "RastSnapshot", "RastWire", "RaftCore",
+                "RastService", "RastSnapshot", "RastWire", "RaftCore",
                 "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib",
             ],
             exclude: ["malformed.requests"]),

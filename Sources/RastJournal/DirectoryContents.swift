@@ -12,7 +12,7 @@ struct DirectoryContents {
     private(set) var cluster: ClusterID?
     /// The highest format in `rast.json` and the segment headers.
     private(set) var format = FormatVersion.first
-    /// The cluster's id is in segment headers, but not in the file `rast.json`.
+    /// The cluster's id is in segment headers, but the file `rast.json` is missing or corrupted.
     private(set) var mustStoreIdentity = false
     /// The highest incarnation in a segment header.
     private(set) var incarnation = Incarnation(0)
@@ -23,12 +23,19 @@ struct DirectoryContents {
     private(set) var corruption: Corruption?
     /// Small files whose content is corrupted.
     private(set) var corrupted: [File] = []
+    /// Corrupted bytes that are not needed: padding, and copies of other bytes.
+    private(set) var unneededDamage: [FileDamage] = []
+    /// The end of the log, if the node was stopped cleanly and has opened no segment since.
+    private(set) var end: LogEnd?
+    /// The file `stopped` exists, valid or not.
+    private(set) var hasLogEnd = false
 
     init(_ storage: some Storage, node: NodeID) throws(RecoveryError) {
         try readIdentity(storage, node: node)
         try readSegments(storage, node: node)
         try readSnapshots(storage)
         try readVote(storage)
+        try readLogEnd(storage)
         if let bytes = try Self.read(storage, .corruption, count: pageBytes + 1) {
             let unreadable = Corruption(reason: .record, segment: 0, offset: 0, index: .zero)
             corruption = (try? Corruption(bytes.span)) ?? unreadable
@@ -45,14 +52,39 @@ struct DirectoryContents {
         }
     }
 
+    /// The page at `offset` with new padding after its line, because no reader needs the padding.
+    private mutating func page(of bytes: [UInt8], at offset: Int = 0, in file: File) -> [UInt8] {
+        let stored = bytes.dropFirst(offset).prefix(pageBytes)
+        guard let newline = stored.firstIndex(of: 0x0A) else { return Array(stored) }
+        var page = Array(stored[...newline])
+        page.pad()
+        if page[...] != stored { noteDamage(in: file, at: offset) }
+        return page
+    }
+
+    private mutating func noteDamage(in file: File, at offset: Int = 0) {
+        let damage = FileDamage(file: file, offset: UInt64(offset))
+        if !unneededDamage.contains(damage) { unneededDamage.append(damage) }
+    }
+
+    private mutating func readLogEnd(_ storage: some Storage) throws(RecoveryError) {
+        guard let bytes = try Self.read(storage, .logEnd, count: pageBytes) else { return }
+        hasLogEnd = true
+        let page = page(of: bytes, in: .logEnd)
+        guard let found = try? LogEnd(page.span) else { return noteDamage(in: .logEnd) }
+        if cluster != nil, found.segment >= segments.last?.number ?? 0 { end = found }
+    }
+
     private mutating func readIdentity(_ storage: some Storage, node: NodeID) throws(RecoveryError) {
         guard let bytes = try Self.read(storage, .identity, count: pageBytes + 1) else { return }
+        let page = page(of: bytes, in: .identity)
         let identity: Identity
         do throws(WireError) {
-            identity = try Identity(bytes.span)
+            identity = try Identity(page.span)
         } catch {
             if error.problem == .format { throw .newer(.identity) }
             // The segment headers contain the same ids.
+            noteDamage(in: .identity)
             return corrupted.append(.identity)
         }
         guard identity.node == node else {
@@ -74,8 +106,8 @@ struct DirectoryContents {
             switch file {
             case .segment(let number): found.append((number, bytes))
             case .spare(let number): spares.append(number)
-            case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .snapshot, .snapshotDraft,
-                .incoming:
+            case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .snapshot,
+                .snapshotDraft, .incoming:
                 break
             }
         }
@@ -86,7 +118,7 @@ struct DirectoryContents {
             let head = try readHead(storage, file.number, node: node)
             segments.append((file.number, file.bytes, head))
         }
-        mustStoreIdentity = stored == nil && cluster != nil
+        mustStoreIdentity = cluster != nil && (stored == nil || unneededDamage.first?.file == .identity)
     }
 
     private mutating func readSnapshots(_ storage: some Storage) throws(RecoveryError) {
@@ -106,30 +138,22 @@ struct DirectoryContents {
     /// The volume of a folder may not be mounted yet. So the start must not write to another one in its
     /// place, and must not record that data are lost.
     ///
+    /// A start goes on with a corrupted snapshot, and once `damaged` has recorded a loss: other members may
+    /// have the data.
+    ///
     /// - Parameters:
     ///   - needed: the entry up to which the log needs a snapshot.
-    ///   - lost: the newest corrupted snapshot.
-    ///   - isRepairable: whether other members may have the data. Then a start goes on with a corrupted
-    ///     snapshot, and also once `damaged` has recorded the loss.
+    ///   - isSnapshotLost: whether a snapshot is corrupted.
     /// - Throws: `RecoveryError` if the node must not start.
-    func checkFolders(
-        needed: EntryID?, lost: EntryID?, isRepairable: Bool
-    ) throws(RecoveryError) {
-        if isRepairable, lost != nil || corruption != nil, !segments.isEmpty { return }
-        if segments.isEmpty {
-            guard hadLog, corruption == nil || !isRepairable else { return }
-            throw .missingLog
-        }
-        if let lost { throw .corruptedSnapshot(lost) }
-        if let needed { throw .missingSnapshot(through: needed.index) }
+    func checkFolders(needed: EntryID?, isSnapshotLost: Bool) throws(RecoveryError) {
+        guard corruption == nil else { return }
+        if segments.isEmpty, hadLog { throw .missingLog }
+        if let needed, !isSnapshotLost { throw .missingSnapshot(through: needed.index) }
     }
 
-    /// The first segment at or after position `begin` with which the log can begin: a snapshot up to `index`
-    /// covers everything before it.
-    func firstUsableSegment(from begin: Int, coveredTo index: LogIndex) -> Int? {
-        segments.indices.first { position in
-            position >= begin && (segments[position].head.map { $0.base.index <= index } ?? false)
-        }
+    /// The first segment with which the log can begin: a snapshot up to `index` covers everything before it.
+    func firstUsableSegment(coveredTo index: LogIndex) -> Int? {
+        segments.firstIndex { $0.head.map { $0.base.index <= index } ?? false }
     }
 
     /// The last valid batch in the segment at `position`, as declared by later headers; nil without one.
@@ -141,7 +165,7 @@ struct DirectoryContents {
         _ storage: some Storage, _ number: UInt64, node: NodeID
     ) throws(RecoveryError) -> SegmentHead? {
         let file = File.segment(number)
-        let page = try Self.read(storage, file, count: pageBytes) ?? []
+        let page = page(of: try Self.read(storage, file, count: pageBytes) ?? [], in: file)
         let head: SegmentHead
         do throws(WireError) {
             head = try SegmentHead(page.span, at: 0)
@@ -168,14 +192,18 @@ struct DirectoryContents {
 
     private mutating func readVote(_ storage: some Storage) throws(RecoveryError) {
         let bytes = try Self.read(storage, .vote, count: 2 * pageBytes) ?? []
+        // Without other files, an interrupted first start has left invalid slots.
+        let hasOthers = cluster != nil || !segments.isEmpty
         for index in 0..<2 {
-            guard let found = try? VoteSlot(bytes.span, at: index * pageBytes) else { continue }
+            let page = page(of: bytes, at: index * pageBytes, in: .vote)
+            guard let found = try? VoteSlot(page.span, at: 0) else {
+                if hasOthers { noteDamage(in: .vote, at: index * pageBytes) }
+                continue
+            }
             if let slot, slot.count >= found.count { continue }
             slot = found
             slotIndex = UInt64(index)
         }
-        // Without other files, an interrupted first start has left these bytes.
-        let hasOthers = cluster != nil || !segments.isEmpty
         if slot == nil, hasOthers, !bytes.isEmpty { corrupted.append(.vote) }
     }
 

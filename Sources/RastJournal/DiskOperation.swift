@@ -19,6 +19,8 @@ public enum File: Hashable, Sendable {
     case corruption
     /// `damaged.new`: renamed to `damaged` when synced.
     case corruptionDraft
+    /// `stopped`: the end of the log, from a clean stop until the next start.
+    case logEnd
     /// `snapshot/<index>-<term>.ndjson`: the state after that entry, verified.
     case snapshot(EntryID)
     /// `snapshot/<index>-<term>.new`: a snapshot that this node is writing.
@@ -30,7 +32,8 @@ public enum File: Hashable, Sendable {
     public var isDraft: Bool {
         switch self {
         case .snapshotDraft, .incoming: true
-        case .segment, .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .snapshot:
+        case .segment, .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd,
+            .snapshot:
             false
         }
     }
@@ -40,9 +43,8 @@ public enum File: Hashable, Sendable {
     public var isUsableIfCorrupted: Bool {
         switch self {
         case .segment: true
-        case .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .snapshot,
-            .snapshotDraft,
-            .incoming:
+        case .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .snapshot,
+            .snapshotDraft, .incoming:
             false
         }
     }
@@ -51,7 +53,7 @@ public enum File: Hashable, Sendable {
     public var folder: Folder {
         switch self {
         case .segment, .spare: .log
-        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft: .root
+        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd: .root
         case .snapshot, .snapshotDraft, .incoming: .snapshot
         }
     }
@@ -98,10 +100,11 @@ public enum DiskAction: Sendable {
     /// Whether the node can continue after this failure.
     ///
     /// The disk may have no space for a spare, or for a chunk of a snapshot. Files that are no longer needed
-    /// may stay, and need not be reused.
+    /// may stay, and need not be reused. A stop without its record counts as a crash.
     public func mayFail(by failure: DiskFailure) -> Bool {
         switch self {
         case .prepare, .write(.incoming, _, _, _): failure.reason == .full
+        case .write(.logEnd, _, _, _), .remove(.logEnd): true
         case .remove(.segment), .remove(.snapshot), .remove(.snapshotDraft), .remove(.incoming), .keep:
             true
         case .rename(.segment, to: .spare), .remove(.spare): true

@@ -1,5 +1,6 @@
 // Processes completed and failed disk operations, and reports results in order (rule 10). Also the shutdown.
 public import RaftCore
+internal import RastWire
 
 extension Journal {
     /// The disk has completed an operation, or has failed to.
@@ -29,7 +30,7 @@ extension Journal {
         continueShutdown(into: &completions, operations: &operations)
     }
 
-    /// Writes all pending entries, then records the last durable batch. Reported as `.stopped`. The journal
+    /// Writes all pending entries, then records where the log ends. Reported as `.stopped`. The journal
     /// takes no writes after this call.
     ///
     /// - Parameters:
@@ -50,7 +51,7 @@ extension Journal {
     private mutating func continueShutdown(
         into completions: inout [JournalCompletion], operations: inout [DiskOperation]
     ) {
-        guard shutdown == .requested, batches.inFlight == 0 else { return }
+        guard shutdown == .requested || shutdown == .recordingEnd, batches.inFlight == 0 else { return }
         if isStarted, files.active != nil {
             if !pendingWrites.isEmpty { return writePending(into: &operations) }
             if isEmptyBatchDue || batches.commit > batches.recordedCommit {
@@ -58,6 +59,15 @@ extension Journal {
             }
         }
         guard queue.operations.isEmpty else { return }
+        if shutdown == .requested, format >= .recordedLogEnd, let active = files.active {
+            shutdown = .recordingEnd
+            var page: [UInt8] = []
+            LogEnd(segment: active.number, batch: batches.sequence, last: end).encode(into: &page)
+            enqueue(
+                .write(.logEnd, offset: 0, [ByteSlice(page)], isSynced: true), reaching: .storedLogEnd,
+                to: &operations)
+            return enqueue(.syncFolder(.root), to: &operations)
+        }
         shutdown = .complete
         completions.append(.stopped)
     }
@@ -83,6 +93,7 @@ extension Journal {
             if failure.reason != .absent { completions.append(.notRemoved(file, failure)) }
         case .retired(let file): notRetired(file)
         case .kept(let file): cleanup.filesNotKept.append(file)
+        case .storedLogEnd: break
         case .intermediate, .started, .batch, .stored, .storedIdentity, .storedCorruption, .clearedCorruption,
             .persisted, .syncedCleanup:
             return false
@@ -109,7 +120,7 @@ extension Journal {
 
     private mutating func reach(_ milestone: Milestone, into completions: inout [JournalCompletion]) {
         switch milestone {
-        case .intermediate, .prepared, .removed, .retired, .kept:
+        case .intermediate, .prepared, .removed, .retired, .kept, .storedLogEnd:
             break
         case .started:
             isStarted = true
@@ -135,6 +146,7 @@ extension Journal {
         case .storedCorruption:
             completions.append(.storedCorruption)
         case .clearedCorruption:
+            isCorrupted = false
             completions.append(.clearedCorruption)
         }
     }

@@ -27,14 +27,13 @@ extension Journal {
     /// Reads a data directory, which may be empty. Changes nothing.
     ///
     /// If the log contains the last entry of the snapshot, recovery keeps the entries after it. Otherwise it
-    /// discards the log. The start makes this durable, unless the snapshot that the log continues is lost.
+    /// discards the log. The start makes this durable, unless the log has a gap.
     ///
     /// - Parameters:
     ///   - node: the id of this node.
     ///   - settings: sizes and intervals.
     ///   - snapshot: the last entry of the newest valid snapshot.
     ///   - corrupted: the ids of corrupted snapshots, newest first.
-    ///   - isRepairable: whether the cluster has other members, which can repair the log.
     ///   - incarnationStep: a random number, at least 1. It is the incarnation of the first start. Later
     ///     starts raise the last incarnation by a step that is derived from it.
     ///   - storage: the data directory.
@@ -44,21 +43,53 @@ extension Journal {
     /// - Throws: `RecoveryError` if the node must not start with this data directory.
     public static func recover(
         node: NodeID, settings: JournalSettings = JournalSettings(), snapshot: EntryID? = nil,
-        corrupted: [EntryID] = [], isRepairable: Bool = true,
-        incarnationStep: Incarnation = Incarnation(1), from storage: some Storage,
+        corrupted: [EntryID] = [], incarnationStep: Incarnation = Incarnation(1), from storage: some Storage,
         onEntry: (Span<UInt8>, EntryLine) throws(RecoveryError) -> Void
     ) throws(RecoveryError) -> (journal: Journal, recovered: RecoveryReport) {
         let directory = try DirectoryContents(storage, node: node)
         var log = LogRecovery(snapshot: snapshot ?? .zero, delivered: snapshot?.index ?? .zero)
         try log.read(directory, from: storage, isSnapshotLost: !corrupted.isEmpty, onEntry: onEntry)
         if log.mustDiscard {
-            try directory.checkFolders(
-                needed: log.neededSnapshot, lost: corrupted.first, isRepairable: isRepairable)
+            try directory.checkFolders(needed: log.neededSnapshot, isSnapshotLost: !corrupted.isEmpty)
         }
         return journal(
             node: node, settings: settings, snapshot: snapshot, corrupted: corrupted,
-            incarnationStep: incarnationStep,
-            directory, log)
+            incarnationStep: incarnationStep, directory, log,
+            rewrittenInPlace: log.lost == nil ? [] : try writes(repeating: log.unconfirmed, from: storage))
+    }
+
+    /// Writes of the bytes that these batches have now. They may only be in the page cache (rule 10).
+    private static func writes(
+        repeating batches: [Batch], from storage: some Storage
+    ) throws(RecoveryError) -> [DiskAction] {
+        var actions: [DiskAction] = []
+        for batch in batches {
+            let file = File.segment(batch.head.segment)
+            var reader = LogReader(storage, file, end: batch.end)
+            let start = try reader.load(batch.offset, count: batch.total)
+            guard reader.bytes.count >= start + batch.total else { throw .changed(file) }
+            let bytes = ByteSlice(reader.bytes, start..<start + batch.total)
+            actions.append(.write(file, offset: batch.offset, [bytes], isSynced: true))
+        }
+        return actions
+    }
+
+    /// Prepares the start of a node that is the only member of its cluster (rule 12).
+    ///
+    /// Such a node needs no earlier vote, because it is the only candidate.
+    ///
+    /// - Throws: `RecoveryError` if the log is corrupted, because no leader will repair it.
+    public mutating func startAlone(_ recovered: inout RecoveryReport) throws(RecoveryError) {
+        if let corruption = plan?.corruption {
+            for case .snapshot(let id) in plan?.corrupted ?? [] where corruption.reason == .snapshot {
+                throw .corruptedSnapshot(id)
+            }
+            throw .corruptedLog(corruption)
+        }
+        if let corruption = recovered.corruption { throw .recordedCorruption(corruption) }
+        guard plan?.isDataLossRecorded == false, recovered.last.index > .zero else { return }
+        vote.hasLostData = false
+        recovered.hasLostData = false
     }
 
     /// Reads all entries in the log files, also those that a snapshot covers. The node may be running.
@@ -105,21 +136,22 @@ extension Journal {
 
     private static func journal(
         node: NodeID, settings: JournalSettings, snapshot: EntryID?, corrupted: [EntryID] = [],
-        incarnationStep: Incarnation, _ directory: DirectoryContents, _ log: LogRecovery
+        incarnationStep: Incarnation, _ directory: DirectoryContents, _ log: LogRecovery,
+        rewrittenInPlace: [DiskAction] = []
     ) -> (journal: Journal, recovered: RecoveryReport) {
         let highest = max(directory.slot?.incarnation ?? Incarnation(0), directory.incarnation)
         let incarnation =
             highest == Incarnation(0) ? incarnationStep : nextIncarnation(after: highest, incarnationStep)
         let vote = directory.vote(loggedIn: log.term, last: log.last.term)
         let corruption = log.corruption ?? directory.corruption
+        // The batches behind a gap are valid again once a good file is put back.
+        let keepsLog = log.lost != nil && !directory.segments.isEmpty
         // The start rewrites all batches after this one, because no header records them as durable.
-        let sequence = min(log.durable, log.sequence)
+        let sequence = keepsLog ? log.sequence : min(log.durable, log.sequence)
         let rewritten = log.window.blocks(afterSequence: sequence)
-        let segment = (directory.segments.last?.number ?? 0) + 1
-        // These segments may be valid again once their snapshot is put back.
-        let keepsLog = log.mustDiscard && !directory.segments.isEmpty
+        let segment = max(directory.segments.last?.number ?? 0, directory.end?.segment ?? 0) + 1
         let segments =
-            keepsLog
+            log.segments.isEmpty
             ? directory.segments.map {
                 SegmentSummary(
                     number: $0.number, base: $0.head?.base.index ?? LogIndex(maxSafeInteger), bytes: $0.bytes)
@@ -130,14 +162,14 @@ extension Journal {
             base: log.entryID(before: rewritten.first?.first ?? log.last.index.next),
             corruption: log.corruption, mustStoreIdentity: directory.mustStoreIdentity,
             staleSpares: directory.spares.filter { $0 != segment },
-            leftovers: (keepsLog ? [] : log.leftovers.map { .segment($0) })
+            leftovers: log.leftovers.map { .segment($0) }
                 + directory.snapshots.filter { !known.contains($0) },
-            corrupted: directory.corrupted + corrupted.map { .snapshot($0) }
-                + log.corrupted.map { .segment($0) },
-            segment: segment, keepsLog: keepsLog)
+            corrupted: directory.corrupted + corrupted.map { .snapshot($0) } + log.corrupted.map(\.file),
+            segment: segment, keepsLog: keepsLog, rewrittenInPlace: rewrittenInPlace,
+            hasLogEnd: directory.hasLogEnd, isDataLossRecorded: directory.slot?.hasLostData == true)
         var journal = Journal(
             settings: settings, node: node, incarnation: incarnation, cluster: directory.cluster,
-            format: directory.format, plan: plan, vote: vote,
+            format: directory.format, plan: plan, isCorrupted: corruption != nil, vote: vote,
             files: LogFiles(map: log.map, segments: segments),
             batches: BatchState(
                 sequence: sequence, durable: sequence, recordedDurable: sequence, lastWithEntries: sequence,
@@ -149,6 +181,7 @@ extension Journal {
             hasLostData: vote.hasLostData,
             base: log.base, runs: log.runs, last: log.last, commit: log.commit,
             tail: log.window.blocks(after: log.commit), corruption: corruption,
+            unneededDamage: log.lost == nil ? directory.unneededDamage + log.corrupted : [],
             hasHistory: vote.hasLostData || vote.held.term > .zero || log.last.index > .zero
                 || corruption != nil,
             bytes: log.bytes, tornBytes: log.tornBytes)

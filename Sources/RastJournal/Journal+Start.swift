@@ -10,8 +10,8 @@ extension Journal {
     /// them before it gets its name. So at any time, the log consists of either the old batches or the new
     /// ones.
     ///
-    /// A log whose snapshot is lost gets no new segment yet, because its header would make all older batches
-    /// invalid.
+    /// A log with a gap gets no new segment yet, because its header would make all batches behind the gap
+    /// invalid (rule 12).
     ///
     /// `format` is that of the recovered log, in case `rast.json` is lost and must be written again.
     public mutating func start(format: FormatVersion = .first, into operations: inout [DiskOperation]) {
@@ -38,9 +38,13 @@ extension Journal {
         }
         files.spare = Spare(number: plan.segment)
         if cluster == nil || plan.keepsLog {
+            for action in plan.rewrittenInPlace { enqueue(action, to: &operations) }
             prepareSpare(upTo: settings.firstSegmentBytes, into: &operations)
         } else {
             openFirstSegment(rewriting: plan.rewritten, after: plan.base, into: &operations)
+        }
+        if plan.hasLogEnd, !plan.keepsLog {
+            enqueue(.remove(.logEnd), reaching: .removed(.logEnd), to: &operations)
         }
         scheduleCleanup(of: plan.leftovers.filter { !$0.isDraft })
         removeSegments(keepingBytes: .max)
@@ -79,10 +83,14 @@ extension Journal {
         batches.recordedCommit = batches.commit
     }
 
-    /// Opens a segment for pending writes if the start has kept a log whose snapshot is lost. The leader
-    /// replaces that log now, so its segments become invalid.
+    /// Opens a segment for pending writes if the start has kept a log with a gap.
     mutating func replaceKeptLog(into operations: inout [DiskOperation]) {
-        guard isStarted, cluster != nil, files.active == nil, !pendingWrites.isEmpty else { return }
+        guard isStarted, files.active == nil, !pendingWrites.isEmpty else { return }
+        openSegmentAfterGap(into: &operations)
+    }
+
+    /// The leader replaces the log from the gap on, so the batches behind the gap become invalid.
+    mutating func openSegmentAfterGap(into operations: inout [DiskOperation]) {
         activateSpare(
             after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, into: &operations)
     }

@@ -39,6 +39,7 @@ extension Journal {
     public mutating func store(corruption: Corruption, into operations: inout [DiskOperation]) {
         precondition(plan == nil, "a journal is started first")
         guard failure == nil else { return }
+        isCorrupted = true
         for index in files.segments.indices { files.segments[index].reusableBytes = nil }
         writeCorruption(corruption, .storedCorruption, into: &operations)
     }
@@ -47,6 +48,7 @@ extension Journal {
     public mutating func clearCorruption(into operations: inout [DiskOperation]) {
         precondition(plan == nil, "a journal is started first")
         guard failure == nil else { return }
+        if files.active == nil { openSegmentAfterGap(into: &operations) }
         enqueue(.remove(.corruption), to: &operations)
         enqueue(.syncFolder(.root), reaching: .clearedCorruption, to: &operations)
     }

@@ -22,6 +22,9 @@ public struct Journal: Sendable {
     /// The first fatal disk failure. After it, the journal writes and reports nothing more.
     public internal(set) var failure: DiskFailure?
 
+    /// The file `damaged` exists. Any other file may then hold the only copy of an entry, so none is removed.
+    var isCorrupted: Bool
+
     var vote: Vote
 
     var files: LogFiles
@@ -41,7 +44,7 @@ public struct Journal: Sendable {
     var queue = DiskQueue()
     var space = SpaceState()
 
-    enum ShutdownState: Sendable { case none, requested, complete }
+    enum ShutdownState: Sendable { case none, requested, recordingEnd, complete }
 
     /// The file `vote`, which has two slots.
     struct Vote: Sendable {
@@ -60,7 +63,7 @@ public struct Journal: Sendable {
         /// All segments, oldest first. The last one is the active segment.
         var segments: [SegmentSummary]
         /// The segment that batches are written to; nil until the node belongs to a cluster, and while it
-        /// keeps a log whose snapshot is lost.
+        /// keeps a corrupted log.
         var active: ActiveSegment?
         var spare: Spare?
         var pool = SparePool()
@@ -133,8 +136,14 @@ public struct Journal: Sendable {
         let corrupted: [File]
         /// The number of the new segment.
         let segment: UInt64
-        /// The log continues a snapshot that is lost. It stays as it is until the leader replaces it.
+        /// The log has a gap. It stays as it is until the leader replaces the rest.
         let keepsLog: Bool
+        /// With `keepsLog`: writes that repeat the batches in place which no header records as durable.
+        let rewrittenInPlace: [DiskAction]
+        /// The file `stopped` exists.
+        let hasLogEnd: Bool
+        /// A vote slot records that the node has lost its data.
+        let isDataLossRecorded: Bool
     }
 }
 
@@ -166,6 +175,8 @@ extension Journal {
         case storedIdentity
         case storedCorruption
         case clearedCorruption
+        /// The file `stopped` is written, or could not be.
+        case storedLogEnd
         /// A write without a batch of its own is durable.
         case persisted(WriteID)
         case received(next: UInt64, transfer: UInt64)

@@ -37,9 +37,14 @@ struct LogReader<Source: Storage> {
     /// Discards the buffer, so that the next call reads the file again.
     mutating func discardBuffer() { bytes.removeAll(keepingCapacity: true) }
 
-    /// Reads the batch at `offset`, and leaves its entries in ``bytes``. Returns nil if there is no valid
-    /// batch.
+    /// Reads the batch at `offset`, and leaves its entries in ``bytes``. Returns nil if there is no batch with
+    /// a valid checksum.
     mutating func batch(at offset: UInt64) throws(RecoveryError) -> Batch? {
+        try announcedBatch(at: offset).flatMap { $0.integrity == .corrupted ? nil : $0 }
+    }
+
+    /// The same for every batch whose header has the right form.
+    mutating func announcedBatch(at offset: UInt64) throws(RecoveryError) -> Batch? {
         guard offset < end else { return nil }
         let start = try load(offset, count: pageBytes)
         guard let found = try? BatchHead.read(bytes.span, at: start), let total = found.total,
@@ -47,15 +52,18 @@ struct LogReader<Source: Storage> {
         else { return nil }
         // Loading the whole batch may have changed its position in the buffer.
         let moved = try load(offset, count: total) - start
-        do throws(WireError) {
-            let found = moved == 0 ? found : try BatchHead.read(bytes.span, at: start + moved)
-            try found.verify(bytes.span)
-            return Batch(
-                head: found.head, headBytes: found.line.count, entries: found.entries, offset: offset,
-                total: total)
-        } catch {
+        guard let found = moved == 0 ? found : try? BatchHead.read(bytes.span, at: start + moved) else {
             return nil
         }
+        var batch = Batch(
+            head: found.head, entriesOffset: offset + UInt64(found.line.count), entries: found.entries,
+            offset: offset, total: total)
+        do throws(WireError) {
+            try found.verify(bytes.span)
+        } catch {
+            batch.integrity = error.problem == .padding ? .corruptedPadding : .corrupted
+        }
+        return batch
     }
 
     /// The number of pages from `offset` on that are not filled with zeros.
@@ -97,15 +105,21 @@ struct LogReader<Source: Storage> {
     }
 }
 
-/// A batch with a valid checksum and valid padding.
+/// A batch in a log file.
 struct Batch {
-    let head: BatchHead
-    /// The length of the header's line.
-    let headBytes: Int
+    enum Integrity { case valid, corruptedPadding, corrupted }
+
+    var head: BatchHead
+    /// The offset of the entries in the file.
+    var entriesOffset: UInt64
     /// The range of the entries in the reader's buffer.
-    let entries: Range<Int>
+    var entries: Range<Int>
     /// The offset in the file.
     let offset: UInt64
     /// The length, including padding.
     let total: Int
+    var integrity = Integrity.valid
+
+    /// The offset of the next batch.
+    var end: UInt64 { offset + UInt64(total) }
 }

@@ -6,84 +6,90 @@ extension LogRecovery {
     /// Reads the segments in order, and discards the log if it does not continue the snapshot.
     ///
     /// Recovery begins at the first segment whose base the snapshot covers. After corruption, or a missing
-    /// segment, it begins again at a later segment, if the snapshot covers the lost part too. So a removal of
-    /// old segments may be interrupted at any time.
+    /// segment, it goes on at a later segment whose base the log or the snapshot has. So a removal of old
+    /// segments may be interrupted at any time.
     mutating func read(
         _ directory: DirectoryContents, from storage: some Storage, isSnapshotLost: Bool,
         onEntry: (Span<UInt8>, EntryLine) throws(RecoveryError) -> Void
     ) throws(RecoveryError) {
         let numbers = directory.segments.map(\.number)
-        var position = directory.firstUsableSegment(from: 0, coveredTo: snapshot.index)
-        if position == nil, snapshot != .zero || isSnapshotLost || !numbers.isEmpty || directory.hadLog {
+        if let begin = directory.firstUsableSegment(coveredTo: snapshot.index) {
+            for position in begin..<numbers.count {
+                try read(directory, at: position, isFirst: position == begin, from: storage, onEntry: onEntry)
+            }
+        } else if snapshot != .zero || isSnapshotLost || !numbers.isEmpty || directory.hadLog {
             neededSnapshot = directory.segments.first?.head?.base
+            let isHeaderLost = !numbers.isEmpty && neededSnapshot == nil
             endLog(
-                isSnapshotLost || neededSnapshot != nil ? .snapshot : .segment, segment: numbers.first ?? 1)
+                isHeaderLost ? .header : isSnapshotLost || neededSnapshot != nil ? .snapshot : .segment,
+                segment: numbers.first ?? 1)
             mustDiscard = true
         }
-        while let begin = position {
-            leftovers = Array(numbers[..<begin])
-            restart(at: directory.segments[begin].head, limit: directory.lastValidBatch(at: begin))
-            guard let next = try read(directory, at: begin, from: storage, onEntry: onEntry) else { break }
-            position = directory.firstUsableSegment(from: next, coveredTo: snapshot.index)
+        for segment in directory.segments where segment.head == nil { noteCorrupted(segment.number) }
+        if let end = directory.end, !mustDiscard {
+            let last = numbers.last ?? 0
+            if lost == nil, last < end.segment { endLog(.segment, segment: last + 1) }
+            if lost != nil, continueLog(after: end.last) { closeGap() }
         }
         if let missing, directory.snapshots.isEmpty {
             // Only snapshots allow the removal of segments. So a person removed this one, and can put it
             // back.
             throw .missing(segment: missing)
         }
+        confirm()
         alignWithSnapshot()
         // Entries were delivered as committed, and then discarded: the segments belong to different logs.
         guard delivered <= commit else { throw .inconsistent(segment: numbers.last ?? 1, offset: 0) }
         try deliver(through: commit, onEntry)
     }
 
-    /// Reads the segments from position `begin` on.
-    ///
-    /// - Returns: the position at which recovery may begin again if a part is lost; nil if nothing is lost.
+    /// Reads the segment at `position`, if the log reaches it.
     private mutating func read(
-        _ directory: DirectoryContents, at begin: Int, from storage: some Storage,
+        _ directory: DirectoryContents, at position: Int, isFirst: Bool, from storage: some Storage,
         onEntry: (Span<UInt8>, EntryLine) throws(RecoveryError) -> Void
-    ) throws(RecoveryError) -> Int? {
-        for position in begin..<directory.segments.count {
-            let (number, bytes, head) = directory.segments[position]
-            // The log cannot begin with a segment whose header is corrupted.
-            segments.append(
-                Journal.SegmentSummary(
-                    number: number, base: head?.base.index ?? LogIndex(maxSafeInteger), bytes: 0))
-            // Skip a segment whose batches are all invalid by a later header.
-            let limit = directory.lastValidBatch(at: position)
-            if let limit, limit <= sequence { continue }
-            guard let head else {
-                endLog(.header, segment: number)
-                return position + 1
-            }
-            guard sequence >= head.after else {
-                // Batches before this segment are missing. If a file number is missing too, it had them.
-                let before = position > begin ? directory.segments[position - 1].number + 1 : number
-                if before != number { missing = before }
-                endLog(.segment, segment: before)
-                return position
-            }
-            guard continueLog(after: head.base) else {
-                endLog(.snapshot, segment: number)
-                neededSnapshot = head.base
-                mustDiscard = true
-                return position + 1
-            }
-            var reader = LogReader(storage, .segment(number), end: bytes)
-            let isFollowed =
-                position + 1 < directory.segments.count
-                && directory.segments[position + 1].number == number + 1
-            try read(
-                &reader, number: number, head: head, limit: limit, isFollowed: isFollowed, onEntry: onEntry)
-            if lost != nil {
-                // A corrupted header of the next segment can make the batches here seem to end too early.
-                if position + 1 < directory.segments.count, directory.segments[position + 1].head == nil {
-                    noteCorrupted(directory.segments[position + 1].number)
-                }
-                return position + 1
+    ) throws(RecoveryError) {
+        let (number, bytes, head) = directory.segments[position]
+        let limit = directory.lastValidBatch(at: position)
+        // A later header may have made all batches of the segment invalid.
+        var hasValidBatches: Bool { limit ?? .max > sequence }
+        if !isFirst, lost == nil, hasValidBatches { findGap(before: position, in: directory) }
+        if let head, isFirst || lost != nil {
+            if !isFirst, limit ?? .max >= head.after, contains(head.base) {
+                // By Log Matching, the log up to that entry is complete.
+                sequence = head.after
+                durable = max(durable, sequence)
+                closeGap()
+            } else if head.base.index <= snapshot.index {
+                leftovers = directory.segments[..<position].map(\.number)
+                restart(at: head, limit: limit)
             }
         }
-        return nil
+        // The log cannot begin with a segment whose header is corrupted.
+        segments.append(
+            Journal.SegmentSummary(
+                number: number, base: head?.base.index ?? LogIndex(maxSafeInteger), bytes: 0))
+        guard lost == nil, let head, hasValidBatches else { return }
+        guard continueLog(after: head.base) else {
+            neededSnapshot = head.base
+            mustDiscard = true
+            return endLog(.snapshot, segment: number)
+        }
+        if let end = directory.end, end.segment == number { durable = max(durable, end.batch) }
+        var reader = LogReader(storage, .segment(number), end: bytes)
+        let next = directory.segments.dropFirst(position + 1).first
+        // Without the next header, the last valid batch of this segment is not known.
+        let isFollowed = next?.number == number + 1 && next?.head != nil
+        try read(&reader, number: number, head: head, limit: limit, isFollowed: isFollowed, onEntry: onEntry)
+    }
+
+    /// Ends the log if the segment at `position` does not follow the batches that were read.
+    private mutating func findGap(before position: Int, in directory: DirectoryContents) {
+        let (number, _, head) = directory.segments[position]
+        guard let head else { return endLog(.header, segment: number) }
+        guard sequence < head.after else { return }
+        // If a file number is missing too, that file had the batches.
+        let before = directory.segments[position - 1].number + 1
+        if before != number { missing = before }
+        endLog(.segment, segment: before)
     }
 }

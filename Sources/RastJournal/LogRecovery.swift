@@ -20,15 +20,17 @@ struct LogRecovery {
     /// Entries up to this index have been delivered, or are not requested.
     private(set) var delivered: LogIndex
     /// The last valid batch.
-    private(set) var sequence: UInt64 = 0
+    var sequence: UInt64 = 0
     /// The last batch that a valid batch or segment header records as durable.
-    private(set) var durable: UInt64 = 0
+    var durable: UInt64 = 0
     /// The highest term in a batch header.
     private(set) var term = Term.zero
-    /// The missing or corrupted part at which the log ends.
+    /// The missing or corrupted part at which the log ends, unless later files show that it is not needed.
     private(set) var lost: (reason: Corruption.CorruptedPart, segment: UInt64, offset: UInt64)?
-    /// The numbers of corrupted segments, including those that a snapshot covers.
-    private(set) var corrupted: [UInt64] = []
+    /// The first corrupted batch or header of each segment, needed or not.
+    private(set) var corrupted: [FileDamage] = []
+    /// The batches after `durable`.
+    private(set) var unconfirmed: [Batch] = []
     /// The log does not continue the snapshot.
     var mustDiscard = false
     /// The entry after which the log begins or continues, if no valid snapshot reaches it.
@@ -52,12 +54,17 @@ struct LogRecovery {
 
     /// Begins again at the segment with this header. The commit index and the durable batches that were
     /// recorded before remain valid.
-    mutating func restart(at head: SegmentHead?, limit: UInt64?) {
-        guard let head else { return }
+    mutating func restart(at head: SegmentHead, limit: UInt64?) {
         discard(to: head.base)
         sequence = min(head.after, limit ?? .max)
         durable = sequence
         segments = []
+        unconfirmed = []
+        closeGap()
+    }
+
+    /// The part at which the log had ended is not needed.
+    mutating func closeGap() {
         lost = nil
         mustDiscard = false
         neededSnapshot = nil
@@ -65,7 +72,7 @@ struct LogRecovery {
     }
 
     /// Empties the log. It continues after `base`.
-    private mutating func discard(to base: EntryID) {
+    mutating func discard(to base: EntryID) {
         self.base = base
         last = base
         delivered = max(delivered, base.index)
@@ -110,21 +117,27 @@ struct LogRecovery {
     ) throws(RecoveryError) {
         durable = max(durable, min(head.durable, limit ?? .max))
         var offset = UInt64(pageBytes)
+        try readBatches(&reader, number: number, limit: limit, from: &offset, onEntry: onEntry)
+        if let limit, isFollowed {
+            durable = max(durable, limit)
+        } else {
+            try findLaterHeads(&reader, number: number, after: offset, limit: limit)
+        }
         while true {
-            try readBatches(&reader, number: number, limit: limit, from: &offset, onEntry: onEntry)
-            if let limit, isFollowed {
-                durable = max(durable, limit)
-            } else {
-                try findLaterHeads(&reader, number: number, after: offset, limit: limit)
-            }
             guard sequence < min(durable, limit ?? .max) else { break }
             // `rast log` reads while the node writes. The batch may have been completed since it was read, so
             // read it again: only if it is still invalid, it is corrupted.
             reader.discardBuffer()
-            guard let batch = try reader.batch(at: offset), isNext(batch, in: number) else {
-                return endLog(.batch, segment: number, offset: offset)
+            if try reader.batch(at: offset).map({ isNext($0, in: number) }) != true {
+                noteCorrupted(number, offset: offset)
+                guard let next = try skipGap(at: offset, &reader, number: number, limit: limit) else {
+                    return endLog(.batch, segment: number, offset: offset)
+                }
+                offset = next
             }
+            try readBatches(&reader, number: number, limit: limit, from: &offset, onEntry: onEntry)
         }
+        confirm()
         guard limit == nil else { return }
         tornBytes =
             head.isReused
@@ -144,19 +157,20 @@ struct LogRecovery {
             guard let batch = try reader.batch(at: offset), isNext(batch, in: number) else { return }
             try apply(batch, reader.bytes.span, number: number)
             try deliver(through: min(recordedCommit, last.index), onEntry)
-            offset += UInt64(batch.total)
+            offset = batch.end
         }
     }
 
     /// Ends the log at a durable part that is missing or corrupted.
     mutating func endLog(_ reason: Corruption.CorruptedPart, segment: UInt64, offset: UInt64 = 0) {
         lost = (reason, segment, offset)
-        if reason == .batch || reason == .header { noteCorrupted(segment) }
+        if reason == .batch || reason == .header { noteCorrupted(segment, offset: offset) }
     }
 
     /// Adds a segment to the corrupted ones.
-    mutating func noteCorrupted(_ segment: UInt64) {
-        if !corrupted.contains(segment) { corrupted.append(segment) }
+    mutating func noteCorrupted(_ segment: UInt64, offset: UInt64 = 0) {
+        guard !corrupted.contains(where: { $0.file == .segment(segment) }) else { return }
+        corrupted.append(FileDamage(file: .segment(segment), offset: offset))
     }
 
     /// The corruption at which the log ends, with the first index that may be lost.
@@ -186,18 +200,16 @@ struct LogRecovery {
 // MARK: - Entries
 
 extension LogRecovery {
-    private mutating func apply(
-        _ batch: Batch, _ bytes: Span<UInt8>, number: UInt64
-    ) throws(RecoveryError) {
+    mutating func apply(_ batch: Batch, _ bytes: Span<UInt8>, number: UInt64) throws(RecoveryError) {
         sequence = batch.head.sequence
         durable = max(durable, batch.head.durable)
         recordedCommit = max(recordedCommit, batch.head.commit)
         term = max(term, batch.head.term)
         self.bytes += UInt64(batch.total)
         window.release(delivered: delivered, durable: durable)
-        if !segments.isEmpty { segments[segments.count - 1].bytes = batch.offset + UInt64(batch.total) }
-        // The offset of the first entry in the file.
-        let base = batch.offset + UInt64(batch.headBytes)
+        unconfirmed.append(batch)
+        confirm()
+        if !segments.isEmpty { segments[segments.count - 1].bytes = batch.end }
         var offset = batch.entries.lowerBound
         while offset < batch.entries.upperBound {
             let begin = offset
@@ -209,10 +221,18 @@ extension LogRecovery {
             map.append(
                 LogMap.StoredRange(
                     first: group.block.first, count: group.block.count, segment: number,
-                    offset: base + UInt64(begin - batch.entries.lowerBound),
+                    offset: batch.entriesOffset + UInt64(begin - batch.entries.lowerBound),
                     bytes: offset - begin, sequence: 0))
         }
-        committed.add(terms, after: self.base.index, through: min(recordedCommit, last.index))
+        committed.add(terms, after: base.index, through: min(recordedCommit, last.index))
+    }
+
+    /// Forgets the batches that are recorded as durable now. Until then, bad padding is an incomplete write.
+    mutating func confirm() {
+        while let batch = unconfirmed.first, batch.head.sequence <= durable {
+            if batch.integrity != .valid { noteCorrupted(batch.head.segment, offset: batch.offset) }
+            unconfirmed.removeFirst()
+        }
     }
 
     /// Reads consecutive entries from `offset` on, and moves `offset` to their end.
@@ -267,7 +287,7 @@ extension LogRecovery {
         last = EntryID(term: terms.last?.term ?? base.term, index: index.previous)
     }
 
-    private func contains(_ id: EntryID) -> Bool { id == base || term(at: id.index) == id.term }
+    func contains(_ id: EntryID) -> Bool { id == base || term(at: id.index) == id.term }
 
     private func term(at index: LogIndex) -> Term? {
         guard index > base.index, index <= last.index else { return nil }

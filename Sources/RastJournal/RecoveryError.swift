@@ -17,6 +17,10 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
     case missingSnapshot(through: LogIndex)
     /// The log continues this snapshot, which is corrupted, and no other member can repair the node.
     case corruptedSnapshot(EntryID)
+    /// The log lacks entries that were durable, and no other member can repair the node.
+    case corruptedLog(Corruption)
+    /// An earlier start has recorded corruption, and no other member can repair the node.
+    case recordedCorruption(Corruption)
     /// The node has voted, so it had a log, and there is none.
     case missingLog
     /// A valid batch or segment contradicts the log before it.
@@ -37,20 +41,26 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
         case .newer(let file):
             "\(file) was written by a newer version of rast: start with that version"
         case .missing(let segment):
-            "\(File.segment(segment)) is missing: "
-                + "put it back, or empty the data directory to rejoin the cluster"
+            "\(File.segment(segment)) is missing; nothing was changed: put it back, and start again. "
+                + Self.ifLost
         case .missingSnapshot(let index):
             "the log continues a snapshot up to entry \(index), and snapshot/ has none; nothing was changed: "
-                + "mount or put back that folder, and start again. \(Self.ifLost)"
+                + "mount or put back that folder, or the log files before that entry, and start again. "
+                + Self.ifLost
         case .corruptedSnapshot(let id):
             "\(File.snapshot(id)) is corrupted, and the log continues it; nothing was changed: "
                 + "put back a good copy, and start again. \(Self.ifLost)"
+        case .corruptedLog(let corruption):
+            "\(corruption); nothing was changed: put back a good copy of the file, and start again. "
+                + Self.ifAlone
+        case .recordedCorruption(let corruption):
+            "the file `damaged` records that \(corruption); nothing was changed. \(Self.ifAlone)"
         case .missingLog:
             "log/ is empty, and this node had a log; nothing was changed: "
                 + "mount or put back that folder, and start again. \(Self.ifLost)"
         case .inconsistent(let segment, let offset):
             "\(File.segment(segment)) is valid, but contradicts the log before byte \(offset): "
-                + "please report this, and empty the data directory to rejoin the cluster"
+                + "please report this. \(Self.ifLost)"
         case .entry(let id, let reason):
             "entry \(id) cannot be applied (\(reason)): "
                 + "start with the version of rast that the other nodes run"
@@ -62,7 +72,27 @@ extension RecoveryError {
     /// The advice for a folder or file that cannot be put back.
     private static var ifLost: String {
         "If it is lost for good, empty the data directory: the other members named by --peers restore this "
-            + "node; without others, restore a backup"
+            + "node. Without others, `rast recover` keeps the readable data; or restore a backup"
+    }
+
+    private static var ifAlone: String {
+        "This node knows no other member that can repair it: if there are some, name them by --peers or "
+            + "--join. Otherwise `rast recover` reports and keeps the readable data"
+    }
+
+    /// A second read of a file has found other bytes.
+    static func changed(_ file: File) -> RecoveryError {
+        .disk(DiskFailure(reason: .failed, message: "\(file) has changed while it was read"))
+    }
+
+    /// Whether files are corrupted or missing, so that some data may be lost.
+    public var isLoss: Bool {
+        switch self {
+        case .missing, .missingSnapshot, .corruptedSnapshot, .corruptedLog, .recordedCorruption, .missingLog,
+            .inconsistent:
+            true
+        case .disk, .node, .cluster, .newer, .entry: false
+        }
     }
 }
 
@@ -88,6 +118,7 @@ extension File: CustomStringConvertible {
         case .identityDraft: "rast.json.new"
         case .corruption: "damaged"
         case .corruptionDraft: "damaged.new"
+        case .logEnd: "stopped"
         case .snapshot(let id): "snapshot/\(id.index)-\(id.term).ndjson"
         case .snapshotDraft(let id): "snapshot/\(id.index)-\(id.term).new"
         case .incoming: "snapshot/incoming.new"

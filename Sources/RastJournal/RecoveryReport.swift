@@ -12,7 +12,7 @@ public struct RecoveryReport: Sendable {
     /// Term and vote. If the node has lost its vote: the highest term in the log, and no vote.
     public let hardState: HardState
     /// Whether term and vote are lost, though other files exist. The node must not vote or campaign.
-    public let hasLostData: Bool
+    public internal(set) var hasLostData: Bool
     /// The entry after which the log begins: zero, or an entry that the snapshot covers.
     public let base: EntryID
     /// The terms of the entries after `base`, run-length encoded.
@@ -26,10 +26,26 @@ public struct RecoveryReport: Sendable {
     public let tail: [EntryBlock]
     /// Corruption of the log, found now or recorded before.
     public let corruption: Corruption?
+    /// Corrupted bytes that recovery has done without.
+    public var unneededDamage: [FileDamage]
     /// Whether the node has ever voted, or has an entry or a snapshot (rule 1).
     public let hasHistory: Bool
     /// The total size of all valid batches.
     public let bytes: UInt64
     /// The size of the incomplete writes at the end of the log, which recovery has discarded.
     public let tornBytes: UInt64
+}
+
+/// The position of corrupted bytes.
+public struct FileDamage: Hashable, Sendable, CustomStringConvertible {
+    public let file: File
+    /// The offset of the page, batch or block that contains them.
+    public let offset: UInt64
+
+    public init(file: File, offset: UInt64) {
+        self.file = file
+        self.offset = offset
+    }
+
+    public var description: String { "\(file), byte \(offset)" }
 }

@@ -24,14 +24,24 @@ public struct Replay: Sendable {
     }
 
     /// Applies the committed entry at `line` in `bytes`. Every entry must be applied once, in order.
-    public mutating func apply(_ bytes: Span<UInt8>, _ line: EntryLine) {
+    @discardableResult
+    public mutating func apply(_ bytes: Span<UInt8>, _ line: EntryLine) -> Reply {
         let command = bytes.extracting(line.command)
-        _ = store.apply(command, index: line.id.index.rawValue)
+        let reply = store.apply(command, index: line.id.index.rawValue)
         self.bytes += line.line.count
         if checkpoints.isCheckpoint(line.id.index) { checkpoints.add(line.id.index, store.hash) }
         if let membership = MembershipCommand.membership(in: command) {
             configurations.append(ClusterConfiguration(index: line.id.index, membership: membership))
         }
+        return reply
+    }
+}
+
+extension Replica.RecoveredState {
+    /// The last members in the log or the snapshot, committed or not.
+    public var lastMembership: Membership? {
+        (tail.flatMap(\.configurations).last ?? replay.configurations.last ?? snapshot?.configuration)?
+            .membership
     }
 }
 

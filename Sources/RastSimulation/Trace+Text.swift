@@ -117,6 +117,7 @@ extension Trace {
         case .identityDraft: text("rast.json.new")
         case .corruption: text("damaged")
         case .corruptionDraft: text("damaged.new")
+        case .logEnd: text("stopped")
         case .snapshot(let id): text("snapshot ", id)
         case .snapshotDraft(let id): text("draft of snapshot ", id)
         case .incoming: text("incoming snapshot")

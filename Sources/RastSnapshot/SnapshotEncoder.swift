@@ -93,6 +93,8 @@ public struct SnapshotEncoder: Sendable {
             if chunk.isFull { last = record }
             return last == nil
         }
+        // Corrupted bytes in later rows then cost no key, and those in the history cost no reply.
+        chunk.endBlock()
         phase = last.map { .keys(KeyRange.all.after($0.key)) } ?? .answers(after: 0)
     }
 
@@ -103,6 +105,7 @@ public struct SnapshotEncoder: Sendable {
             if chunk.isFull { last = answer.index }
             return last == nil
         }
+        chunk.endBlock()
         phase = last.map { .answers(after: $0) } ?? .events(after: .end(of: store.history.floor))
     }
 

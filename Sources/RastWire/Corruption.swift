@@ -36,7 +36,7 @@ public struct Corruption: Hashable, Sendable, CustomStringConvertible {
         self.index = index
     }
 
-    /// A sentence for the operator: the corrupted part, its location, and how the node recovers.
+    /// A sentence for the operator: the corrupted part and its location.
     public var description: String {
         let finding =
             switch reason {
@@ -47,9 +47,7 @@ public struct Corruption: Hashable, Sendable, CustomStringConvertible {
             case .entry: "a durable entry is corrupted"
             case .record: "the record of earlier corruption is itself corrupted"
             }
-        return
-            "\(finding): log/\(segment).ndjson, byte \(offset); this node fetches the entries from \(index) "
-            + "on from the other members, and does not vote or campaign until it has them"
+        return "\(finding): log/\(segment).ndjson, byte \(offset), from entry \(index) on"
     }
 
     public func encode(into out: inout [UInt8]) {

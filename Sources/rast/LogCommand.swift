@@ -12,8 +12,8 @@ struct LogCommand: ParsableCommand {
         abstract: "Print and verify the replicated log in a data directory.",
         discussion: """
             Prints each entry as it is on disk: one JSON object for each line. Corruption is reported on \
-            standard error with its position, and the exit status is 1. The command changes nothing, and \
-            the node may be running.
+            standard error with its position, the valid entries behind it are printed too, and the exit \
+            status is 1. The command changes nothing, and the node may be running.
 
             EXAMPLES:
               rast log data/1 | jq -c '.command'
@@ -26,28 +26,69 @@ struct LogCommand: ParsableCommand {
     func run() throws {
         let directory = try DataDirectory.openToRead(folder)
         var printer = Printer()
-        let recovered: RecoveryReport
+        let problems: [String]
         do throws(RecoveryError) {
             let node = try Journal.owner(of: directory) ?? NodeID(1)
-            recovered = try Journal.read(node: node, from: directory) {
-                bytes, line throws(RecoveryError) in
-                printer.put(bytes.extracting(line.line))
-            }
+            let found = try Self.problems(of: node, in: directory)
+            problems =
+                found.isEmpty
+                ? try printLog(of: node, in: directory, to: &printer)
+                : try found + printValidEntries(of: node, in: directory, to: &printer)
         } catch {
             printer.flush()
             throw StartFailure("\(folder): \(error).")
         }
-        // Entries that are not known to be committed.
-        for block in recovered.tail { printer.put(block.bytes.span) }
         printer.flush()
-        if recovered.tornBytes > 0 {
-            printError(
-                "\(folder): ignored \(recovered.tornBytes) bytes of an incomplete write at the end."
-            )
+        for problem in problems { printError("\(folder): \(problem).") }
+        if !problems.isEmpty { throw ExitCode(1) }
+    }
+
+    /// Verifies the log.
+    private static func problems(
+        of node: NodeID, in directory: DataDirectory
+    ) throws(RecoveryError) -> [String] {
+        do throws(RecoveryError) {
+            return problems(
+                in: try Journal.read(node: node, from: directory) { _, _ throws(RecoveryError) in })
+        } catch {
+            if error.isLoss { return ["\(error)"] }
+            throw error
         }
-        if let corruption = recovered.corruption {
-            printError("\(folder): \(corruption).")
-            throw ExitCode(1)
+    }
+
+    private static func problems(in report: RecoveryReport) -> [String] {
+        (report.corruption.map { ["\($0)"] } ?? [])
+            + report.unneededDamage.filter { $0.file.folder == .log }
+            .map { "\($0) is corrupted, but no key is lost" }
+    }
+
+    /// Prints the log as a start reads it, and returns its problems.
+    private func printLog(
+        of node: NodeID, in directory: DataDirectory, to printer: inout Printer
+    ) throws(RecoveryError) -> [String] {
+        let report = try Journal.read(node: node, from: directory) { bytes, line throws(RecoveryError) in
+            printer.put(bytes.extracting(line.line))
+        }
+        // Entries that are not known to be committed.
+        for block in report.tail { printer.put(block.bytes.span) }
+        printer.flush()
+        if report.tornBytes > 0 {
+            printError("\(folder): ignored \(report.tornBytes) bytes of an incomplete write at the end.")
+        }
+        return Self.problems(in: report)
+    }
+
+    /// Prints the valid entries of a corrupted log, and returns the gaps between them.
+    private func printValidEntries(
+        of node: NodeID, in directory: DataDirectory, to printer: inout Printer
+    ) throws(RecoveryError) -> [String] {
+        let log = try LogSalvage(node: node, snapshot: .zero, from: directory)
+        try log.forEach(after: .zero, from: directory) { bytes, line in
+            printer.put(bytes.extracting(line.line))
+            return true
+        }
+        return log.gaps(after: log.first ?? .zero).map { lost, next in
+            "entries \(lost.lowerBound) to \(lost.upperBound) are missing before \(next)"
         }
     }
 }

@@ -1,14 +1,16 @@
-// `rast recover`: makes a new cluster of one surviving member, after its majority is lost.
+// `rast recover`: makes a new cluster of one member, after its majority is lost or its files are corrupted.
 internal import ArgumentParser
 internal import RaftCore
+internal import RastJournal
 internal import RastKeyValue
 internal import RastServer
+internal import RastService
 internal import RastWire
 
 struct RecoverCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Create a new cluster from a survivor, after a majority is lost.",
+        abstract: "Create a new cluster from a survivor, or from corrupted files.",
         discussion: """
             Without --yes, it reports what the stopped node holds and what may be missing, and changes \
             nothing. Run it on all survivors, and choose the one whose last entry has the highest term, and \
@@ -18,9 +20,13 @@ struct RecoverCommand: ParsableCommand {
             cannot return. The old data stay in DIR/before-recovery-N. After an interruption no node starts \
             there, and the same command completes the recovery.
 
+            In corrupted files it reports each gap, and the valid entries and keys behind it. --yes keeps the \
+            data before the first gap, and with --keep-after-gaps all valid data.
+
             EXAMPLES:
               rast recover --data data/1
               rast recover --data data/1 --yes
+              rast recover --data data/1 --yes --keep-after-gaps
 
             EXIT STATUS: 0 done, 1 not done, 2 usage.
             """)
@@ -31,18 +37,26 @@ struct RecoverCommand: ParsableCommand {
     @Flag(help: "Accept the possible loss, and change the directory.")
     var yes = false
 
+    @Flag(help: "Also keep the valid data behind gaps. The result may be a state that never existed.")
+    var keepAfterGaps = false
+
     func run() throws {
         let survivor = try SurvivorDirectory(at: data)
-        for line in report(of: survivor) { try writeLine(line) }
+        let kept = keepAfterGaps ? survivor.contents.salvaged : survivor.contents.intact
+        for line in report(of: survivor, keeping: kept) { try writeLine(line) }
+        guard let kept else {
+            throw failed("Nothing was changed. No data lie before the first gap: add --keep-after-gaps.")
+        }
         guard yes else {
             throw failed("Nothing was changed. Stop all other members, and repeat this with --yes.")
         }
         // Clients may have seen later revisions than this node has.
-        let half = (Revision.largest.rawValue - survivor.store.revision.rawValue) / 2
-        let bump = min(half, RestoreCommand.automaticBump(after: survivor.store.revision, most: half))
-        let revision = Revision(survivor.store.revision.rawValue + bump)
+        let highest = survivor.contents.salvaged.store.revision
+        let half = (Revision.largest.rawValue - highest.rawValue) / 2
+        let bump = min(half, RestoreCommand.automaticBump(after: highest, most: half))
+        let revision = Revision(highest.rawValue + bump)
         let cluster = ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
-        try survivor.rewrite(as: cluster, revision: revision)
+        try survivor.rewrite(kept.store, as: cluster, revision: revision)
         try writeLine(
             """
 
@@ -55,25 +69,56 @@ struct RecoverCommand: ParsableCommand {
             """)
     }
 
-    private func report(of survivor: SurvivorDirectory) -> [String] {
-        let last = survivor.last
+    private func report(of survivor: SurvivorDirectory, keeping kept: Survivor.AppliedState?) -> [String] {
+        let contents = survivor.contents
+        let title = "\(data): node \(survivor.node) of cluster \(survivor.cluster)"
+        guard let kept else { return [title] + report(gapsIn: contents) }
         var lines = [
-            "\(data): node \(survivor.node) of cluster \(survivor.cluster), "
-                + "\(keyCount(UInt64(survivor.store.count))) at revision \(survivor.store.revision)",
-            "Its last entry has term \(last.term) and index \(last.index).",
+            "\(title), \(keyCount(UInt64(kept.store.count))) at revision \(kept.store.revision)",
+            "Its last entry has term \(kept.last.term) and index \(kept.last.index).",
         ]
-        let others = (survivor.members?.all ?? []).filter { $0 != survivor.node }.map(\.description)
+        let others = (kept.members?.all ?? []).filter { $0 != survivor.node }.map(\.description)
         if !others.isEmpty { lines.append("The other members were: \(others.joined(separator: ", ")).") }
-        lines.append(
-            "Writes after revision \(survivor.store.revision) may be missing, even acknowledged ones.")
-        if last.index > survivor.commit {
-            lines.append(
-                "Entries after index \(survivor.commit) are not known to be committed. They are kept.")
+        lines.append("Writes after revision \(kept.store.revision) may be missing, even acknowledged ones.")
+        if let commit = contents.commit, kept.last.index > commit {
+            lines.append("Entries after index \(commit) are not known to be committed. They are kept.")
         }
-        if let corruption = survivor.corruption { lines.append("The log is incomplete: \(corruption).") }
-        if survivor.wasCatchingUp || survivor.members?.isVoter(survivor.node) == false {
+        if contents.wasCatchingUp || kept.members?.isVoter(survivor.node) == false {
             lines.append("This node was not a voter, so it may be far behind.")
         }
-        return lines + ["The watch history and the responses for idempotency keys are not kept."]
+        return lines + report(gapsIn: contents)
+            + ["The watch history and the responses for idempotency keys are not kept."]
+    }
+
+    private func report(gapsIn contents: Survivor) -> [String] {
+        var lines = contents.corruption.map { ["A start finds that \($0)."] } ?? []
+        for (number, gap) in contents.gaps.enumerated() {
+            let entries = gap.entries == 1 ? "1 valid entry" : "\(gap.entries) valid entries"
+            lines.append(
+                "Gap \(number + 1): \(text(of: gap.lost)). Behind it: \(entries), \(keyCount(UInt64(gap.keys)))."
+            )
+        }
+        if case .entries(let lost, _) = contents.gaps.first?.lost, lost.lowerBound == LogIndex(1) {
+            lines.append("If a start has moved a snapshot to corrupted/, first move it back to snapshot/.")
+        }
+        guard contents.gaps.contains(where: { $0.entries + $0.keys > 0 }) else { return lines }
+        let all = keyCount(UInt64(contents.salvaged.store.count))
+        return lines + [
+            keepAfterGaps
+                ? "The data behind the gaps are kept."
+                : "The data behind the gaps are not kept. --keep-after-gaps keeps them, which gives \(all).",
+            "That state may never have existed. A key may be missing or have an old value, a deleted key may",
+            "be back, and a conditional write, counter or lease behind a gap may have another result.",
+        ]
+    }
+
+    private func text(of lost: Survivor.Gap.LostPart) -> String {
+        switch lost {
+        case .rows(let position): return "a part of the snapshot is lost (\(position))"
+        case .entries(let indexes, let next):
+            let (first, last) = (indexes.lowerBound, indexes.upperBound)
+            return (first == last ? "entry \(first) is lost" : "entries \(first) to \(last) are lost")
+                + (next.map { " (before \($0))" } ?? " (the end of the log)")
+        }
     }
 }

@@ -31,7 +31,7 @@ struct CorruptedFileTests {
         let (member, id) = try member()
         for file in [.snapshot(id), .segment(2), .identity, .vote] as [File] {
             var disk = member.disk
-            for offset in [100, 4_196] where offset < disk.bytes(of: file).count {
+            for offset in [40, 4_136] where offset < disk.bytes(of: file).count {
                 disk.corrupt(file, at: offset)
             }
             let next = try Member.started(disk)

@@ -66,7 +66,7 @@ struct CorruptionTests {
     }
 
     @Test(
-        "a changed byte is reported as corruption if a header records the batch as durable"
+        "a changed byte of a durable batch is reported, and costs entries only if they may be in it"
     )
     func flips() throws {
         let member = try member()
@@ -85,9 +85,12 @@ struct CorruptionTests {
                 disk.corrupt(page.file, at: page.offset + offset, bit: offset % 8)
                 flips += 1
                 let found = try recover(disk).recovery
-                #expect(
-                    (found.report.corruption != nil) == page.isRecorded,
-                    "\(page.file), byte \(page.offset + offset)")
+                let note = "\(page.file), byte \(page.offset + offset)"
+                let isHarmless = found.report.unneededDamage.map(\.file) == [page.file]
+                #expect((found.report.corruption != nil || isHarmless) == page.isRecorded, "\(note)")
+                if isHarmless { #expect(found.lines == intact, "\(note)") }
+                let isPadding = member.disk.bytes(of: page.file)[page.offset + offset] == 0x20
+                if isPadding { #expect(found.lines == intact && found.report.corruption == nil, "\(note)") }
                 expectPrefix(found, of: member, intact)
                 #expect(!found.report.hasLostData || page.offset == 0)
             }
@@ -127,12 +130,11 @@ struct CorruptionTests {
     func recorded() throws {
         var member = try member()
         let page = try #require(livePages(member.disk).first { $0.offset > 0 && $0.isRecorded })
-        member.disk.corrupt(page.file, at: page.offset + 100)
+        member.disk.corrupt(page.file, at: page.offset + 200)
         let first = try Member.started(member.disk)
         #expect(first.recovery.report.corruption?.reason == .batch)
         #expect(first.recovery.report.corruption?.offset == UInt64(page.offset))
         #expect(first.recovery.report.hardState.vote == NodeID(3), "term and vote are intact")
-        // Recovery does not find the corruption again, but reads its record.
         var second = try Member.started(first.disk)
         #expect(second.recovery.report.corruption == first.recovery.report.corruption)
         #expect(second.recovery.lines == first.recovery.lines)
@@ -147,7 +149,8 @@ struct CorruptionTests {
         #expect(third.report.corruption == nil)
         #expect(third.lines == second.logs[1])
         // A corrupted record is reported as corruption too.
-        var disk = first.disk
+        var disk = second.disk
+        disk.replace(.corruption, with: first.disk.bytes(of: .corruption))
         disk.corrupt(.corruption, at: 30)
         #expect(try recover(disk).recovery.report.corruption?.reason == .record)
     }
@@ -177,7 +180,7 @@ struct CorruptionTests {
         member.drain()
         for offset in [0, 4096] {
             var corrupted = member.disk
-            corrupted.corrupt(.vote, at: offset + 2_000)
+            corrupted.corrupt(.vote, at: offset + 40)
             let found = try recover(corrupted).recovery.report
             #expect(found.hardState.term == Term(6) && found.hardState.vote == NodeID(3))
             #expect(!found.hasLostData)
@@ -188,7 +191,7 @@ struct CorruptionTests {
                     < VoteSlot(member.disk.bytes(of: .vote).span, at: $1).count
             })
         var torn = member.disk
-        torn.corrupt(.vote, at: newer + 2_000)
+        torn.corrupt(.vote, at: newer + 40)
         var gone = torn
         gone.corrupt(.vote, at: 4096 - newer + 20)
         for lost in [

@@ -84,6 +84,11 @@ struct MissingFolderTests {
         let last = EntryID(term: Term(1), index: LogIndex(70))
         next.receive(last)
         next.drain()
+        #expect(segments(next.disk) == before + [(before.last ?? 0) + 1])
+        var operations: [DiskOperation] = []
+        next.journal.clearCorruption(into: &operations)
+        next.enqueue(operations)
+        next.drain()
         #expect(segments(next.disk) == [(before.last ?? 0) + 1])
         next.append(2)
         next.flush()
@@ -97,9 +102,10 @@ struct MissingFolderTests {
         var disk = member.disk
         disk.corrupt(.snapshot(id), at: 500)
         #expect(throws: RecoveryError.corruptedSnapshot(id)) {
-            _ = try Journal.recover(
-                node: NodeID(1), settings: smallSettings(), corrupted: [id], isRepairable: false, from: disk
+            var (journal, report) = try Journal.recover(
+                node: NodeID(1), settings: smallSettings(), corrupted: [id], from: disk
             ) { _, _ throws(RecoveryError) in }
+            try journal.startAlone(&report)
         }
     }
 }

@@ -5,6 +5,7 @@ import RastJournal
 import RastKeyValue
 import RastReplica
 import RastServer
+import RastService
 import RastSnapshot
 import RastWire
 import Testing

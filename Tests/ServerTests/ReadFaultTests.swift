@@ -5,6 +5,7 @@ import RastJournal
 import RastKeyValue
 import RastReplica
 import RastServer
+import RastService
 import RastWire
 import Synchronization
 import Testing
@@ -138,6 +139,8 @@ private enum Outcome: Equatable {
                 \(recovered.hasLostData) \(String(describing: recovered.corruption)) \(recovered.tail.count) \
                 \(String(describing: found.snapshot)) \(store.hash) \(store.count) \(store.revision)
                 """)
+        } catch let error as RecoveryError {
+            return .refused("\(path): \(error)")
         } catch {
             return .refused("\(error)")
         }
@@ -237,7 +240,7 @@ private enum Outcome: Equatable {
         }
         let files = ScratchFolder.files(folder.path)
         let directory = try DataDirectory.open(folder.path)
-        let failure = #expect(throws: StartFailure.self) {
+        let failure = #expect(throws: RecoveryError.self) {
             _ = try RecoveredNode(
                 node: DirectoryWriter.node, settings: DirectoryWriter.settings, in: directory)
         }

@@ -181,7 +181,11 @@ extension NodeCondition {
     fileprivate var detail: String {
         switch self {
         case .healthy: ""
-        case .corrupted: "the log lacks entries that were durable; the other nodes are repairing it"
+        case .corrupted:
+            """
+            the log lacks entries that were durable; a leader repairs it. If none can be elected, stop this \
+            node and run `rast recover`
+            """
         case .lostData: "the data were lost; this node votes again once the leader has readmitted it"
         case .divergedState: "the state is not the majority's; it is being repaired"
         case .otherCluster:

@@ -5,6 +5,7 @@ internal import RastJournal
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
+internal import RastService
 internal import RastWire
 
 /// One member of the cluster, with the disk and the peers that it needs.

@@ -8,6 +8,7 @@ internal import RastJournal
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
+internal import RastService
 internal import RastWire
 
 /// Runs a node until it is asked to end (SIGTERM, SIGINT). Blocks.
@@ -109,7 +110,7 @@ extension Node {
             configuration.peers = [.init(id: configuration.node, url: configuration.peerURL)]
             log[metadataKey: "node"] = "\(configuration.node)"
         }
-        let recovered = try recover(configuration, in: directory, entrance, log)
+        let recovered = try recover(configuration, in: directory, entrance, log, isEmbedded: embedding != nil)
         directory.closeToOthers()
         let milliseconds = (monotonicNanoseconds() - began) / 1_000_000
         log.info(
@@ -161,10 +162,10 @@ extension Node {
         isStarted = true
     }
 
-    /// Reads the data directory. Reports the progress to clients and the log.
+    /// Reads the data directory. Reports the progress, or the reason for a refusal, to clients and the log.
     private static func recover(
         _ configuration: NodeConfiguration, in directory: DataDirectory, _ entrance: borrowing Entrance,
-        _ log: Logger
+        _ log: Logger, isEmbedded: Bool
     ) throws(StartFailure) -> RecoveredNode {
         let progress = StartProgress(of: RecoveredNode.bytesToRead(in: directory))
         let responder: StartResponder
@@ -177,17 +178,31 @@ extension Node {
         }
         defer { responder.end() }
         var logAt = monotonicNanoseconds() + 2_000_000_000
-        return try RecoveredNode(
-            node: configuration.node, settings: journalSettings(configuration), in: directory,
-            isRepairable: configuration.peers.count > 1 || configuration.join != nil, log
-        ) { file, offset, count in
-            progress.advance(by: count)
-            let now = monotonicNanoseconds()
-            guard now >= logAt else { return }
-            logAt = now + 2_000_000_000
-            log.info("reading \(file), from byte \(offset): \(progress.percent) % of the data are read")
+        let namesPeers = configuration.peers.count > 1 || configuration.join != nil
+        do throws(RecoveryError) {
+            return try RecoveredNode(
+                node: configuration.node, settings: journalSettings(configuration), in: directory,
+                namesPeers: namesPeers, log
+            ) { file, offset, count in
+                progress.advance(by: count)
+                let now = monotonicNanoseconds()
+                guard now >= logAt else { return }
+                logAt = now + 2_000_000_000
+                log.info("reading \(file), from byte \(offset): \(progress.percent) % of the data are read")
+            }
+        } catch {
+            let failure = StartFailure(error, in: directory)
+            guard error.isLoss, !namesPeers, !isEmbedded else { throw failure }
+            log.critical("this node does not start, and exits in \(refusalSeconds) s. \(failure)")
+            progress.refusal.withLock { $0 = "this node does not start: \(error)" }
+            sleep(refusalSeconds)
+            throw failure
         }
     }
+
+    /// How long a single node with corrupted data gives clients the reason before it exits. No other node can
+    /// tell them, and a service manager repeats the start, so `/readyz` shows the reason most of the time.
+    private static let refusalSeconds: UInt32 = 4
 
     private static func journalSettings(_ configuration: NodeConfiguration) -> JournalSettings {
         var settings = JournalSettings()

@@ -10,6 +10,8 @@ internal import Synchronization
 final class StartProgress: Sendable {
     private let done = Atomic<UInt64>(0)
     private let total: UInt64
+    /// The reason why the start has failed.
+    let refusal = Locked<String?>(nil)
 
     init(of total: UInt64) { self.total = total }
 
@@ -17,6 +19,10 @@ final class StartProgress: Sendable {
 
     /// At most 99, since nothing reports the end.
     var percent: UInt64 { min(99, done.load(ordering: .relaxed) * 100 / max(1, total)) }
+
+    var detail: String {
+        refusal.withLock { $0 } ?? "this node reads its data, and has come to \(percent) %"
+    }
 }
 
 /// A thread that serves the listener until the event loop does, so that no probe takes a long start for a
@@ -181,9 +187,7 @@ final class StartResponder: Sendable {
                 limits.originPolicy?.fields(commonFields, for: head, in: bytes) ?? commonFields, options)
             // Some clients see no response without it (``Frontend/refuse(_:_:closing:)``).
             if head.expectation == .continue { MessageWriter.appendContinue(to: &out) }
-            let detail =
-                progress.map { "this node reads its data, and has come to \($0.percent) %" }
-                ?? "this node waits to join its cluster"
+            let detail = progress?.detail ?? "this node waits to join its cluster"
             do throws(Refusal) {
                 if !hasTLS, limits.originPolicy?.schemes == .https { throw .tlsRequired }
                 let request = try Request(head, in: bytes, limits: limits, scratch: &scratch)

@@ -26,7 +26,7 @@ extension DataDirectory {
         try checkAside(mkdirat(aside.raw, name, 0o700), "create \(name) in")
         let target = Descriptor(owning: openat(aside.raw, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC))
         try checkAside(target.isNone ? -1 : 0, "open \(name) in")
-        for file in ["vote", "log", "snapshot", "damaged", "rast.json"] {
+        for file in ["vote", "stopped", "log", "snapshot", "damaged", "rast.json"] {
             try checkAside(
                 renameat(root.raw, file, target.raw, file), "move \(file) into", allowing: ENOENT)
             // Each move is durable before the next one.

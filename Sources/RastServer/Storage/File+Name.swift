@@ -14,6 +14,7 @@ extension File {
             case .identityDraft: "rast.json.new"
             case .corruption: "damaged"
             case .corruptionDraft: "damaged.new"
+            case .logEnd: "stopped"
             case .snapshot(let id): "\(id.index)-\(id.term).ndjson"
             case .snapshotDraft(let id): "\(id.index)-\(id.term).new"
             case .incoming: "incoming.new"
@@ -25,7 +26,7 @@ extension File {
     init?(_ name: String, in folder: Folder) {
         switch folder {
         case .root:
-            let files: [File] = [.vote, .identity, .identityDraft, .corruption, .corruptionDraft]
+            let files: [File] = [.vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd]
             guard let file = files.first(where: { $0.location.name == name }) else { return nil }
             self = file
         case .log: self.init(logName: name)

@@ -102,7 +102,7 @@ package final class PosixDisk {
         let (otherFolder, otherName) = other.location
         let (from, to) = (directory.raw(of: folder), directory.raw(of: otherFolder))
         switch other {
-        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft: break
+        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd: break
         case .segment, .spare, .snapshot, .snapshotDraft, .incoming:
             let result = directory.calls.renameNew(name, in: from, to: otherName, in: to)
             guard result == -EEXIST, case .snapshot = other else { return result }
@@ -275,7 +275,8 @@ extension File {
     fileprivate var isLog: Bool {
         switch self {
         case .segment, .spare: true
-        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .snapshot, .snapshotDraft,
+        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .snapshot,
+            .snapshotDraft,
             .incoming:
             false
         }

@@ -4,7 +4,7 @@ public import RaftCore
 internal import RastJournal
 public import RastKeyValue
 internal import RastNetwork
-internal import RastReplica
+public import RastService
 public import RastWire
 
 /// The locked directory of a member whose majority is lost, and everything that it holds.
@@ -14,16 +14,8 @@ public import RastWire
 public final class SurvivorDirectory {
     public let node: NodeID
     public let cluster: ClusterID
-    /// The last members in the log.
-    public let members: Membership?
-    /// The state after the whole log. Entries after `commit` count, since a client may have been answered.
-    public let store: Store
-    public let last: EntryID
-    public let commit: LogIndex
-    /// Set if the log lacks entries that were durable.
-    public let corruption: Corruption?
-    /// The node was still copying the data from its leader.
-    public let wasCatchingUp: Bool
+    /// Everything that can be read.
+    public let contents: Survivor
 
     private let directory: DataDirectory
     private let copyName: String
@@ -55,30 +47,18 @@ public final class SurvivorDirectory {
         let source = isInterrupted ? try DataDirectory.openToRead("\(path)/\(copyName)") : directory
         let empty = StartFailure("\(path) holds no entries: recover another node, or restore a backup.")
         guard let owner = try source.owner() else { throw empty }
-        let found = try RecoveredNode(
-            node: owner, settings: JournalSettings(), in: source, isRepairable: false)
-        guard let cluster = found.log.cluster, found.log.last.index > .zero else { throw empty }
-        var replay = found.replay
-        for block in found.log.tail {
-            for start in block.starts {
-                guard let line = try? EntryLine.read(block.bytes.span, at: Int(start)) else {
-                    preconditionFailure("recovery has verified the entries")
-                }
-                replay.apply(block.bytes.span, line)
-            }
+        do throws(RecoveryError) {
+            contents = try Survivor(node: owner, from: source)
+        } catch {
+            throw StartFailure(error, in: source)
         }
+        guard let cluster = contents.cluster, contents.salvaged.last.index > .zero else { throw empty }
         node = owner
         self.cluster = cluster
-        members = (replay.configurations.last ?? found.snapshot?.configuration)?.membership
-        store = replay.store
-        last = found.log.last
-        commit = found.log.commit
-        corruption = found.log.corruption
-        wasCatchingUp = found.log.hasLostData
     }
 
-    /// Keeps the copy, and replaces the data by a cluster of this node alone.
-    public func rewrite(as cluster: ClusterID, revision: Revision) throws(StartFailure) {
+    /// Keeps the copy, and replaces the data by a cluster of this node alone, with the keys of `store`.
+    public func rewrite(_ store: Store, as cluster: ClusterID, revision: Revision) throws(StartFailure) {
         var files: [File] = []
         do throws(DiskFailure) {
             for folder in [Folder.root, .log, .snapshot] {

@@ -101,20 +101,7 @@ extension SimulatedCluster {
 
     /// Applies a complete operation to the disk.
     func perform(_ action: DiskAction, _ node: SimulatedNode) {
-        switch action {
-        case .write(let file, let offset, let slices, let isSynced):
-            node.disk.write(file, at: Int(offset), slices)
-            if isSynced, bug != .skipSync { node.disk.sync(file) }
-        case .prepare(let file, let offset, let bytes, _):
-            if offset == 0 { node.disk.truncate(file, to: Int(bytes)) }
-            node.disk.writeZeros(file, at: Int(offset), count: Int(bytes))
-            node.disk.sync(file)
-        case .rename(let file, let other): _ = node.disk.rename(file, to: other)
-        case .remove(let file): node.disk.remove(file)
-        case .keep(let file): node.disk.keep(file)
-        case .syncFolder(let folder):
-            if bug != .skipFolderSync { node.disk.sync(folder) }
-        }
+        node.disk.perform(action, bug)
     }
 
     /// Derives the durable state from the bytes of the completed operation.

@@ -109,6 +109,7 @@ extension SimulatedCluster {
         }
         if read.recovered.cluster == nil, try awaitsJoin(node) { return }
         try checkRecovered(node, read)
+        try checkCorruptedCopy(of: node, read)
         // Rule 2: each start has a higher incarnation number than any earlier start that sent a message.
         guard
             read.recovered.incarnation > node.lastActiveIncarnation || node.health != .healthy

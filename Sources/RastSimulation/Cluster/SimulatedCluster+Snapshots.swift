@@ -216,7 +216,7 @@ extension SimulatedNode {
         case .segment:
             let page = try? disk.read(file, offset: 0, count: pageBytes)
             newSegmentBase = page.flatMap { $0 }.flatMap { try? SegmentHead($0.span, at: 0) }?.base
-        case .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .snapshotDraft,
+        case .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .snapshotDraft,
             .incoming:
             return
         }

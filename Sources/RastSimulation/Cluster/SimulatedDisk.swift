@@ -51,6 +51,23 @@ struct SimulatedDisk {
 
     // Operations -------------------------------------------------------------------------------------------
 
+    /// Applies a complete operation.
+    mutating func perform(_ action: DiskAction, _ bug: InjectedBug? = nil) {
+        switch action {
+        case .write(let file, let offset, let slices, let isSynced):
+            write(file, at: Int(offset), slices)
+            if isSynced, bug != .skipSync { sync(file) }
+        case .prepare(let file, let offset, let bytes, _):
+            if offset == 0 { truncate(file, to: Int(bytes)) }
+            writeZeros(file, at: Int(offset), count: Int(bytes))
+            sync(file)
+        case .rename(let file, let other): _ = rename(file, to: other)
+        case .remove(let file): remove(file)
+        case .keep(let file): keep(file)
+        case .syncFolder(let folder): if bug != .skipFolderSync { sync(folder) }
+        }
+    }
+
     /// Writes at most `limit` bytes of `slices` without syncing them.
     mutating func write(_ file: File, at offset: Int, _ slices: [ByteSlice], limit: Int = .max) {
         let inode = open(file)

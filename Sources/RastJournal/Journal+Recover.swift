@@ -52,13 +52,16 @@ extension Journal {
         if log.mustDiscard {
             try directory.checkFolders(needed: log.neededSnapshot, isSnapshotLost: !corrupted.isEmpty)
         }
+        // A log with a gap gets no new segment for its unconfirmed batches. And a scrub would take the
+        // incomplete padding of the last write for corruption.
+        let repeated = log.unconfirmed.filter { log.lost != nil || $0.integrity == .corruptedPadding }
         return journal(
             node: node, settings: settings, snapshot: snapshot, corrupted: corrupted,
             incarnationStep: incarnationStep, directory, log,
-            rewrittenInPlace: log.lost == nil ? [] : try writes(repeating: log.unconfirmed, from: storage))
+            rewrittenInPlace: try writes(repeating: repeated, from: storage))
     }
 
-    /// Writes of the bytes that these batches have now. They may only be in the page cache (rule 10).
+    /// Writes that repeat these batches in place. They may only be in the page cache (rule 10).
     private static func writes(
         repeating batches: [Batch], from storage: some Storage
     ) throws(RecoveryError) -> [DiskAction] {
@@ -68,8 +71,10 @@ extension Journal {
             var reader = LogReader(storage, file, end: batch.end)
             let start = try reader.load(batch.offset, count: batch.total)
             guard reader.bytes.count >= start + batch.total else { throw .changed(file) }
-            let bytes = ByteSlice(reader.bytes, start..<start + batch.total)
-            actions.append(.write(file, offset: batch.offset, [bytes], isSynced: true))
+            let count = Int(batch.entriesOffset - batch.offset) + batch.entries.count
+            var bytes = Array(reader.bytes[start..<start + count])
+            bytes.pad()
+            actions.append(.write(file, offset: batch.offset, [ByteSlice(bytes)], isSynced: true))
         }
         return actions
     }

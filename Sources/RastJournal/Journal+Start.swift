@@ -37,8 +37,8 @@ extension Journal {
             enqueue(.remove(.spare(number)), reaching: .removed(.spare(number)), to: &operations)
         }
         files.spare = Spare(number: plan.segment)
+        for action in plan.rewrittenInPlace { enqueue(action, to: &operations) }
         if cluster == nil || plan.keepsLog {
-            for action in plan.rewrittenInPlace { enqueue(action, to: &operations) }
             prepareSpare(upTo: settings.firstSegmentBytes, into: &operations)
         } else {
             openFirstSegment(rewriting: plan.rewritten, after: plan.base, into: &operations)

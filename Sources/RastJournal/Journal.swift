@@ -138,7 +138,7 @@ public struct Journal: Sendable {
         let segment: UInt64
         /// The log has a gap. It stays as it is until the leader replaces the rest.
         let keepsLog: Bool
-        /// With `keepsLog`: writes that repeat the batches in place which no header records as durable.
+        /// Writes that repeat batches in place which no header records as durable.
         let rewrittenInPlace: [DiskAction]
         /// The file `stopped` exists.
         let hasLogEnd: Bool

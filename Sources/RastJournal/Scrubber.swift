@@ -85,7 +85,14 @@ public struct Scrubber: Sendable {
     /// The owner's iterations may be this far apart. The time between them counts for later reads.
     private static let creditNanosecondsMax: UInt64 = 100_000_000
 
-    public init(_ settings: ScrubSettings) { self.settings = settings }
+    /// - Parameters:
+    ///   - settings: when and how fast files are read.
+    ///   - damage: corrupted bytes that the start did not need. It has replaced the small files itself.
+    public init(_ settings: ScrubSettings, replacing damage: [FileDamage] = []) {
+        self.settings = settings
+        reported = damage.filter { $0.file.folder != .root }
+            .map { ScrubFinding(file: $0.file, problem: .corrupted(offset: $0.offset)) }
+    }
 
     /// Whether a bad file is not replaced yet.
     public var isRepairing: Bool { !repairs.isEmpty || !reported.isEmpty }

@@ -85,7 +85,8 @@ struct Core: ~Copyable {
             seed: .random(in: 0 ... .max))
         replica.progress.stopwatch = { monotonicNanoseconds() }
         journal = recovered.journal
-        scrubber = Scrubber(.init(interval: configuration.scrubInterval))
+        scrubber = Scrubber(
+            .init(interval: configuration.scrubInterval), replacing: recovered.log.unneededDamage)
         replies = Array(repeating: [], count: 1 + configuration.ioThreadCount)
         diskSpace = DiskSpaceRecord(usage: directory.usage())
         meters = CoreMeters()

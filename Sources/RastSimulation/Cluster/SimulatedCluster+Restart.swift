@@ -124,7 +124,8 @@ extension SimulatedCluster {
         node.checkedIndex = 0
         let replica = Replica(
             settings: replicaSettings(node), recovered: origin(node, read), seed: node.random.next())
-        node.process = SimulatedNode.MemberProcess(replica, read.journal, Scrubber(scrubSettings))
+        node.process = SimulatedNode.MemberProcess(
+            replica, read.journal, Scrubber(scrubSettings, replacing: read.recovered.unneededDamage))
         trace.begin(now)
         trace.node(node.index)
         trace.text("starts, incarnation ", read.recovered.incarnation.rawValue)

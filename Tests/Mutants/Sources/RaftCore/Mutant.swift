@@ -154,6 +154,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case corruptionTakenForTornTail
     /// Recovery treats a log without any files as an empty log.
     case lostLogTakenForEmpty
+    /// Recovery does not notice that the last segment is missing after a clean stop (rule 8).
+    case lostEndIgnored
+    /// Recovery skips corrupted batches at the end of the log, whatever they contain (rule 8).
+    case gapAtEndTakenForCovered
+    /// A corrupted start opens a new segment, whose header makes the entries behind the gap invalid (rule 12).
+    case startVoidsLogBehindGap
+    /// A corrupted node without peers starts (rule 12).
+    case corruptedNodeStartsAlone
     /// Recovery skips some committed entries, but reports them as applied.
     case replaySkipsEntries
     /// A start does not rewrite the batches that are not recorded as durable (rule 10).

@@ -91,7 +91,7 @@ public struct Scrubber: Sendable {
     public init(_ settings: ScrubSettings, replacing damage: [FileDamage] = []) {
         self.settings = settings
         reported = damage.filter { $0.file.folder != .root }
-            .map { ScrubFinding(file: $0.file, problem: .corrupted(offset: $0.offset)) }
+            .map { ScrubFinding($0.file, .corrupted(offset: $0.offset)) }
     }
 
     /// Whether a bad file is not replaced yet.

@@ -53,6 +53,26 @@ final class GatewayClient {
     /// The current revision, by a linearizable read.
     func revision() throws(ImportError) -> Int64 { try call("kv/range", ["key": openBound]).revision() }
 
+    /// Asks each endpoint that responds whether it is rast. Later requests may go to any of them.
+    func requireRast() throws(ImportError) {
+        var request = ClientRequest(.get, path: "/version")
+        request.isRepeatable = true
+        let timeout = min(cluster.timeoutNanoseconds, 2_000_000_000)
+        for case .success(let response) in ClusterClient.send(
+            request, toEach: cluster.endpoints, timeoutNanoseconds: timeout)
+        where response.isSuccess {
+            try requireRast(response)
+        }
+    }
+
+    /// etcd answers the same requests, so swapped URLs would make the import delete its keys.
+    private func requireRast(_ response: ClientResponse) throws(ImportError) {
+        guard response.field("Rast-Node") == nil else { return }
+        throw .failed(
+            "\(response.endpoint) is not rast: its response has no Rast-Node field. "
+                + "--from-etcd names the source, and --endpoints the rast that is written to.")
+    }
+
     /// Returns the body of a successful response. A sink receives it instead, until either side ends it.
     func send(_ route: String, _ body: [UInt8], to sink: (any BodySink)? = nil) throws(ImportError) -> [UInt8]
     {
@@ -96,6 +116,7 @@ final class GatewayClient {
             throw unavailable(error)
         }
         guard response.isSuccess else { throw refusal(response) }
+        if side == .rast { try requireRast(response) }
         return response.body
     }
 

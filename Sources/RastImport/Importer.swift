@@ -35,6 +35,7 @@ public final class Importer {
     ) throws(ImportError) {
         self.report = report
         (source, targetClient) = (GatewayClient(.etcd, etcd), GatewayClient(.rast, rast))
+        try targetClient.requireRast()
         _ = (try source.revision(), try targetClient.revision())
         guard source.clusterID != targetClient.clusterID else {
             throw .failed("--from-etcd and --endpoints name the same cluster.")

@@ -34,6 +34,19 @@ extension Failures {
             return source.requests
         }
 
+        @Test("nothing is written to a target that is not rast, even beside one that is")
+        func swapped() throws {
+            for others in ["", ",\(target.url)"] {
+                let etcd = try CannedServer([at(5)])
+                defer { etcd.end() }
+                try shell.run(
+                    "rast import --from-etcd \(target.url) --endpoints \(etcd.url)\(others) --finish --replace",
+                    1,
+                    "is not rast")
+                #expect(etcd.requests.count == 1 && etcd.requests[0].hasPrefix("GET "))
+            }
+        }
+
         @Test("a compaction restarts the copy at a newer revision, but not forever")
         func compaction() throws {
             let compacted = error(400, "required revision has been compacted")

@@ -29,6 +29,19 @@ extension Failures {
             try Data(bytes).write(to: URL(fileURLWithPath: file))
         }
 
+        @Test(
+            "restore and recover give their files to the directory's owner",
+            .enabled(if: geteuid() == 0, "needs root"))
+        func owner() throws {
+            let shell = try ShellSession()
+            try write(shell.folder.path + "/backup.gz", revision: 5)
+            try shell.run("install -d -o 65534 -g 65533 -m 700 d")
+            for command in ["rast restore backup.gz --data d", "rast recover --data d --yes"] {
+                try shell.run(command)
+                #expect(try shell.run("find d ! -uid 65534 -o ! -gid 65533").isEmpty, "\(command)")
+            }
+        }
+
         @Test("restored leases have their full TTL, and the printed commands start the cluster")
         func pasted() throws {
             try withCluster(of: 1) { old in

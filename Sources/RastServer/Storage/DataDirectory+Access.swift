@@ -57,6 +57,24 @@ extension DataDirectory {
             "\(path) was open to other users: \(count) of its files and folders are closed to them now")
     }
 
+    /// Gives the node's files to the owner of the directory, so that the service can start after
+    /// `sudo rast restore`. Only root can give files away.
+    func passToOwner() throws(DiskFailure) {
+        for folder in [Folder.root, .log, .snapshot] {
+            try passToOwner(try names(in: folder).filter { isOurs($0, in: folder) }, in: raw(of: folder))
+        }
+        try passToOwner(["log", "snapshot"], in: root.raw)
+    }
+
+    /// The same for these names in a folder. It follows no symbolic link, which that user could have made.
+    func passToOwner(_ names: [String], in folder: Int32) throws(DiskFailure) {
+        var owner = stat()
+        guard geteuid() == 0, calls.status("", in: root.raw, &owner) == 0, owner.st_uid != 0 else { return }
+        for name in names where fchownat(folder, name, owner.st_uid, owner.st_gid, AT_SYMLINK_NOFOLLOW) != 0 {
+            throw Self.diskFailure("change the owner of \(name) in \(path)", errno)
+        }
+    }
+
     private func isOurs(_ name: String, in folder: Folder) -> Bool {
         File(name, in: folder) != nil || folder == .root && ["lock", Self.restoringName].contains(name)
     }

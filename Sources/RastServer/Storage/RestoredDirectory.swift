@@ -112,7 +112,9 @@ public final class RestoredDirectory {
                 try write(chunk)
                 onChunk(chunk.count)
             }
-            try check(fdatasync(draft.raw), "sync")
+            try directory.passToOwner()
+            // fdatasync(2) need not write the owner.
+            try check(fsync(draft.raw), "sync")
             try finish()
         } catch {
             throw StartFailure("Cannot restore: \(error.message).")

@@ -85,15 +85,17 @@ public final class SurvivorDirectory {
         }
         for (_, name) in folders { try check(directory.calls.makeFolder(name, in: directory.root.raw), name) }
         for (folder, name) in folders {
-            let raw = directory.calls.open(name, in: directory.root.raw, O_RDONLY | O_DIRECTORY)
+            let raw = directory.calls.open(name, in: directory.root.raw, O_RDONLY | O_DIRECTORY | O_NOFOLLOW)
             try check(raw, name)
             let target = Descriptor(owning: raw)
+            if folder == .root { try directory.passToOwner(["log", "snapshot"], in: target.raw) }
             for file in files where file.folder == folder {
                 try directory.link(file, to: file.location.name, in: target)
             }
             try check(
                 DataDirectory.syncNames(of: target.raw, copyPath, directory.calls, directory.warnings), name)
         }
+        try directory.passToOwner([copyName], in: directory.root.raw)
         try PosixDisk(directory).carryOut(.syncFolder(.root))
     }
 }

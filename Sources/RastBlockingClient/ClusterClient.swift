@@ -82,9 +82,10 @@ public struct ClusterClient {
                 case .failed(let failure, let seconds):
                     failures[endpoint] = isLate ? failure.unlessCutShort(after: failures[endpoint]) : failure
                     waitNanoseconds = max(waitNanoseconds, seconds * 1_000_000_000)
-                case .outcomeUnknown(let failure):
+                case .outcomeUnknown(let failure, let seconds):
                     guard request.isRepeatable else { throw .outcomeUnknown(failure) }
                     uncertain = failure
+                    waitNanoseconds = max(waitNanoseconds, seconds * 1_000_000_000)
                 case .interrupted(let failure): throw .interrupted(failure)
                 }
                 if MonotonicTime.now >= lastStart { break }
@@ -142,7 +143,7 @@ public struct ClusterClient {
         case answered(ClientResponse)
         /// A read, or a write that was certainly not applied. A retry is safe after this delay.
         case failed(NodeFailure, afterSeconds: UInt64)
-        case outcomeUnknown(NodeFailure)
+        case outcomeUnknown(NodeFailure, afterSeconds: UInt64 = 0)
         /// The sink has already received a part of the body.
         case interrupted(NodeFailure)
     }
@@ -218,13 +219,19 @@ public struct ClusterClient {
         let endpoint = exchange.endpoint
         switch exchange.result {
         case .success(let response):
-            switch RetryDecision(response, isWrite: request.isWrite) {
+            let problem = response.problem
+            switch RetryDecision(
+                status: response.status, code: problem?.code, outcome: problem?.outcome,
+                retryAfter: response.number("Retry-After"), isWrite: request.isWrite)
+            {
             case .final: return .ended(.answered(response))
-            case .redirect(let next, let target): return .redirected(next, target: target)
+            case .redirect:
+                let next = response.field("Location").flatMap(endpoint.resolving)
+                return next.map { .redirected($0, target: $1) } ?? .ended(.answered(response))
             case .retry(let cause, let seconds):
                 return .ended(.failed(NodeFailure(endpoint, cause, response), afterSeconds: seconds))
-            case .outcomeUnknown(let cause):
-                return .ended(.outcomeUnknown(NodeFailure(endpoint, cause, response)))
+            case .outcomeUnknown(let cause, let seconds):
+                return .ended(.outcomeUnknown(NodeFailure(endpoint, cause, response), afterSeconds: seconds))
             }
         case .failure(let failure):
             let nodeFailure = NodeFailure(endpoint, failure)

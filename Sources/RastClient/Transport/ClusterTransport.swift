@@ -93,25 +93,22 @@ final class ClusterTransport: Sendable {
             let connection = try await pool.connection(to: endpoint, until: min(deadline, .now + patience))
             mayBeApplied = call.isWrite
             let response = try await perform(call, on: connection, patience: patience, until: deadline)
-            if response.status == 400, response.problem.code == "tls_required" {
-                // While nodes change to TLS one by one, the endpoints may list them with both schemes.
-                throw TLSFailure(description: "\(response.error)", isRejection: true)
-            }
-            guard [307, 408, 429, 500, 502, 503, 504].contains(response.status) else { return response }
-            attempts.reasons[endpoint] = "\(response.error)"
-            if response.status == 307 {
-                follow(response, from: endpoint)
-                return nil
-            }
-            if response.status == 429 {
-                attempts.retryAfter = .seconds(min((try? response.number("Retry-After")) ?? 1, 60))
-                return nil
-            }
-            // Without a code, a proxy has responded. It may have passed the request on.
+            if response.isSuccess { return response }
             let problem = response.problem
-            if response.status == 503 && problem.code != nil || problem.outcome == "not_applied" {
-                mayBeApplied = false
+            let decision = RetryDecision(
+                status: response.status, code: problem.code, outcome: problem.outcome,
+                retryAfter: try? response.number("Retry-After"), isWrite: call.isWrite)
+            if decision != .final { attempts.reasons[endpoint] = "\(response.error)" }
+            switch decision {
+            case .final: return response
+            case .redirect: follow(response, from: endpoint)
+            case .retry(.rejected, _): throw TLSFailure(description: "\(response.error)", isRejection: true)
+            case .retry(let cause, let seconds), .outcomeUnknown(let cause, let seconds):
+                if case .outcomeUnknown = decision { attempts.mayBeApplied = true }
+                attempts.retryAfter = .seconds(seconds)
+                if cause != .overloaded { avoid(endpoint) }
             }
+            return nil
         } catch {
             try Task.checkCancellation()
             // An attempt that the deadline has cut short says less than an earlier one.

@@ -42,6 +42,7 @@ struct RetryTests {
         arguments: [
             (503, #"{"code":"no_leader"}"#, "store_full"), (504, #"{"outcome":"not_applied"}"#, "store_full"),
             (503, "a proxy", "outcomeUnknown"), (504, #"{"outcome":"unknown"}"#, "outcomeUnknown"),
+            (429, "a proxy", "outcomeUnknown"), (429, #"{"code":"overloaded"}"#, "store_full"),
         ], [true, false])
     func outcomes(first: (status: Int, body: String, error: String), usesKeys: Bool) async throws {
         let server = try ScriptedServer(

@@ -185,6 +185,11 @@ struct ReuseTests {
         member.journal.store(corruption: corruption, into: &operations)
         member.enqueue(operations)
         member.compact(to: member.commit)
+        #expect(member.logFiles.contains(.segment(1)))
+        operations = []
+        member.journal.clearCorruption(into: &operations)
+        member.enqueue(operations)
+        member.drain()
         #expect(Set(member.logFiles) == [.segment(5), .spare(6)])
     }
 

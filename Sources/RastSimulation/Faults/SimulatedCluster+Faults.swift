@@ -327,7 +327,7 @@ extension SimulatedDisk {
             segments.append((file, number, bytes, try? SegmentHead(bytes.span, at: 0)))
         }
         segments.sort { $0.number < $1.number }
-        var batches: [(file: File, offset: Int, count: Int, sequence: UInt64)] = []
+        var batches: [(file: File, offset: Int, count: Int, padding: Int, sequence: UInt64)] = []
         var durable: UInt64 = 0
         for (at, segment) in segments.enumerated() {
             // A later segment header may discard batches. Their sequence numbers are used again.
@@ -341,13 +341,16 @@ extension SimulatedDisk {
                     found.head.segment == segment.number
                 else { break }
                 durable = max(durable, found.head.durable)
-                batches.append((segment.file, offset, total, found.head.sequence))
+                let count = found.entries.upperBound - offset
+                batches.append((segment.file, offset, count, total - count, found.head.sequence))
                 offset += total
             }
         }
         let stated = batches.filter { $0.sequence <= durable }
         guard !stated.isEmpty else { return nil }
         let batch = stated[random.index(stated.count)]
-        return (batch.file, batch.offset + random.index(batch.count))
+        // Most bytes are padding, which no start needs.
+        let count = batch.count + (random.happens(100_000) ? batch.padding : 0)
+        return (batch.file, batch.offset + random.index(count))
     }
 }

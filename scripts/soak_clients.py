@@ -228,7 +228,7 @@ KINDS: list[tuple[str, Callable[[Client], None], int, float]] = [
     ("list", lists, 1, 1),
     ("slow list", stream("GET", "/kv?redirect=no", rate=500_000), 6, 0.5),
     ("transaction", transaction, 1, 0.05),
-    ("slow read-only transaction", stream("POST", "/txn?redirect=no", {"then": [LARGE_LIST]}, rate=100_000), 12, 1),
+    ("slow read-only transaction", stream("POST", "/txn?redirect=no", {"then": [LARGE_LIST]}, rate=100_000), 48, 1),
     ("slow writing transaction", stream("POST", "/txn?redirect=no", WRITE_AND_LIST, rate=100_000), 6, 1),
     ("lease", lease, 1, 0.1),
     ("long poll", long_poll, 8, 0.1),

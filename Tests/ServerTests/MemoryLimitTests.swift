@@ -1,6 +1,7 @@
 // The memory and cores that a node may take, from kernel files as containers and services see them.
 import Foundation
 import RaftCore
+import RastKeyValue
 import RastNetwork
 import RastServer
 import Testing

@@ -48,6 +48,50 @@ import Testing
         withExtendedLifetime(reader) {}
     }
 
+    @Test(
+        "watchers that are behind get the events of all acknowledged writes, and then their streams end",
+        arguments: ["/watch", "/watch?initial", "/v3/watch"])
+    func watchers(target: String) throws {
+        let node = try TestNode()
+        let watcher = try TestClient(node.port, receiveBufferBytes: 16 << 10)
+        if target == "/v3/watch" {
+            let body = #"{"create_request":{"key":"AA==","range_end":"AA=="}}"#
+            try watcher.send(
+                "POST \(target) HTTP/1.1\r\nHost: a\r\nContent-Length: \(body.count)\r\n\r\n\(body)")
+            #expect(try watcher.streamHead().status == 200)
+        } else {
+            #expect(try watcher.open(target, "Accept: application/x-ndjson\r\n").status == 200)
+        }
+        let writer = try TestClient(node.port)
+        for _ in 0..<Self.answers { #expect(try writer.ask("PUT", "/kv/big", Self.big).status <= 201) }
+        #expect(try writer.ask("PUT", "/kv/last", Array("the end".utf8)).status == 201)
+        kill(node.process, SIGTERM)
+        try until { node.log.contains("asked to stop") }
+        let rest = watcher.untilClosed() ?? []
+        let end = String(decoding: rest.suffix(1_000), as: UTF8.self)
+        #expect(rest.count > Self.answers << 20)
+        #expect(end.contains("the end") || end.contains("dGhlIGVuZA=="))
+        #expect(node.end(0, within: 15) == 0)
+    }
+
+    @Test("a follower that stops first learns the acknowledged writes for its watchers and long polls")
+    func follower() throws {
+        let cluster = try TestCluster(electionTimeout: 3_000)
+        let (leader, follower) = try cluster.leaderAndFollower()
+        let (watcher, poll) = (try TestClient(follower.port), try TestClient(follower.port))
+        #expect(try watcher.open("/watch", "Accept: application/x-ndjson\r\n").status == 200)
+        try poll.send("GET /kv/a?wait=60s&after=1&redirect=no HTTP/1.1\r\nHost: a\r\n\r\n")
+        try until { try TestClient(follower.port).ask("GET", "/status").text.contains("\"watchers\":2") }
+        kill(follower.process, SIGSTOP)
+        defer { kill(follower.process, SIGCONT) }
+        #expect(try TestClient(leader.port).ask("PUT", "/kv/a", Array("new".utf8)).status == 201)
+        kill(follower.process, SIGTERM)
+        kill(follower.process, SIGCONT)
+        #expect(try poll.response().text == "new")
+        #expect(String(decoding: watcher.untilClosed() ?? [], as: UTF8.self).contains("\"value\":\"new\""))
+        #expect(follower.end(0, within: 15) == 0)
+    }
+
     @Test("a client that has requested a snapshot gets its response")
     func snapshot() throws {
         let node = try TestNode()

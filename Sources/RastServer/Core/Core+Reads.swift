@@ -64,6 +64,28 @@ extension Core {
         return state.otherLeader == nil || replica.isFresh(within: configuration.electionTimeout)
     }
 
+    /// Whether no write of this node's clients is under way, and the store has those that the leader answered.
+    var hasAppliedOwnWrites: Bool {
+        guard !hasWaitingRequests, replica.store.revision >= peers.forwardedRevision else { return false }
+        guard let leader = state.otherLeader, let link = peers.link(to: leader, .forwarding) else {
+            return true
+        }
+        return peers.links[link].isIdle
+    }
+
+    /// Has a follower apply everything that its leader has acknowledged, by a read without a client.
+    ///
+    /// - Returns: the token that stays in ``waitingReads`` until then; nil if there is no other leader.
+    mutating func catchUp(until deadline: Instant) -> SlotToken? {
+        guard state.otherLeader != nil else { return nil }
+        let read = WaitingRead(
+            ticket: .withoutConnection, deadline: deadline, query: .events(after: nil),
+            revisionMin: Revision(0), isLocal: false)
+        let token = waitingReads.insert(read)
+        replica.read(for: Ticket(waitingRead: token), until: deadline, onFollower: true)
+        return token
+    }
+
     /// Notes the revision in the head of the leader's response to a forwarded request.
     mutating func noteRevision(inForwarded response: Span<UInt8>) {
         let name: StaticString = "\nRast-Revision: "

@@ -16,7 +16,6 @@ extension Frontend {
 
     private mutating func awaitChange(of keys: WatchedKeys, after revision: Revision, _ slot: Int) {
         if connections[slot].isEnding { return close(slot) }
-        if isStopping { return refuse(slot, .shuttingDown) }
         connections[slot].watcher = WatchPosition(watches.join(keys), nil, after: .end(of: revision))
         connections[slot].state = .polling
         connections[slot].inbound.shrinkToFit(to: &pool)
@@ -70,7 +69,7 @@ extension Frontend {
     mutating func advanceStream(to store: Store, _ exchange: EtcdExchange, _ slot: Int) {
         let caller = connections[slot].security
         if let refusal = caller.flatMap(access.lapse) { return refuse(slot, refusal) }
-        if isStopping { return refuse(slot, .shuttingDown) }
+        if isStopping, !exchange.isStreaming { return refuse(slot, .shuttingDown) }
         if connections[slot].origin != nil {
             return refuse(slot, .badRequest("A stream cannot be forwarded."))
         }

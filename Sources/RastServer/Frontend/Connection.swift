@@ -111,10 +111,10 @@ struct Connection: ~Copyable {
     /// count.
     var isInFlight: Bool {
         switch state {
-        case .waiting, .submitting, .forwarded: true
+        case .waiting, .submitting, .forwarded, .following: true
         // The kernel does not take everything, or there are further requests. Peers always have further ones,
         // and repeat them.
-        case .head, .body, .discarding, .polling, .watching, .following, .streaming, .compressing, .closing:
+        case .head, .body, .discarding, .polling, .watching, .streaming, .compressing, .closing:
             load.blockedSince != nil || load.isSending || isRunnable && !isPeer
         }
     }

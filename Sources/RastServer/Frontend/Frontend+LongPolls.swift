@@ -10,7 +10,6 @@ extension Frontend {
     /// history tells the rest.
     mutating func poll(_ slot: Int, since: Revision, unchangedUpTo known: Revision) {
         guard let wait = connections[slot].current.request.wait else { return }
-        if isStopping { return refuse(slot, .shuttingDown) }
         // (A request that a peer has forwarded does not wait.)
         guard connections[slot].origin == nil else { return readAfterPoll(slot) }
         let cursor = max(since, min(known, watches.served))

@@ -67,11 +67,7 @@ struct Frontend: ~Copyable {
         limits = FrontendLimits(configuration)
     }
 
-    /// From now on, each response closes its connection. Watches and long polls end.
-    mutating func stop() {
-        phase.isStopping = true
-        endWatches(.refused(.shuttingDown))
-    }
+    
 
     /// Whether there is something to do though no event comes.
     var hasWork: Bool { !requests.isEmpty || !schedule.isEmpty }
@@ -84,17 +80,7 @@ struct Frontend: ~Copyable {
         return moment
     }
 
-    var isBusy: Bool {
-        !schedule.unflushed.isEmpty || !schedule.sending.isEmpty || streams.count > 0 || hasRequestsInFlight
-    }
-
-    /// Whether a client is still to get a response, or the rest of one.
-    var hasRequestsInFlight: Bool {
-        for slot in 0..<connections.limit where connections.isTaken(slot) && connections[slot].isInFlight {
-            return true
-        }
-        return false
-    }
+    
 }
 
 /// The limits that requests are read with.

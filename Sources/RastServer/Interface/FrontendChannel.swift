@@ -50,6 +50,7 @@ struct FrontendOutput: Sendable {
 struct DrainProgress: Sendable {
     let isBusy: Bool
     let hasRequestsInFlight: Bool
+    let hasWaits: Bool
     /// The number of connections that it has ever taken. If more were sent, the report is out of date.
     let connectionsTaken: Int
 }
@@ -58,8 +59,12 @@ struct DrainProgress: Sendable {
 struct ServicePhase: Equatable, Sendable {
     /// `/readyz` answers 503 already, and each response closes its connection, so that clients go elsewhere.
     var isLeaving = false
-    /// No new request is taken, and each response closes its connection.
+    /// No new watch or long poll begins, and each response closes its connection.
     var isStopping = false
+    /// Long polls and locks end once they know of no change through this revision.
+    var lastPolledRevision: Revision?
+    /// Streams of events end once they have everything through this revision.
+    var lastStreamedRevision: Revision?
     /// No further reply comes.
     var isOver = false
 }
@@ -77,6 +82,9 @@ final class Moved<Value: ~Copyable>: @unchecked Sendable {
 extension SlotToken {
     /// Slots of connections have 24 bits. In a ticket, the next seven are the number of the frontend.
     private static let frontendShift: UInt32 = 24
+
+    /// A ticket whose reply is ignored: no frontend has so many connections.
+    static var withoutConnection: SlotToken { SlotToken(slot: 1 << frontendShift - 1, generation: 0) }
 
     /// The frontend that has this ticket's connection. Number 0 runs on the core's thread.
     var frontend: Int { Int(slot >> Self.frontendShift) }

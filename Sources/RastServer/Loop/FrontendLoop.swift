@@ -68,7 +68,10 @@ struct FrontendLoop: ~Copyable {
         meter.note(.responses)
         if let history = input.history { frontend.writeEvents(from: history) }
         frontend.serveWatchers()
-        if frontend.isStopping { reportDrain() }
+        if frontend.isStopping {
+            frontend.endServedWatches()
+            reportDrain()
+        }
         if let message = meter.end(with: .watchers, applying: 0) {
             frontend.log.log(.warning, message, limitedAs: .longIterations)
         }
@@ -102,12 +105,10 @@ struct FrontendLoop: ~Copyable {
         if let changed = reloads.takeConfiguration() { frontend.reload(from: changed) }
         if let changed = reloads.takeCredentials() { frontend.reload(changed) }
         frontend.beginIteration(at: now, input.state)
-        let stops = input.phase.isStopping && !frontend.isStopping
         frontend.phase = input.phase
         readGroups.expand(&input.replies)
         frontend.take(&input.replies, input.state)
         // After the replies, which may have begun watches.
-        if stops { frontend.stop() }
         if let failure = input.divergence { frontend.endWatches(failure) }
         frontend.reviewAccess()
         connectionsTaken += input.connections.count
@@ -135,7 +136,7 @@ struct FrontendLoop: ~Copyable {
     private func reportDrain() {
         let drain = DrainProgress(
             isBusy: frontend.isBusy, hasRequestsInFlight: frontend.hasRequestsInFlight,
-            connectionsTaken: connectionsTaken)
+            hasWaits: frontend.hasWaits, connectionsTaken: connectionsTaken)
         channel.toCore.withLock { $0.drain = drain }
     }
 }

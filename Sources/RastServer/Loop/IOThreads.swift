@@ -125,6 +125,11 @@ struct IOThreads: ~Copyable {
         }
     }
 
+    /// Whether a thread has long polls or locks, or has not reported yet.
+    var hasWaits: Bool {
+        threads.contains { thread in thread.channel.toCore.withLock { $0.drain?.hasWaits != false } }
+    }
+
     var hasRequestsInFlight: Bool {
         threads.contains { thread in thread.channel.toCore.withLock { $0.drain?.hasRequestsInFlight == true }
         }

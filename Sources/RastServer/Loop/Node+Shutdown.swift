@@ -3,6 +3,7 @@
 internal import Glibc
 internal import Logging
 internal import RaftCore
+internal import RastKeyValue
 internal import RastNetwork
 
 /// How far a node's shutdown is.
@@ -12,6 +13,9 @@ enum Shutdown {
     /// serves those that still come. Only leadership is transferred already: then no write waits for an
     /// election when the node ends.
     case announced(until: UInt64, Successors)
+    /// Until this moment at most, long polls and locks get the results of acknowledged writes. A follower
+    /// first learns these writes through `read`.
+    case endingWaits(until: UInt64, read: SlotToken?, Successors)
     /// No request is taken any more. Those in flight may finish until this moment.
     case draining(until: UInt64, Successors)
     /// The journal writes its last batch.
@@ -29,6 +33,8 @@ enum Shutdown {
 extension Node {
     /// How long requests in flight may take.
     private static let finishTime: UInt64 = 5_000_000_000
+    /// How long long polls and locks may take before that. A follower waits half as long for its leader.
+    private static let waitsTime: UInt64 = 1_000_000_000
     /// How long a connection that was accepted last may take to send its request.
     private static let firstRequestTime: UInt64 = 100_000_000
     /// Signals this soon after one are repetitions: `timeout` signals a process, and then its group.
@@ -50,7 +56,7 @@ extension Node {
         case .announced(_, let successors):
             log.notice("asked to stop again: finishing requests in flight")
             stopServing(successors)
-        case .draining, .closingJournal, .over:
+        case .endingWaits, .draining, .closingJournal, .over:
             log.warning("asked to stop again: stopping at once")
             shutdown = .over
         }
@@ -78,10 +84,30 @@ extension Node {
     }
 
     private mutating func stopServing(_ successors: Shutdown.Successors) {
+        let read = core.catchUp(until: Instant(nanoseconds: now + Self.waitsTime / 2))
+        shutdown = .endingWaits(until: now + Self.waitsTime, read: read, successors)
+        frontend.phase.isStopping = true
+        ioThreads.announce(frontend.phase)
+    }
+
+    private mutating func endWaits(until: UInt64, _ read: SlotToken?, _ successors: Shutdown.Successors) {
+        if let read, core.waitingReads.contains(read), now < until { return }
+        if frontend.phase.lastPolledRevision == nil {
+            frontend.phase.lastPolledRevision = core.state.revision
+            ioThreads.announce(frontend.phase)
+        }
+        if now < until, frontend.hasWaits || ioThreads.hasWaits { return }
         core.close()
         shutdown = .draining(until: now + Self.finishTime, successors)
         transferLeadership()
-        frontend.stop()
+    }
+
+    /// Sets the last revision of streams, once the store has every write that this node acknowledges.
+    private mutating func endStreams(until: UInt64) {
+        guard frontend.phase.lastStreamedRevision == nil,
+            core.hasAppliedOwnWrites || now + Self.finishTime / 2 >= until
+        else { return }
+        frontend.phase.lastStreamedRevision = core.state.revision
         ioThreads.announce(frontend.phase)
     }
 
@@ -96,7 +122,9 @@ extension Node {
                 // This node may have become the leader again.
                 transferLeadership()
             }
+        case .endingWaits(let until, let read, let successors): endWaits(until: until, read, successors)
         case .draining(let until, _):
+            endStreams(until: until)
             let isBusy = core.hasWaitingRequests || core.leadsOthers || frontend.isBusy || ioThreads.isBusy
             if isBusy && now < until {
                 transferLeadership()
@@ -133,7 +161,7 @@ extension Node {
         var successors: Shutdown.Successors
         switch shutdown {
         case .announced(_, let known), .draining(_, let known): successors = known
-        case .none, .closingJournal, .over: return
+        case .none, .endingWaits, .closingJournal, .over: return
         }
         guard now >= successors.next, let successor = core.transferLeadership(after: successors.asked) else {
             return
@@ -144,7 +172,7 @@ extension Node {
         switch shutdown {
         case .announced(let until, _): shutdown = .announced(until: until, successors)
         case .draining(let until, _): shutdown = .draining(until: until, successors)
-        case .none, .closingJournal, .over: return
+        case .none, .endingWaits, .closingJournal, .over: return
         }
     }
 

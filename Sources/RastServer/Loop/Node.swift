@@ -156,7 +156,7 @@ struct Node: ~Copyable {
         switch shutdown {
         case .none: return moment
         case .announced(let until, _): return min(moment, until)
-        case .draining, .closingJournal, .over: return min(moment, now + 5_000_000)
+        case .endingWaits, .draining, .closingJournal, .over: return min(moment, now + 5_000_000)
         }
     }
 
@@ -200,6 +200,7 @@ struct Node: ~Copyable {
     private mutating func serveWatchers() {
         if frontend.needsHistory { frontend.writeEvents(from: core.replica.store.history) }
         frontend.serveWatchers()
+        if frontend.isStopping { frontend.endServedWatches() }
     }
 
     // Polling ---------------------------------------------------------------------------------------------

@@ -435,6 +435,7 @@ paths:
         If all conditions in `if` hold, the operations in `then` are applied, and otherwise those in `else`. All changes
         have one revision. A transaction has at most 1,000 conditions, and 1,000 operations in both branches together.
         Reads see the writes before them. Errors name their position: a byte, or a path such as `/then/3/put/key`.
+        A transaction that cannot write is a linearizable read, and its `Idempotency-Key` has no effect.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'

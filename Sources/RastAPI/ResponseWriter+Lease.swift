@@ -31,25 +31,21 @@ extension ResponseWriter {
     ///   - keys: the keys attached to it.
     ///   - hiddenKeys: the number of further keys, which the client's token may not see.
     ///   - revision: the store's revision.
-    ///   - out: receives the response.
-    public func append(
-        _ lease: Lease, remainingMilliseconds: UInt64, keys: [[UInt8]], hiddenKeys: Int = 0,
-        storeRevision revision: Revision,
-        to out: inout [UInt8]
-    ) {
-        var body: [UInt8] = []
-        body.append(
+    /// - Returns: the response.
+    public func parts(
+        of lease: Lease, remainingMilliseconds: UInt64, keys: [[UInt8]], hiddenKeys: Int = 0,
+        storeRevision revision: Revision
+    ) -> PartedText {
+        var body = PartedText()
+        body.bytes.append(
             lease: lease.id, ttlMilliseconds: lease.ttlMilliseconds,
             remainingMilliseconds: remainingMilliseconds)
-        body.append(literal: ",\"keys\":[")
-        for (index, key) in keys.enumerated() {
-            if index > 0 { body.append(UInt8(ascii: ",")) }
-            body.append(keyText: key.span)
-        }
-        body.append(UInt8(ascii: "]"))
-        if hiddenKeys > 0 { body.append(text: ",\"hiddenKeys\":\(hiddenKeys)") }
-        body.append(literal: "}\n")
-        append(object: body, revision: revision, to: &out)
+        body.bytes.append(literal: ",\"keys\":[")
+        body.append(keys: keys) { $1.append(keyText: $0.span) }
+        body.bytes.append(UInt8(ascii: "]"))
+        if hiddenKeys > 0 { body.bytes.append(text: ",\"hiddenKeys\":\(hiddenKeys)") }
+        body.bytes.append(literal: "}\n")
+        return parts(object: body, revision: revision)
     }
 
     /// The body of a page of leases, without their keys, for ``append(_:_:isGzip:to:)``.

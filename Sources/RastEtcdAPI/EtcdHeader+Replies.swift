@@ -14,32 +14,37 @@ extension EtcdHeader {
 
     /// The response to a command or a query.
     public func response(to call: EtcdCall, _ reply: Reply) throws(EtcdError) -> [UInt8] {
+        try parts(to: call, reply).joined
+    }
+
+    /// The same response in parts.
+    public func parts(to call: EtcdCall, _ reply: Reply) throws(EtcdError) -> PartedText {
         switch reply {
-        case .transacted(let transaction): return try response(to: call, transaction)
+        case .transacted(let transaction): return try parts(to: call, transaction)
         case .granted(let lease, let milliseconds):
-            return message {
+            return parts {
                 $0.field("ID", lease: lease)
                 $0.field("TTL", milliseconds / 1_000)
             }
-        case .revoked, .none: return message { _ in }
+        case .revoked, .none: return parts { _ in }
         case .failed(.keyAndLeaseNotFound, _) where call == .put: throw .leaseNotFound
         default: throw EtcdError(reply)
         }
     }
 
-    private func response(to call: EtcdCall, _ reply: TransactionReply) throws(EtcdError) -> [UInt8] {
+    private func parts(to call: EtcdCall, _ reply: TransactionReply) throws(EtcdError) -> PartedText {
         if call == .proclaim, !reply.succeeded { throw EtcdError(.unknown, "election: not leader") }
-        if call == .proclaim || call == .resign || call == .unlock { return message { _ in } }
+        if call == .proclaim || call == .resign || call == .unlock { return parts { _ in } }
         if call == .leader {
             guard case .selected(let selection) = reply.results.first, let leader = selection.records.first
             else {
                 throw EtcdError(.unknown, "election: no leader")
             }
-            return message { $0.field("kv", leader) }
+            return parts { $0.field("kv", leader) }
         }
         let after = reply.revision.rawValue
         var shown = reply.results.contains(where: \.isChange) ? after - 1 : after
-        return message(capacity: reply.answerBytes) { message in
+        return parts { message in
             if call == .transaction { return message.branch(reply.succeeded, reply.results, &shown, after) }
             for result in reply.results { message.fields(of: result) }
         }
@@ -70,14 +75,14 @@ extension EtcdWriter {
     fileprivate mutating func fields(of result: TransactionReply.Result) {
         switch result {
         case .selected(let selection):
-            array("kvs", selection.records) { $0.field(nil, $1, hasValue: selection.hasValues) }
+            array("kvs", records: selection.records, hasValues: selection.hasValues)
             field("more", selection.isMore)
             field("count", UInt64(selection.count))
         case .deleted(let count): field("deleted", UInt64(count))
         case .withPrevious(.deleted(let count), let records):
             field("deleted", UInt64(count))
-            array("prev_kvs", records) { $0.field(nil, $1) }
-        case .withPrevious(_, let records): for record in records { field("prev_kv", record) }
+            array("prev_kvs", records: records)
+        case .withPrevious(_, let records): for record in records { field("prev_kv", later: record) }
         case .put, .nested, .got, .listed, .added, .counted: return
         }
     }

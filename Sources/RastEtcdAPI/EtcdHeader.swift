@@ -33,26 +33,30 @@ public struct EtcdHeader: Sendable {
     }
 
     func message(capacity: Int = 0, _ fields: (inout EtcdWriter) -> Void) -> [UInt8] {
-        EtcdWriter.message(capacity: 512 + capacity) {
+        parts(capacity: capacity, fields).joined
+    }
+
+    func parts(capacity: Int = 0, _ fields: (inout EtcdWriter) -> Void) -> PartedText {
+        EtcdWriter.parts(capacity: 512 + capacity) {
             write(to: &$0)
             fields(&$0)
         }
     }
 
     /// One message of a stream, as a line.
-    private func line(_ fields: (inout EtcdWriter) -> Void) -> [UInt8] {
-        var line = EtcdWriter.message {
+    private func line(_ fields: (inout EtcdWriter) -> Void) -> PartedText {
+        var line = EtcdWriter.parts {
             $0.object("result") { result in
                 write(to: &result)
                 fields(&result)
             }
         }
-        line.append(UInt8(ascii: "\n"))
+        line.bytes.append(UInt8(ascii: "\n"))
         return line
     }
 
     func streamed(bytes: Int = 0, _ fields: @escaping @Sendable (inout EtcdWriter) -> Void) -> EtcdMessage {
-        EtcdMessage(bytes: 256 + bytes / 3 * 4) { line(fields) }
+        EtcdMessage(bytes: 256 + bytes / 3 * 4, revision: revision) { line(fields) }
     }
 
     /// The release of etcd whose answers are matched. Clients choose their paths by it.
@@ -70,29 +74,39 @@ public struct EtcdHeader: Sendable {
         line {
             $0.field("ID", lease: id)
             $0.field("TTL", (lease?.ttlMilliseconds ?? 0) / 1_000)
-        }
+        }.joined
     }
 
     public func timeToLive(
         _ id: UInt64, _ lease: Lease?, remainingMilliseconds: UInt64, keys: [[UInt8]]
-    ) -> [UInt8] {
-        message {
+    ) -> PartedText {
+        parts {
             $0.field("ID", lease: id)
             guard let lease else { return $0.field("TTL", signed: -1) }
             $0.field("TTL", remainingMilliseconds / 1_000)
             $0.field("grantedTTL", lease.ttlMilliseconds / 1_000)
-            $0.array("keys", keys) { list, key in list.field(nil, key.span) }
+            if keys.isEmpty { return }
+            $0.longArray("keys") { text in
+                text.append(keys: keys) { key, bytes in
+                    EtcdWriter.appendElement(to: &bytes) { $0.field(nil, key.span) }
+                }
+            }
         }
     }
 
-    public func leases(of store: Store) -> [UInt8] {
+    public func leases(of store: Store) -> PartedText {
         var ids: [UInt64] = []
         store.forEachLease {
             ids.append($0.id)
             return true
         }
-        return message {
-            $0.array("leases", ids) { list, id in list.object(nil) { $0.field("ID", lease: id) } }
+        return parts {
+            if ids.isEmpty { return }
+            $0.longArray("leases") { text in
+                text.append(ids) { id, bytes in
+                    EtcdWriter.appendElement(to: &bytes) { $0.object(nil) { $0.field("ID", lease: id) } }
+                }
+            }
         }
     }
 

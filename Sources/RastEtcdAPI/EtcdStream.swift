@@ -1,4 +1,5 @@
 // Responses of etcd's API that follow the store: several watches, or the leaders of an election.
+public import RastAPI
 public import RastAccess
 public import RastKeyValue
 
@@ -6,7 +7,11 @@ public import RastKeyValue
 public struct EtcdMessage: Sendable {
     /// Its approximate size.
     public let bytes: Int
-    public let encoded: @Sendable () -> [UInt8]
+    /// The revision in its header.
+    public let revision: Revision
+    public let parts: @Sendable () -> PartedText
+
+    public func encoded() -> [UInt8] { parts().joined }
 }
 
 /// A source of messages. Its owner calls ``advance(to:_:token:)`` with newer and newer stores.

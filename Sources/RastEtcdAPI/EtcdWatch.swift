@@ -69,10 +69,17 @@ public struct EtcdWatch: Sendable {
                 header.streamed(bytes: part.reduce(0) { $0 + 128 + bytes(of: $1) }) { [rest] in
                     $0.field("watch_id", signed: id)
                     $0.field("fragment", !rest.isEmpty)
-                    $0.array("events", part) { list, event in list.object(nil) { write(event, to: &$0) } }
+                    $0.longArray("events") { append(Array(part), to: &$0) }
                 })
         }
         return messages
+    }
+
+    private func append(_ events: [Event], to text: inout PartedText) {
+        let shared = events.reduce(0) { $0 + $1.record.storedBytes + ($1.previous?.storedBytes ?? 0) }
+        text.append(events, sharedBytes: shared) { event, bytes in
+            EtcdWriter.appendElement(to: &bytes) { $0.object(nil) { write(event, to: &$0) } }
+        }
     }
 
     private func write(_ event: Event, to writer: inout EtcdWriter) {

@@ -1,4 +1,5 @@
 // Writes messages in the JSON mapping of Protocol Buffers.
+internal import RastAPI
 internal import RastHTTP
 internal import RastJSON
 internal import RastKeyValue
@@ -6,22 +7,59 @@ internal import RastKeyValue
 /// Integers are strings, and bytes are Base64. A field that is zero, false or empty is omitted: clients take
 /// the presence of some fields for their value.
 struct EtcdWriter {
-    private var out: [UInt8] = []
+    private var out = PartedText()
     /// Whether the next field or element is the first one.
     private var isFirst = true
 
     static func message(capacity: Int = 512, _ fields: (inout EtcdWriter) -> Void) -> [UInt8] {
+        parts(capacity: capacity, fields).joined
+    }
+
+    static func parts(capacity: Int = 512, _ fields: (inout EtcdWriter) -> Void) -> PartedText {
         var writer = EtcdWriter()
-        writer.out.reserveCapacity(capacity)
+        writer.out.bytes.reserveCapacity(capacity)
         writer.object(nil, fields)
         return writer.out
+    }
+
+    /// Appends one element of an array to other bytes.
+    static func appendElement(to bytes: inout [UInt8], _ write: (inout EtcdWriter) -> Void) {
+        var writer = EtcdWriter()
+        swap(&writer.out.bytes, &bytes)
+        write(&writer)
+        swap(&writer.out.bytes, &bytes)
+    }
+
+    /// An array that `write` appends as a list of a ``PartedText``. It must not be empty.
+    mutating func longArray(_ name: StaticString, _ write: (inout PartedText) -> Void) {
+        begin(name, "[")
+        write(&out)
+        out.bytes.append(UInt8(ascii: "]"))
+    }
+
+    /// An array of records that are encoded later.
+    mutating func array(_ name: StaticString, records: [Record], hasValues: Bool = true) {
+        if records.isEmpty { return }
+        longArray(name) { Self.append(records, hasValues: hasValues, to: &$0) }
+    }
+
+    /// A record that is encoded later.
+    mutating func field(_ name: StaticString, later record: Record) {
+        begin(name, "")
+        Self.append([record], hasValues: true, to: &out)
+    }
+
+    private static func append(_ records: [Record], hasValues: Bool, to text: inout PartedText) {
+        text.append(records: records) { record, bytes in
+            appendElement(to: &bytes) { $0.field(nil, record, hasValue: hasValues) }
+        }
     }
 
     /// Begins a field, or without a name an element of an array.
     private mutating func begin(_ name: StaticString?, _ opening: StaticString, number: UInt64? = nil) {
         let needsComma = !isFirst
         isFirst = false
-        out.append(capacity: (name?.utf8CodeUnitCount ?? 0) + 32) { out in
+        out.bytes.append(capacity: (name?.utf8CodeUnitCount ?? 0) + 32) { out in
             if needsComma { out.write(",") }
             if let name {
                 out.write("\"")
@@ -40,7 +78,7 @@ struct EtcdWriter {
         isFirst = true
         fields(&self)
         isFirst = false
-        out.append(UInt8(ascii: "}"))
+        out.bytes.append(UInt8(ascii: "}"))
     }
 
     mutating func array<Elements: Collection>(
@@ -51,7 +89,7 @@ struct EtcdWriter {
         isFirst = true
         for element in elements { write(&self, element) }
         isFirst = false
-        out.append(UInt8(ascii: "]"))
+        out.bytes.append(UInt8(ascii: "]"))
     }
 
     mutating func field(_ name: StaticString, _ number: UInt64) {
@@ -68,7 +106,7 @@ struct EtcdWriter {
     mutating func field(_ name: StaticString, short number: UInt32) {
         if number == 0 { return }
         begin(name, "")
-        out.append(decimal: UInt64(number))
+        out.bytes.append(decimal: UInt64(number))
     }
 
     mutating func field(_ name: StaticString, _ flag: Bool) { if flag { begin(name, "true") } }
@@ -76,14 +114,14 @@ struct EtcdWriter {
     mutating func field(_ name: StaticString?, _ bytes: Span<UInt8>) {
         if bytes.isEmpty { return }
         begin(name, "\"")
-        out.append(base64: bytes)
-        out.append(UInt8(ascii: "\""))
+        out.bytes.append(base64: bytes)
+        out.bytes.append(UInt8(ascii: "\""))
     }
 
     mutating func field(_ name: StaticString?, text: String) {
         if text.isEmpty { return }
         begin(name, "")
-        out.append(jsonString: Array(text.utf8).span)
+        out.bytes.append(jsonString: Array(text.utf8).span)
     }
 
     mutating func field(_ name: StaticString?, _ record: Record, hasValue: Bool = true) {

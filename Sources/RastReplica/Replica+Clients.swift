@@ -44,11 +44,15 @@ extension Replica {
     }
 
     /// Runs a transaction at one revision. Answered by `.replied` or `.failed`.
+    ///
+    /// One that cannot write is a ``read(for:until:onFollower:)``, without an entry or a stored reply. After
+    /// `.readable`, the caller evaluates it on the store.
     public mutating func transact(
         _ transaction: Transaction, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
-        until deadline: Instant
+        until deadline: Instant, onFollower: Bool = false
     ) {
         if transaction.needsThirdFormat, refuses(.pastRevisions, ticket) { return }
+        if transaction.isReadOnly { return read(for: ticket, until: deadline, onFollower: onFollower) }
         propose(
             StoreGrowth(transaction, idempotencyKey: idempotencyKey), idempotencyKey, for: ticket,
             until: deadline

@@ -49,6 +49,29 @@ import Testing
         }
     }
 
+    @Test("a transaction that cannot write is a read on any node: no entry, and no stored response")
+    func readOnly() throws {
+        let (caller, other) = (try TestClient(leader.port), try TestClient(follower.port))
+        func commitIndex() throws -> Substring {
+            try caller.ask("GET", "/status").text.split(separator: "\"commitIndex\":")[1].prefix { $0 != "," }
+        }
+        let body = Array(#"{"if":[{"key":"a","exists":false}],"else":[{"get":{"key":"a"}}]}"#.utf8)
+        let key = "Idempotency-Key: same\r\n"
+        #expect(try other.ask("POST", "/txn", body, key).status == 307)
+        // The last value is too large for a stored response.
+        for (version, count) in [1, 2, 70_000].enumerated() {
+            #expect(try caller.ask("PUT", "/kv/a", Array(repeating: 0x61, count: count)).status <= 201)
+            let before = try commitIndex()
+            for (client, target) in [(other, "/txn?redirect=no"), (caller, "/txn")] {
+                let read = try client.ask("POST", target, body, key)
+                #expect(read.text.hasPrefix(#"{"succeeded":false,"revision":\#(version + 2),"results":"#))
+                #expect(read.text.contains(#""version":\#(version + 1)}"#))
+                #expect(read.has("Rast-Revision: \(version + 2)") && !read.has("Idempotency-Replayed"))
+            }
+            #expect(try commitIndex() == before)
+        }
+    }
+
     @Test("a range is deleted through any node, and other keys are not")
     func ranges() throws {
         let caller = try TestClient(follower.port)

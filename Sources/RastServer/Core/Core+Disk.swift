@@ -85,10 +85,13 @@ extension Core {
             replica.notLoaded(for: peer)
         case .snapshotChunk(let bytes, let id, let offset, let peer):
             replica.loadedChunk(bytes, of: id, offset: offset, for: peer)
-        case .snapshotTaken(let id, let sum, let bytes): replica.snapshotTaken(id, sum: sum, bytes: bytes)
+        case .snapshotTaken(let id, let sum, let bytes):
+            pins.endSnapshot()
+            replica.snapshotTaken(id, sum: sum, bytes: bytes)
         case .snapshotFailed(let id, let reason):
             log.error(
                 "the snapshot at \(id) could not be written (\(reason)); the log grows until one can be")
+            pins.endSnapshot()
             replica.snapshotFailed(id)
         case .opened(let opened, let reason):
             if opened == nil { log.error("the received snapshot is not valid (\(reason))") }

@@ -22,7 +22,7 @@ extension Core {
         measureDisk()
         replica.tick(Instant(nanoseconds: now))
         noteSuspension()
-        reclaimer.check(&replica, now: now)
+        reclaimer.check(&replica, hasCopies: !pins.isEmpty, now: now)
         expireTransfer()
         monitorMembers()
         publish()
@@ -115,7 +115,7 @@ extension Core {
     private mutating func carryOut(_ effect: Effect) {
         switch effect {
         case .replied(let ticket, let reply, let revision):
-            self.reply(.written(reply, revision: revision), to: SlotToken(rawValue: ticket.rawValue))
+            replied(reply, revision: revision, to: SlotToken(rawValue: ticket.rawValue))
         case .readable(let ticket): readable(ticket)
         case .failed(let ticket, let failure): failed(ticket, failure)
         case .changedMembers(let ticket, let result): changedMembers(ticket, result)
@@ -132,6 +132,7 @@ extension Core {
         case .clearCorruption: journal.clearCorruption(into: &buffers.operations)
         case .load(let after, let through, let peer): load(after: after, through: through, for: peer)
         case .takeSnapshot(let metadata, let store):
+            pins.beginSnapshot(of: store)
             worker.take(metadata, of: store, headroom: journal.headroom)
         case .snapshotted(let ticket, let snapshot):
             // Operators request snapshots to free disk space.

@@ -56,6 +56,22 @@ extension Core {
         }
     }
 
+    /// Starts a transaction that cannot write. Its frontend evaluates it on the store.
+    mutating func query(
+        _ transaction: Transaction, onFollower: Bool, for ticket: SlotToken, until deadline: Instant
+    ) {
+        let read = WaitingRead(
+            ticket: ticket, deadline: deadline, query: .store, revisionMin: Revision(0), isLocal: false)
+        replica.transact(
+            transaction, for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline,
+            onFollower: onFollower)
+    }
+
+    /// Replies with a result whose response may keep the present records for long.
+    mutating func reply(pinning result: CoreResult, to ticket: SlotToken) {
+        reply(.pinned(result, pins.pin(replica.store)), to: ticket)
+    }
+
     /// Whether a local read will do for ``ReadGuarantee/afterOwnWrites``. A node that is catching up asks the
     /// leader, and one without data must not report an empty store.
     private mutating func hasOwnWrites() -> Bool {
@@ -64,7 +80,7 @@ extension Core {
         return state.otherLeader == nil || replica.isFresh(within: configuration.electionTimeout)
     }
 
-    /// Whether no write of this node's clients is under way, and the store has those that the leader answered.
+    /// Whether no write of this node's clients is under way, and the store has all forwarded ones.
     var hasAppliedOwnWrites: Bool {
         guard !hasWaitingRequests, replica.store.revision >= peers.forwardedRevision else { return false }
         guard let leader = state.otherLeader, let link = peers.link(to: leader, .forwarding) else {
@@ -193,17 +209,19 @@ extension Core {
             } else {
                 answerWatch(after: known, for: ticket)
             }
-        case .currentState: reply(.currentState(replica.store), to: ticket)
-        case .store: reply(.store(replica.store, staleness: isLocal ? staleness : nil), to: ticket)
+        case .currentState: reply(pinning: .currentState(replica.store), to: ticket)
+        case .store: reply(pinning: .store(replica.store, staleness: isLocal ? staleness : nil), to: ticket)
         case .backup:
             guard let (metadata, store) = replica.frozen else {
                 fail(ticket, .noLeader(replica.view.unavailability))
                 return
             }
-            reply(.backup(metadata, store, staleness: isLocal ? staleness : nil), to: ticket)
+            reply(pinning: .backup(metadata, store, staleness: isLocal ? staleness : nil), to: ticket)
         case .lease(let lease), .keepAlive(let lease, _):
             let remaining = replica.remaining(lease)
-            reply(.leases(replica.store, LeaseTimes { $0 == lease ? remaining : nil }), to: ticket)
+            let result = CoreResult.leases(replica.store, LeaseTimes { $0 == lease ? remaining : nil })
+            let isLarge = replica.store.lease(lease)?.keyCount ?? 0 >= TimeBudget.largePageEntries
+            if isLarge { reply(pinning: result, to: ticket) } else { reply(result, to: ticket) }
         case .leases: reply(.leases(replica.store, LeaseTimes(replica.remainingTimes)), to: ticket)
         }
     }

@@ -60,6 +60,8 @@ extension Core {
             offer(valueBytes, for: key, request.ticket)
         case .read(let query, let guarantee):
             read(query, guarantee, for: request.ticket, until: deadline)
+        case .query(let transaction, let requestsReadIndex):
+            query(transaction, onFollower: requestsReadIndex, for: request.ticket, until: deadline)
         case .status:
             measureDisk()
             reply(.status(status), to: request.ticket)
@@ -91,6 +93,15 @@ extension Core {
             key: key.span.extracting(put.key.range), value: value.span.extracting(put.value.range),
             contentType: contentType.span.extracting(put.contentType.range), precondition: put.precondition,
             lifetime: put.lifetime, idempotencyKey: put.idempotencyKey, for: ticket, until: deadline)
+    }
+
+    /// A write is applied.
+    @inline(__always)
+    mutating func replied(_ result: Reply, revision: Revision, to ticket: SlotToken) {
+        if case .transacted(let transaction) = result, transaction.answerBytes >= TimeBudget.largeBytes {
+            return reply(pinning: .written(result, revision: revision), to: ticket)
+        }
+        reply(.written(result, revision: revision), to: ticket)
     }
 
     private mutating func require(_ format: FormatVersion, for ticket: SlotToken) {

@@ -34,6 +34,7 @@ struct Core: ~Copyable {
     var replies: [[CoreReply]]
     /// Reads whose state is not current enough yet.
     var waitingReads = SlotMap<WaitingRead>()
+    var pins = PinLedger()
     var transfer: RequestedTransfer?
     var diskSpace: DiskSpaceRecord
     var meters: CoreMeters

@@ -33,7 +33,8 @@ struct MemoryReclaimer {
     private static let spareBytes: UInt64 = 256 << 20
     private static let second: UInt64 = 1_000_000_000
 
-    mutating func check(_ replica: inout Replica, now: UInt64) {
+    /// `hasCopies`: responses refer to the present records, so moving these would duplicate them.
+    mutating func check(_ replica: inout Replica, hasCopies: Bool, now: UInt64) {
         guard now >= nextCheck, MallocHeap.isOwned else { return }
         nextCheck = now + Self.second / 50
         let (store, history) = (replica.store.memoryBytes, replica.store.history.memoryBytes)
@@ -62,7 +63,7 @@ struct MemoryReclaimer {
             // The copy must fit into the memory that is planned for snapshots.
             guard !isSmall, relocations < Self.relocationsMax, store <= replica.settings.storeBytesMax / 4 * 3
             else { return }
-            guard !replica.hasSecondStore else {
+            guard !replica.hasSecondStore, !hasCopies else {
                 phase = .shrinking(to: store)
                 return
             }

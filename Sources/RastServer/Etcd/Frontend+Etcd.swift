@@ -8,8 +8,7 @@ internal import RastNetwork
 internal import RastWire
 
 extension Frontend {
-    /// A query that visits more records runs on another thread, where the second limit applies.
-    static let loopScansMax = 4_000
+    /// The most records that a query visits.
     private static let threadScansMax = 50_000_000
 
     // Requests --------------------------------------------------------------------------------------------
@@ -25,7 +24,9 @@ extension Frontend {
             return respond(slot, etcd: EtcdHeader.version)
         }
         do throws(EtcdError) {
-            let exchange = try etcdExchange(call, body, slot)
+            guard let exchange = try etcdExchange(call, body, slot) else {
+                return refuse(slot, .bodyMemoryFull)
+            }
             guard exchange.needsLeader else { return try submit(exchange, slot) }
             // A leader of an older format may not know this API.
             if core.format < .pastRevisions { return request(.requireFormat(.pastRevisions), for: slot) }
@@ -43,9 +44,10 @@ extension Frontend {
     }
 
     /// The exchange under way. For a new one, this parses the body, and checks its keys against the grants.
+    /// Nil if there is no memory for it.
     private mutating func etcdExchange(
         _ call: EtcdCall, _ body: ByteSlice, _ slot: Int
-    ) throws(EtcdError) -> EtcdExchange {
+    ) throws(EtcdError) -> EtcdExchange? {
         if let exchange = connections[slot].current.etcd { return exchange }
         let bytes = body.bytes
         let request = try EtcdRequest(
@@ -61,6 +63,8 @@ extension Frontend {
                 throw .permissionDenied
             }
         }
+        let parsedBytes = request.memoryBytes(bodyBytes: body.count)
+        guard holdRequest(parsedBytes: parsedBytes, isLasting: request.isLasting, slot) else { return nil }
         let exchange = EtcdExchange(call, request)
         connections[slot].current.etcd = exchange
         return exchange
@@ -120,7 +124,7 @@ extension Frontend {
                 let bytes = record?.valueCount ?? 0
                 guard bytes >= TimeBudget.largeBytes else { return respond(slot, etcd: header.range(record)) }
                 guard hasMemory(for: bytes, slot) else { return refuse(slot, .bodyMemoryFull) }
-                respondLater(slot, bytes: bytes, isRead: true) {
+                respondLater(slot, bytes: bytes) {
                     $0.append(etcd: header.range(record), to: &$1)
                 }
             case .written(let reply, let revision): try take(reply, revision, exchange, slot)
@@ -152,8 +156,11 @@ extension Frontend {
         }
         let (header, call) = (etcdHeader(revision), exchange.call)
         if case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes {
-            return respondLater(slot, bytes: transaction.answerBytes, isRead: false) {
-                $0.append(reply, to: call, header, written: revision, to: &$1)
+            if case .write(let written) = exchange.request {
+                connections[slot].current.pin?.pastRevision = written.pastRevision
+            }
+            return respondInParts(slot, .write, bytes: transaction.answerBytes) {
+                $0.parts(of: reply, to: call, header, written: revision)
             }
         }
         // The write is applied, so a lack of memory must not turn its response into a refusal.
@@ -175,27 +182,23 @@ extension Frontend {
         case .nodeStatus: request(.status, for: slot)
         case .leases:
             if awaitsOthers(slot) { return }
-            respondLater(slot, bytes: 0, isRead: true) { $0.append(etcd: header.leases(of: store), to: &$1) }
+            respondInParts(slot, .read, bytes: 0) {
+                $0.parts(object: header.leases(of: store), revision: nil)
+            }
         case .get, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .authenticate: return
         }
     }
 
-    /// Answers a query: at once if it is small, and otherwise from another thread.
     private mutating func evaluate(_ query: Transaction, _ call: EtcdCall, in store: Store, _ slot: Int) {
         if postpones(slot) { return }
-        let header = etcdHeader(store.revision)
-        let reply = store.evaluate(query, answerBytesMax: TimeBudget.largeBytes, scansMax: Self.loopScansMax)
-        defer { budget.noteLargeResponse() }
-        switch reply {
-        case .answerTooLarge, .failed(.tooManyScans, _): if awaitsOthers(slot) { return }
-        default: return respond(slot) { $0.append(reply, to: call, header, to: &$1) }
-        }
-        // The body is copied once, behind its head.
-        let bytesMax = responseBytesMax(slot) / 2
-        respondLater(slot, bytes: 0, isRead: true) {
-            let reply = store.evaluate(query, answerBytesMax: bytesMax, scansMax: Self.threadScansMax)
-            $0.append(reply, to: call, header, to: &$1)
-        }
+        let (header, past) = (etcdHeader(store.revision), query.pastRevision)
+        connections[slot].current.pin?.pastRevision = past
+        // Parts take little memory, but finding the length occupies a thread that others wait for.
+        let bytesMax = max(configuration.connectionBytesMax, NodeConfiguration.Defaults.connectionBytesMax)
+        evaluate(
+            query, in: past == nil ? store.forNewCluster() : store, answerBytesMax: bytesMax,
+            scansMax: Self.threadScansMax, slot
+        ) { $0.parts(of: $1, to: call, header) }
     }
 
     /// Takes the state of leases. Without a store, the lease of a keepalive is gone.
@@ -212,16 +215,12 @@ extension Frontend {
         }
         guard case .timeToLive(let id, let listsKeys) = exchange.request, let store, let times else { return }
         let (lease, token) = (store.lease(id), connections[slot].security?.token)
-        let write: @Sendable (ResponseWriter, inout [UInt8]) -> Void = { writer, out in
-            let keys = listsKeys ? store.keys(of: id).filter { token?.maySee($0) ?? true } : []
-            let left = times.milliseconds(id)
-            writer.append(
-                etcd: header.timeToLive(id, lease, remainingMilliseconds: left, keys: keys), to: &out)
+        let (state, left) = (store.forNewCluster(), times.milliseconds(id))
+        respond(slot, withKeys: listsKeys ? lease?.keyCount ?? 0 : 0, isRead: true) { writer in
+            let keys = listsKeys ? state.keys(of: id).filter { token?.maySee($0) ?? true } : []
+            let body = header.timeToLive(id, lease, remainingMilliseconds: left, keys: keys)
+            return writer.parts(object: body, revision: nil)
         }
-        guard listsKeys, lease?.keyCount ?? 0 >= TimeBudget.largePageEntries else {
-            return respond(slot, write)
-        }
-        respondLater(slot, bytes: 0, isRead: true) { write($0, &$1) }
     }
 }
 
@@ -232,6 +231,18 @@ extension EtcdExchange {
 }
 
 extension ResponseWriter {
+    fileprivate func parts(
+        of reply: Reply, to call: EtcdCall, _ header: EtcdHeader, written: Revision? = nil
+    ) -> PartedText {
+        do throws(EtcdError) {
+            return parts(object: try header.parts(to: call, reply), revision: written)
+        } catch {
+            var response = PartedText()
+            append(etcd: error.reported(by: call), to: &response.bytes)
+            return response
+        }
+    }
+
     fileprivate func append(
         _ reply: Reply, to call: EtcdCall, _ header: EtcdHeader, written: Revision? = nil,
         to out: inout [UInt8]

@@ -46,7 +46,9 @@ extension Frontend {
         makeRunnable(slot)
     }
 
-    private mutating func follow(_ slot: Int) {
+    /// Has the request read the store again.
+    mutating func follow(_ slot: Int) {
+        connections[slot].current.pin = nil
         connections[slot].state = .following
         setDeadline(slot, after: configuration.idleTime)
         makeRunnable(slot)
@@ -80,7 +82,7 @@ extension Frontend {
         budget.noteLargeResponse()
         let bytes = messages.reduce(0) { $0 + $1.bytes }
         let isLarge = bytes >= 4 * TimeBudget.largeBytes
-        if isLarge, !hasStreamMemory(for: bytes, slot) {
+        if bytes > BufferPool.bufferBytes, !hasStreamMemory(for: reservedBytes(forParts: bytes, slot), slot) {
             // The stream stays at its position until there is memory.
             connections[slot].state = .following
             return setDeadline(slot, after: configuration.idleTime)
@@ -96,23 +98,21 @@ extension Frontend {
 
     private mutating func encodeLater(_ messages: [EtcdMessage], bytes: Int, _ slot: Int) {
         let hasChunks = !connections[slot].isCloseDelimited
-        let source = LargeResponse { out in
+        let oldest = messages.map(\.revision.rawValue).min() ?? 0
+        connections[slot].current.pin?.pastRevision = Revision(max(oldest, 1) - 1)
+        connections[slot].current.pin?.bytesMax = bytes
+        respondInParts(slot, .messages, bytes: bytes) { _ in
+            var chunks = PartedText()
             for message in messages {
-                let line = message.encoded()
-                if hasChunks { MessageWriter.appendChunk(line.span, to: &out) } else { out += line }
+                var line = message.parts()
+                let count = line.measure()
+                // Clients take each chunk for a message (RFC 9112 §7.1).
+                if hasChunks { chunks.bytes += "\(String(count, radix: 16))\r\n".utf8 }
+                chunks.append(line)
+                if hasChunks { chunks.bytes += "\r\n".utf8 }
             }
+            return chunks
         }
-        let response = CompressedResponse(source, .messages, bytesHeld: bytes)
-        compress(response, slot)
-        compressNext(response, slot)
-    }
-
-    /// Sends the messages that another thread has encoded.
-    mutating func send(messages chunks: [UInt8], _ slot: Int) {
-        endStream(slot)
-        connections[slot].outbound.append(chunks, 0..<chunks.count)
-        updateMemory(slot)
-        follow(slot)
     }
 
     /// The request's stream. For a new one, this writes the head.

@@ -12,17 +12,23 @@ final class CompressedResponse {
         case list
         /// A complete body. The head follows it, because it has the length.
         case complete(CompressibleResponse)
-        /// A ``LargeResponse``. If it is a read, it can be refused for lack of memory or time.
-        case large(isRead: Bool)
+        /// A ``LargeResponse`` to a read. It can be refused for lack of memory or time.
+        case large
         /// No bytes yet: the response is made from this store afterwards.
         case past(RewoundStore)
-        /// The next chunks of a stream of etcd's API.
-        case messages
+        case parts(PartedResponse)
     }
     let source: any ChunkSource
     let kind: ResponseKind
     /// The memory that it takes until it ends.
-    let bytesHeld: Int
+    var bytesHeld: Int
+    /// The memory that must be free for a chunk to be made, and the part of it that is taken for that now.
+    let chunkBytes: Int
+    var reservedBytes = 0
+    /// When it began to wait for its first chunk.
+    var beganAt: UInt64 = 0
+    /// It ends when the chunk arrives that is being made.
+    var isAbandoned = false
     /// Whether a chunk is being made.
     var isBusy = false
     /// It is one of the ``LongResponses``. Set before the first chunk, because it selects the thread.
@@ -31,20 +37,13 @@ final class CompressedResponse {
     /// The memory of a zlib stream.
     static let deflaterBytes = 256 << 10
 
-    init(_ source: any ChunkSource, _ kind: ResponseKind, bytesHeld: Int) {
+    init(_ source: any ChunkSource, _ kind: ResponseKind, bytesHeld: Int, chunkBytes: Int = 0) {
+        self.chunkBytes = chunkBytes
         self.source = source
         self.kind = kind
         self.bytesHeld = bytesHeld
     }
 
-    /// The size of a chunk that cannot be compressed.
-    var chunkBytes: Int {
-        switch kind {
-        case .backup: 3 << 19
-        case .list: CompressedList.chunkBytes
-        case .complete, .large, .past, .messages: 0
-        }
-    }
 }
 
 /// Where chunks come from. After its creation, only a ``CompressionThread`` uses it.
@@ -57,6 +56,9 @@ protocol ChunkSource: AnyObject, Sendable {
 
 final class BackupSource: ChunkSource, @unchecked Sendable {
     private var encoder: BackupEncoder?
+
+    /// The size of a chunk that cannot be compressed.
+    static let chunkBytes = 3 << 19
 
     init(_ metadata: SnapshotMetadata, _ store: Store) {
         encoder = BackupEncoder(metadata, of: store)

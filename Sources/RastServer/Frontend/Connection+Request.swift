@@ -100,6 +100,13 @@ extension Connection {
         return ByteSlice(inbound.bytes, start + range.lowerBound..<start + range.upperBound)
     }
 
+    /// The body of a complete request.
+    var body: ByteSlice {
+        let start = current.parser.head.count
+        return current.parser.head.framing == .chunked
+            ? ByteSlice(current.decodedBody) : slice(start..<current.byteCount)
+    }
+
     /// A copy of a part of the request.
     func copy(_ range: Range<Int>) -> [UInt8] { Array(inbound.bytes[slice(range).range]) }
 
@@ -200,6 +207,6 @@ extension Connection {
     /// Takes the response to a peer's request. Answers false if there is no such request.
     mutating func answerPeerRequest(_ number: UInt8, _ response: consuming [UInt8]) -> Bool {
         security?.session?.sign(response: &response, to: number)
-        return peerRequests.answer(number, response, to: &outbound.bytes)
+        return peerRequests.answer(number, response, to: &outbound)
     }
 }

@@ -126,11 +126,18 @@ struct Connection: ~Copyable {
         return !inbound.isEmpty || mayRead || isStreaming
     }
 
+    /// The memory of a large request, as it has arrived and as it is parsed.
+    var requestBytesHeld: Int {
+        let decoded = current.decodedBody.capacity
+        return inbound.bytesHeld + current.parsedBytes + (decoded > BufferPool.bufferBytes ? decoded : 0)
+    }
+
     /// The memory that it holds: a large body, and responses that the client does not read.
     var bytesHeld: Int {
-        var bytes = inbound.bytesHeld
-        if case .compressing(let response) = state { bytes += response.bytesHeld }
-        if current.decodedBody.capacity > BufferPool.bufferBytes { bytes += current.decodedBody.capacity }
+        var bytes = requestBytesHeld + peerRequests.bytesHeld
+        if case .compressing(let response) = state {
+            bytes += response.bytesHeld + max(0, response.reservedBytes - outbound.bytesHeld)
+        }
         if outbound.bytesHeld > BufferPool.bufferBytes { bytes += outbound.bytesHeld }
         return bytes
     }
@@ -147,6 +154,8 @@ struct ConnectionTimer {
 struct ConnectionLoad {
     /// The bytes that are in the frontend's sum.
     var bytesCounted = 0
+    /// The part of them that belongs to a request which waits for changes.
+    var lastingBytes = 0
     /// It is in ``ConnectionMemory/starved``, and waits for this much memory; nil: it does not.
     var bytesAwaited: Int?
     /// Since when the kernel takes no more bytes; nil: it does.
@@ -182,6 +191,10 @@ struct CurrentRequest {
     /// Its response is one of those that ``LongResponses`` counts.
     var isLong = false
     var etcd: EtcdExchange?
+    /// The memory of its parsed form, unless that is small.
+    var parsedBytes = 0
+    /// Its response is made from an old state of the store.
+    var pin: StorePin?
 
     /// The request is answered.
     mutating func clear() {
@@ -195,6 +208,8 @@ struct CurrentRequest {
         hasPolled = false
         isContinued = false
         etcd = nil
+        parsedBytes = 0
+        pin = nil
     }
 
     /// The rest of the client's timeout. The time until a first refusal hardly counts.

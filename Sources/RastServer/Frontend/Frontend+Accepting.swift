@@ -134,7 +134,7 @@ extension Frontend {
             guard var connection = connections.remove(token) else { continue }
             // If it stayed registered, its events would only be ignored.
             try? poller.remove(connection.socket)
-            memory.add(-connection.load.bytesCounted)
+            memory.remove(connection.load)
             seat.group.shares[0].connections.add(1, ordering: .relaxed)
             seat.share.connections.subtract(1, ordering: .relaxed)
             // It is in no list of the next frontend, whose poller reports when unsent bytes can go.

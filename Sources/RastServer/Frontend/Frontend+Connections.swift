@@ -40,7 +40,7 @@ extension Frontend {
     mutating func close(_ slot: Int) {
         if connections[slot].security?.isUnaudited == true { audit(slot, status: nil) }
         if let exchange = connections[slot].current.etcd { withdraw(exchange, slot) }
-        memory.add(-connections[slot].load.bytesCounted)
+        memory.remove(connections[slot].load)
         connections[slot].inbound.discard(to: &pool)
         endStream(slot)
         endLong(slot)
@@ -121,6 +121,7 @@ extension Frontend {
     mutating func flush() {
         schedule.answered.removeAll(keepingCapacity: true)
         releaseMemoryForOthers()
+        abandonRevoked()
         deliverForwardedResponses()
         shareCounts()
         for number in schedule.unflushed where connections.isTaken(Int(number)) {
@@ -161,12 +162,15 @@ extension Frontend {
         case .blocked:
             extendDeadline(slot)
             noteBlocked(slot)
+            if mustBeCutOff(slot) { close(slot) }
         case .paused:
             extendDeadline(slot)
             sendLater(slot)
         case .broken: close(slot)
         case .sent:
-            connections[slot].load.blockedSince = nil
+            if connections[slot].load.blockedSince.take() != nil {
+                connections[slot].current.pin?.noteSent(at: now)
+            }
             if connections[slot].load.bytesCounted > 0 { updateMemory(slot) }
             if connections[slot].watcher != nil { noteWatcherSent(slot) }
             if connections[slot].closesWhenSent {

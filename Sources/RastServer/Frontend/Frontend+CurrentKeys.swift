@@ -11,7 +11,8 @@ final class CurrentKeysStream {
 
     init(_ keys: WatchedKeys, of store: Store) {
         self.keys = CurrentKeys(keys)
-        self.store = store
+        // The history would keep replaced records alive.
+        self.store = store.forNewCluster()
     }
 
     var revision: Revision { store.revision }
@@ -46,6 +47,7 @@ extension Frontend {
         if core.historyFloor > keys.revision {
             form.appendLagging(.end(of: Revision(0)), oldest: core.historyFloor, to: &scratch)
             append(scratch, to: slot)
+            connections[slot].current.pin = nil
             return cutWatch(slot)
         }
         let isThrottled = streams.throttle.isActive(logBatches: core.logBatches, now: now)
@@ -54,6 +56,7 @@ extension Frontend {
         if keys.isOver {
             form.appendProgress(watcher.cursor, isOpening: false, to: &scratch)
             connections[slot].watcher?.mode = .behind
+            connections[slot].current.pin = nil
         }
         append(scratch, to: slot)
         flushLater(slot)

@@ -11,8 +11,10 @@ struct ConnectionMemory {
     private let seat: FrontendSeat
     /// Streams that wait for memory for their next chunk.
     var starved: [SlotToken] = []
-    /// The part of ``bytesHeld`` that is taken by large events.
-    fileprivate var largeEventBytes = 0
+    /// The part of ``bytesHeld`` that is taken by events which watchers share.
+    fileprivate var eventBytes = 0
+    /// ``FrontendGroup/revocations`` when revoked pins were last looked for.
+    private var revocations = 0
     /// When slow connections were last looked for.
     fileprivate var checkedAt: UInt64 = 0
     /// When this frontend may next wait for others to release memory.
@@ -36,6 +38,23 @@ struct ConnectionMemory {
         if bytes == 0 { return }
         seat.share.bytesHeld.add(bytes, ordering: .relaxed)
         seat.group.bytesHeld.add(bytes, ordering: .relaxed)
+    }
+
+    /// The part of the sum that requests hold while they wait for changes.
+    fileprivate var lastingBytes: Int { seat.group.lastingBytes.load(ordering: .relaxed) }
+
+    fileprivate func add(lasting bytes: Int) { seat.group.lastingBytes.add(bytes, ordering: .relaxed) }
+
+    /// A connection leaves this frontend.
+    func remove(_ load: borrowing ConnectionLoad) {
+        add(-load.bytesCounted)
+        if load.lastingBytes > 0 { add(lasting: -load.lastingBytes) }
+    }
+
+    /// Whether the core has revoked pins since the last call.
+    mutating func takeRevocations() -> Bool {
+        let count = seat.group.revocations.load(ordering: .acquiring)
+        return exchange(&revocations, with: count) != count
     }
 
     /// Has other frontends close their slow connections, so that no request is refused for their sake.
@@ -68,6 +87,42 @@ extension Frontend {
         let held = connections[slot].bytesHeld
         memory.add(held - connections[slot].load.bytesCounted)
         connections[slot].load.bytesCounted = held
+        if connections[slot].load.lastingBytes > 0, !connections[slot].current.hasRequest {
+            memory.add(lasting: -exchange(&connections[slot].load.lastingBytes, with: 0))
+        }
+    }
+
+    var shares: MemoryBudget { MemoryBudget(bytesMax: configuration.connectionBytesMax) }
+
+    /// Counts the parsed form of the request under way. Returns false if there is no memory for it.
+    ///
+    /// A request that `isLasting` is never slow, so it must not hold the memory that others wait for.
+    mutating func holdRequest(parsedBytes bytes: Int, isLasting: Bool, _ slot: Int) -> Bool {
+        let small = isLasting ? MemoryBudget.smallLastingBytesMax : ConnectionMemory.smallBytesMax
+        if bytes > small {
+            guard hasMemory(for: shares.required(for: bytes), slot) else { return false }
+            connections[slot].current.parsedBytes = bytes
+            updateMemory(slot)
+        }
+        let held = connections[slot].requestBytesHeld
+        guard isLasting, held > 0, connections[slot].load.lastingBytes == 0 else { return true }
+        guard memory.lastingBytes + held <= shares.lastingBytesMax else { return false }
+        connections[slot].load.lastingBytes = held
+        memory.add(lasting: held)
+        return true
+    }
+
+    /// Whether a client has left so many responses unread that its next request must wait.
+    mutating func hasTooMuchUnsent(_ slot: Int) -> Bool {
+        let count = connections[slot].outbound.count
+        if count <= ConnectionMemory.smallBytesMax { return false }
+        return count >= Connection.unsentBytesMax || isMemoryShort && !connections[slot].isPeer
+    }
+
+    /// Whether a blocked connection must end at once, because all together are far beyond the limit.
+    func mustBeCutOff(_ slot: Int) -> Bool {
+        memory.bytesHeld > shares.cutOffBytes && connections[slot].load.bytesCounted > 0
+            && !connections[slot].isPeer
     }
 
     /// Whether a connection may hold `count` further bytes. Slow connections are closed for it if need be.
@@ -96,9 +151,11 @@ extension Frontend {
     }
 
     private func bytesMax(_ slot: Int) -> Int {
+        // Other requests of the same peer wait behind the response to a forwarded one.
         let isReserved =
-            connections[slot].current.hasRequest
-            && connections[slot].current.request.action.isServedBeyondLimit
+            connections[slot].origin != nil
+            || connections[slot].current.hasRequest
+                && connections[slot].current.request.action.isServedBeyondLimit
         return configuration.connectionBytesMax + (isReserved ? reservedBytes : 0)
     }
 
@@ -125,6 +182,7 @@ extension Frontend {
             connections[slot].load.blockedSince = now
             connections[slot].load.progress.unsent = 0
         }
+        connections[slot].current.pin?.noteBlocked(at: now)
         let unsent = connections[slot].outbound.count
         if unsent != connections[slot].load.progress.unsent {
             connections[slot].load.progress = (now, unsent)
@@ -136,23 +194,22 @@ extension Frontend {
 
     /// Releases large events that nobody needs, and updates the sum.
     mutating func releaseLargeEvents(isMemoryShort: Bool = false) {
-        if watches.large.isEmpty { return }
-        watches.large.releaseUnused(at: now, isMemoryShort: isMemoryShort)
+        if !watches.large.isEmpty { watches.large.releaseUnused(at: now, isMemoryShort: isMemoryShort) }
         updateLargeEventMemory()
     }
 
     mutating func updateLargeEventMemory() {
-        memory.add(watches.large.bytes - memory.largeEventBytes)
-        memory.largeEventBytes = watches.large.bytes
+        let bytes = watches.large.bytes + watches.excessBytes
+        memory.add(bytes - memory.eventBytes)
+        memory.eventBytes = bytes
     }
 
     // Streams without memory ------------------------------------------------------------------------------
 
     /// Whether there is memory for the next part of a stream. If not, the stream continues when there is.
     mutating func hasStreamMemory(for count: Int, _ slot: Int) -> Bool {
-        // If the limit is very low, a large part waits until no other connection holds anything.
-        let count = min(count, configuration.connectionBytesMax)
-        if hasMemory(for: count, slot) { return true }
+        let count = shares.required(for: count)
+        if isNextForPeer(slot), hasMemory(for: count, slot) { return true }
         if connections[slot].load.bytesAwaited == nil { memory.starved.append(connections.token(at: slot)) }
         connections[slot].load.bytesAwaited = count
         return false
@@ -170,7 +227,8 @@ extension Frontend {
             // A stream that needs more than there is waits on. It would keep the loop busy otherwise.
             let slot = Int(token.slot)
             let bytes = connections[slot].load.bytesAwaited ?? 0
-            if bytes > free {
+            let reserve = bytesMax(slot) - configuration.connectionBytesMax
+            if bytes > free + reserve || !isNextForPeer(slot) {
                 waiting.append(token)
             } else {
                 free -= bytes

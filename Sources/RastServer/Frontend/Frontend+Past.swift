@@ -34,6 +34,7 @@ extension Frontend {
             return list(slot, store, staleness)
         }
         defer { budget.noteLargeResponse() }
+        connections[slot].current.pin?.pastRevision = past
         let range =
             connections[slot].current.request.listing?.range ?? KeyRange(key: connections[slot].decodedKey)
         let keys = connections[slot].current.request.listing?.pastKeys ?? PastKeys(range)
@@ -64,6 +65,7 @@ extension Frontend {
     }
 
     private mutating func respond(past store: Store, _ staleness: Staleness?, _ slot: Int) {
+        connections[slot].current.pin?.bytesMax = store.memoryBytes
         guard connections[slot].current.request.listing == nil else { return list(slot, store, staleness) }
         let key = connections[slot].decodedKey
         respondToRead(slot, store.record(key.span), store.revision, staleness)

@@ -47,7 +47,8 @@ extension Frontend {
     /// Answers a peer's request with `200`.
     mutating func respond(to request: PeerRequestID, _ body: [UInt8], contentType: StaticString) {
         var response: [UInt8] = []
-        response.reserveCapacity(160 + body.count)
+        // With space for a proof, so that a large body is not copied once more.
+        response.reserveCapacity(256 + body.count)
         ResponseWriter(responses.commonFields, ResponseOptions()).appendPeerResponse(
             body.span, contentType: contentType, to: &response)
         complete(request, response)
@@ -62,8 +63,9 @@ extension Frontend {
     private mutating func complete(_ request: PeerRequestID, _ response: consuming [UInt8]) {
         guard connections.contains(request.connection) else { return }
         let slot = Int(request.connection.slot)
-        let wasFull = connections[slot].peerRequests.isFull
+        let (wasFull, count) = (connections[slot].peerRequests.isFull, response.count)
         guard connections[slot].answerPeerRequest(request.number, response) else { return }
+        if count > BufferPool.bufferBytes { updateMemory(slot) }
         flushLater(slot)
         if connections[slot].peerRequests.isEmpty {
             if connections[slot].closesAfterPeerRequests { connections[slot].closesWhenSent = true }
@@ -115,6 +117,12 @@ extension Frontend {
             Connection.status(of: response.bytes, at: response.range.lowerBound) == 200
         {
             return take(.leaderResponse(response), exchange, slot)
+        }
+        if response.count > TimeBudget.largeBytes, !hasMemory(for: shares.required(for: response.count), slot)
+        {
+            // The leader has executed the request. To keep its response for later would take the memory too.
+            let isRead = [.lease, .leases].contains(connections[slot].current.request.action)
+            return isRead ? refuse(slot, .bodyMemoryFull) : fail(slot, .timedOut(.unknown))
         }
         let start = connections[slot].outbound.bytes.count
         let bytes = response.bytes

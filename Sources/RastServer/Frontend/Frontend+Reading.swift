@@ -147,7 +147,7 @@ extension Frontend {
         // A client that does not read its responses is not read from. A peer may have a limited number of
         // requests under way.
         if connections[slot].closesWhenSent || connections[slot].peerRequests.isFull { return .wait }
-        if connections[slot].outbound.count >= Connection.unsentBytesMax { return .wait }
+        if hasTooMuchUnsent(slot) { return .wait }
         do throws(MessageError) {
             let headLimits = connections[slot].origin == nil ? limits.messages : limits.forwardedMessages
             guard try connections[slot].parseHead(headLimits) else {

@@ -56,7 +56,8 @@ extension Frontend {
     }
 
     /// Takes the result that a connection waits for.
-    private mutating func take(_ result: CoreResult, _ slot: Int) {
+    mutating func take(_ result: CoreResult, _ slot: Int) {
+        if case .pinned(let result, let pin) = result { return take(result, pinnedBy: pin, slot) }
         if let exchange = connections[slot].current.etcd { return take(result, exchange, slot) }
         switch result {
         case .written(let reply, let revision): respondToWrite(slot, reply, revision)
@@ -75,7 +76,9 @@ extension Frontend {
         case .unknownEvent(let id, let oldest, let revision):
             respond(slot) { $0.appendUnknownEvent(id, oldest: oldest, storeRevision: revision, to: &$1) }
         case .store(let store, let staleness):
-            if !postpones(slot) { read(from: store, staleness, slot) }
+            if postpones(slot) { return }
+            let isQuery = connections[slot].current.request.action == .transaction
+            if isQuery { respondToQuery(from: store, slot) } else { read(from: store, staleness, slot) }
         case .backup(let metadata, let store, let staleness): backUp(slot, metadata, store, staleness)
         case .leases(let store, let times):
             // A keepalive cannot be repeated later: it counts from the moment of its request.
@@ -93,7 +96,9 @@ extension Frontend {
         case .snapshotStored(let index, let bytes):
             respond(slot) { $0.append(snapshotIndex: index, bytes: bytes, to: &$1) }
         // Each of these was handled before, or is late.
-        case .leaderResponse, .notForwarded, .peerResponse, .peerRefusal, .forwardedRequest, .records: return
+        case .leaderResponse, .notForwarded, .peerResponse, .peerRefusal, .forwardedRequest, .records,
+            .pinned:
+            return
         }
     }
 
@@ -166,8 +171,8 @@ extension Frontend {
     private mutating func respondToWrite(_ slot: Int, _ reply: Reply, _ revision: Revision) {
         if case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes {
             let (key, route) = (connections[slot].decodedKey, connections[slot].current.request.route)
-            respondLater(slot, bytes: transaction.answerBytes, isRead: false) {
-                $0.appendReply(reply, key: key.span, route: route, storeRevision: revision, to: &$1)
+            respondInParts(slot, .write, bytes: transaction.answerBytes) {
+                $0.parts(of: reply, key: key.span, route: route, storeRevision: revision)
             }
             return
         }
@@ -196,7 +201,7 @@ extension Frontend {
             let request = connections[slot].current.request
             if request.wantsJSON || count > TimeBudget.copiedBytesMax {
                 if count > TimeBudget.copiedBytesMax, awaitsOthers(slot) { return }
-                respondLater(slot, bytes: count, isRead: true) {
+                respondLater(slot, bytes: count) {
                     $0.appendRead(
                         record, for: request, storeRevision: revision, staleness: staleness, to: &$1)
                 }
@@ -237,16 +242,25 @@ extension Frontend {
         }
         let remaining = times.milliseconds(lease.id)
         let token = connections[slot].security?.token
-        let write: @Sendable (ResponseWriter, inout [UInt8]) -> Void = { writer, out in
-            var keys = store.keys(of: lease.id)
+        let state = store.forNewCluster()
+        respond(slot, withKeys: lease.keyCount, isRead: request.action != .keepAlive) { writer in
+            var keys = state.keys(of: lease.id)
             if let token { keys.removeAll { !token.maySee($0) } }
-            writer.append(
-                lease, remainingMilliseconds: remaining, keys: keys, hiddenKeys: lease.keyCount - keys.count,
-                storeRevision: store.revision, to: &out)
+            return writer.parts(
+                of: lease, remainingMilliseconds: remaining, keys: keys,
+                hiddenKeys: lease.keyCount - keys.count,
+                storeRevision: state.revision)
         }
-        guard lease.keyCount >= TimeBudget.largePageEntries else { return respond(slot, write) }
-        if request.action != .keepAlive, awaitsOthers(slot) { return }
-        respondLater(slot, bytes: 0, isRead: request.action != .keepAlive) { write($0, &$1) }
+    }
+
+    /// Answers with a lease and this many of its keys.
+    mutating func respond(
+        _ slot: Int, withKeys count: Int, isRead: Bool,
+        _ response: @escaping @Sendable (ResponseWriter) -> PartedText
+    ) {
+        guard count >= TimeBudget.largePageEntries else { return respond(slot) { $1 += response($0).joined } }
+        if isRead, connections[slot].current.etcd == nil, awaitsOthers(slot) { return }
+        respondInParts(slot, isRead ? .read : .write, bytes: count * Command.keyBytesMax, response)
     }
 
     mutating func respondLeaseNotFound(_ slot: Int, _ revision: Revision) {
@@ -272,7 +286,7 @@ extension Frontend {
         for share in seat.group.shares { share.loops.withLock { metrics.loops.add($0) } }
         metrics.watchers = UInt64(seat.group.watchers)
         metrics.connections = UInt64(seat.group.connections)
-        metrics.connectionBytes = UInt64(max(0, memory.bytesHeld))
+        metrics.connectionBytes = UInt64(max(0, seat.group.clientBytes))
         metrics.certificateExpiry =
             access.credentials.certificates.map { UInt64(clamping: $0.expires) }.min() ?? 0
         var body: [UInt8] = []

@@ -208,7 +208,9 @@ extension Frontend {
         do throws(Refusal) {
             switch action {
             case .transaction:
-                request(.transact(try authorizedTransaction(slot, body), idempotencyKey), for: slot)
+                let transaction = try authorizedTransaction(slot, body)
+                if transaction.isReadOnly { return query(transaction, slot) }
+                request(.transact(transaction, idempotencyKey), for: slot)
             case .grant:
                 request(
                     .grant(try LeaseRequest(reading: bytes.span.extracting(body.range)), idempotencyKey),
@@ -256,8 +258,8 @@ extension Frontend {
         guard let wait = connections[slot].current.request.wait, wait.milliseconds > 0,
             !connections[slot].current.hasPolled
         else { return false }
-        if isStopping {
-            refuse(slot, .shuttingDown)
+        if isStopping || !holdRequest(parsedBytes: 0, isLasting: true, slot) {
+            refuse(slot, isStopping ? .shuttingDown : .bodyMemoryFull)
             return true
         }
         let mayRedirect = connections[slot].current.request.mayRedirect
@@ -371,9 +373,14 @@ extension Frontend {
 
     /// Has the leader execute a request, once (Interface §5, rule 18).
     mutating func forward(_ slot: Int, to leader: NodeID, _ body: ByteSlice) {
-        if connections[slot].current.request.action == .transaction, inspectsTransaction(slot) {
-            do throws(Refusal) { _ = try authorizedTransaction(slot, body) } catch {
-                return refuse(slot, error)
+        if connections[slot].current.request.action == .transaction {
+            do throws(Refusal) {
+                let transaction = try authorizedTransaction(slot, body)
+                // This node answers it like other reads, so that no large response crosses two nodes.
+                if transaction.isReadOnly { return query(transaction, slot) }
+            } catch {
+                // Otherwise the leader's limits decide.
+                if inspectsTransaction(slot) { return refuse(slot, error) }
             }
         }
         let milliseconds = connections[slot].current.remainingMilliseconds(at: now)

@@ -28,7 +28,8 @@ extension Frontend {
             return
         }
         let isGzip = compresses(listing, store, request.coding)
-        let bytes = isGzip ? CompressedResponse.deflaterBytes : ListStream.chunkBytes
+        let chunkBytes = reservedBytes(forChunks: CompressedList.chunkBytes, of: store)
+        let bytes = isGzip ? CompressedResponse.deflaterBytes + chunkBytes : ListStream.chunkBytes
         if !connections[slot].isHead, !hasMemory(for: bytes, slot) {
             refuse(slot, .bodyMemoryFull)
             return
@@ -37,13 +38,22 @@ extension Frontend {
         answer(slot).appendStreamHead(
             tag, staleness: staleness, isGzip: isGzip, to: &connections[slot].outbound.bytes)
         guard beginStream(slot, from: start) else { return }
+        // The history would keep replaced records alive.
+        let keys = store.forNewCluster()
         if isGzip {
-            let source = CompressedList(listing, of: store, now: core.clusterTime)
-            compress(CompressedResponse(source, .list, bytesHeld: CompressedResponse.deflaterBytes), slot)
+            let source = CompressedList(listing, of: keys, now: core.clusterTime)
+            compress(
+                CompressedResponse(
+                    source, .list, bytesHeld: CompressedResponse.deflaterBytes, chunkBytes: chunkBytes), slot)
         } else {
-            connections[slot].state = .streaming(ListStream(listing, of: store, now: core.clusterTime))
+            connections[slot].state = .streaming(ListStream(listing, of: keys, now: core.clusterTime))
             streams.count += 1
         }
+    }
+
+    /// The memory for a chunk that another thread makes. It ends with a whole value, which may be Base64.
+    private func reservedBytes(forChunks bytes: Int, of store: Store) -> Int {
+        shares.required(for: bytes + min(configuration.valueBytesMax, store.bytes) / 3 * 4)
     }
 
     private mutating func respondPage(
@@ -150,7 +160,10 @@ extension Frontend {
         answer(slot).appendBackupHead(
             storeRevision: store.revision, staleness: staleness, to: &connections[slot].outbound.bytes)
         guard beginStream(slot, from: start) else { return }
-        compress(CompressedResponse(BackupSource(metadata, store), .backup, bytesHeld: 0), slot)
+        let response = CompressedResponse(
+            BackupSource(metadata, store), .backup, bytesHeld: CompressedResponse.deflaterBytes,
+            chunkBytes: reservedBytes(forChunks: BackupSource.chunkBytes, of: store))
+        compress(response, slot)
     }
 
     // Compressed responses --------------------------------------------------------------------------------
@@ -180,20 +193,19 @@ extension Frontend {
         compressNext(response, slot)
     }
 
-    /// Has another thread write a response that takes long, and sends it when it is complete.
+    /// Has another thread write the response to a read, and sends it when it is complete.
     ///
     /// - Parameters:
     ///   - slot: the connection.
     ///   - bytes: the memory that the response takes at least.
-    ///   - isRead: whether the request changed nothing, so that it can still be refused.
     ///   - write: appends the response.
     mutating func respondLater(
-        _ slot: Int, bytes: Int, isRead: Bool,
+        _ slot: Int, bytes: Int,
         _ write: @escaping @Sendable (ResponseWriter, inout [UInt8]) -> Void
     ) {
         let answer = answer(slot)
         let source = LargeResponse { write(answer, &$0) }
-        let response = CompressedResponse(source, .large(isRead: isRead), bytesHeld: bytes)
+        let response = CompressedResponse(source, .large, bytesHeld: bytes)
         compress(response, slot)
         compressNext(response, slot)
     }
@@ -204,7 +216,7 @@ extension Frontend {
         _ slot: Int, _ page: CompressibleResponse, _ body: @escaping @Sendable (ResponseWriter) -> [UInt8]?
     ) {
         let coding = connections[slot].current.request.coding
-        respondLater(slot, bytes: 0, isRead: true) { answer, out in
+        respondLater(slot, bytes: 0) { answer, out in
             guard let body = body(answer) else { return answer.append(.bodyMemoryFull, to: &out) }
             let isGzip = coding.compresses(bodyBytes: body.count)
             let bytes = isGzip ? CompressedBody(body).next() ?? [] : body
@@ -213,9 +225,9 @@ extension Frontend {
     }
 
     /// Sends a response that another thread has written.
-    private mutating func respond(_ slot: Int, _ response: [UInt8], isRead: Bool) {
-        if isRead, isTimedOut(slot) { return fail(slot, .timedOut(.notApplied)) }
-        if isRead, response.count > BufferPool.bufferBytes, !hasMemory(for: response.count, slot) {
+    private mutating func respond(_ slot: Int, _ response: [UInt8]) {
+        if isTimedOut(slot) { return fail(slot, .timedOut(.notApplied)) }
+        if response.count > BufferPool.bufferBytes, !hasMemory(for: response.count, slot) {
             return refuse(slot, .bodyMemoryFull)
         }
         count(slot, status: Connection.status(of: response))
@@ -231,6 +243,7 @@ extension Frontend {
 
     mutating func compress(_ response: CompressedResponse, _ slot: Int) {
         response.isLong = connections[slot].current.isLong
+        response.beganAt = now
         connections[slot].state = .compressing(response)
         streams.count += 1
         updateMemory(slot)
@@ -240,10 +253,15 @@ extension Frontend {
     mutating func compressNext(_ response: CompressedResponse, _ slot: Int) {
         if response.isBusy { return }
         switch response.kind {
-        case .complete, .large, .past, .messages: break
-        case .backup, .list:
-            guard connections[slot].outbound.isEmpty, hasStreamMemory(for: response.chunkBytes, slot)
-            else { return }
+        case .complete, .large, .past: break
+        case .backup, .list, .parts:
+            guard connections[slot].outbound.isEmpty else { return }
+            if response.reservedBytes == 0 {
+                if delaysPeer(response, slot) { return abandon(slot) }
+                guard hasStreamMemory(for: response.chunkBytes, slot) else { return }
+                response.reservedBytes = response.chunkBytes
+                updateMemory(slot)
+            }
         }
         seat.group.compression.thread(for: response).makeNext(
             of: response.source, for: .connection(connections.token(at: slot)), to: streams.inbox)
@@ -269,7 +287,7 @@ extension Frontend {
             response.isBusy = false
             setDeadline(slot, after: configuration.idleTime)
             flushLater(slot)
-            take(chunk.bytes, of: response, slot)
+            if response.isAbandoned { abandon(slot) } else { take(chunk.bytes, of: response, slot) }
         }
     }
 
@@ -281,16 +299,18 @@ extension Frontend {
             let body = bytes ?? []
             respond(slot) { $0.append(large, body.span, isGzip: true, to: &$1) }
             makeRunnable(slot)
-        case (.large(let isRead), _):
+        case (.large, _):
             endStream(slot)
             updateMemory(slot)
-            respond(slot, bytes ?? [], isRead: isRead)
+            respond(slot, bytes ?? [])
             makeRunnable(slot)
         case (.past(let rewound), _): take(rewound, slot)
-        case (.messages, _): send(messages: bytes ?? [], slot)
+        case (.parts(let parts), _): take(bytes, of: parts, response, slot)
         case (_, let chunk?):
+            response.reservedBytes = 0
             connections[slot].appendChunk(chunk)
             sendIfLarge(slot)
+            updateMemory(slot)
         case (_, nil):
             connections[slot].appendLastChunk()
             endStream(slot)
@@ -312,61 +332,5 @@ extension Frontend {
             return
         }
         connections[slot].state = .waiting
-    }
-
-    // Large events ----------------------------------------------------------------------------------------
-
-    /// Sends a large event to a watcher that is behind, or has it encoded first.
-    mutating func sendLarge(_ match: FoundEvents.Match, _ form: WatchFormat, _ slot: Int) {
-        guard let large = largeEvent(match, form, slot) else { return }
-        encodeLargeEvents()
-        guard large.chunk == nil else { return send(large, upTo: match.cursor, slot) }
-        guard let before = connections[slot].watcher?.cursor else { return }
-        large.add(.init(token: connections.token(at: slot), before: before, after: match.cursor))
-    }
-
-    /// The event in the watcher's format. If there is no memory for a new one, the watcher waits for it, and
-    /// the answer is nil.
-    private mutating func largeEvent(
-        _ match: FoundEvents.Match, _ form: WatchFormat, _ slot: Int
-    ) -> LargeEvent? {
-        let time = core.clusterTime
-        if let known = watches.large.known(match.event, isLast: match.isLast, form, at: now, time) {
-            return known
-        }
-        let bytes = match.event.encodedBytesMax(in: form)
-        guard hasStreamMemory(for: bytes, slot) else { return nil }
-        return watches.large.add(match.event, isLast: match.isLast, form, bytes: bytes, at: now, time)
-    }
-
-    /// Sends a large event to a watcher that is behind. Then it has everything up to `cursor`.
-    private mutating func send(_ large: LargeEvent, upTo cursor: EventID, _ slot: Int) {
-        connections[slot].watcher?.cursor = cursor
-        if cursor == .end(of: watches.served) { becomeLive(slot) }
-        connections[slot].append(large)
-        flushLater(slot)
-    }
-
-    /// Has another thread encode large events that watchers need.
-    mutating func encodeLargeEvents() {
-        for (number, source) in watches.large.takeUnencoded() {
-            seat.group.compression.events.makeNext(
-                of: source, for: .watchers(ofEvent: number), to: streams.inbox)
-        }
-        updateLargeEventMemory()
-    }
-
-    private mutating func takeLargeEvent(_ chunk: CompressedChunk) {
-        guard case .watchers(let number) = chunk.receiver, let bytes = chunk.bytes else { return }
-        guard let large = watches.take(bytes, of: number, at: now) else { return }
-        for waiting in large.takeWaiting() where connections.contains(waiting.token) {
-            let slot = Int(waiting.token.slot)
-            // It may have been continued twice, and have the event already.
-            guard let watcher = connections[slot].watcher, watcher.isBehind, watcher.cursor == waiting.before,
-                connections[slot].outbound.isEmpty
-            else { continue }
-            send(large, upTo: waiting.after, slot)
-        }
-        updateLargeEventMemory()
     }
 }

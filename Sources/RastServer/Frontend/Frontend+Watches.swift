@@ -62,6 +62,7 @@ extension Frontend {
         connections[slot].inbound.consume(count)
         connections[slot].current.clear()
         connections[slot].inbound.release(to: &pool)
+        updateMemory(slot)
         connections[slot].watcher = WatchPosition(watches.join(watch.keys), watch.form, after: cursor)
         connections[slot].state = .watching
         setDeadline(slot, after: Self.progressTime)

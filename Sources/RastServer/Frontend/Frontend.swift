@@ -67,8 +67,6 @@ struct Frontend: ~Copyable {
         limits = FrontendLimits(configuration)
     }
 
-    
-
     /// Whether there is something to do though no event comes.
     var hasWork: Bool { !requests.isEmpty || !schedule.isEmpty }
 
@@ -80,7 +78,6 @@ struct Frontend: ~Copyable {
         return moment
     }
 
-    
 }
 
 /// The limits that requests are read with.

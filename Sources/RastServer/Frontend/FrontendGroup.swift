@@ -27,6 +27,13 @@ final class FrontendGroup: Sendable {
     let requestCounts = Locked(RequestCounts())
     /// The sum of all shares, which is needed too often to add them up.
     let bytesHeld = Atomic(0)
+    /// The part of it that requests hold while they wait for changes.
+    let lastingBytes = Atomic(0)
+    /// The number of pins that the core has revoked so far.
+    let revocations = Atomic(0)
+    /// The memory that old copies of the store hold, and the part of it that is in ``bytesHeld``.
+    private let pinnedBytes = Atomic(0)
+    private let budgetedPinnedBytes = Atomic(0)
     private let backups = Atomic(0)
 
     /// Each backup holds a state of the store.
@@ -52,6 +59,22 @@ final class FrontendGroup: Sendable {
             if connections < best.connections { best = (number, connections) }
         }
         return best.number
+    }
+
+    /// The memory of connections without the copies of the store.
+    var bufferBytes: Int { bytesHeld.load(ordering: .relaxed) - budgetedPinnedBytes.load(ordering: .relaxed) }
+
+    /// Everything that the node holds for clients.
+    var clientBytes: Int { bufferBytes + pinnedBytes.load(ordering: .relaxed) }
+
+    /// Takes over the ledger's sums, and has the frontends end the responses of revoked pins.
+    func publish(_ pins: borrowing PinLedger, revoked: Int) {
+        pinnedBytes.store(pins.bytes, ordering: .relaxed)
+        let before = budgetedPinnedBytes.exchange(pins.budgetedBytes, ordering: .relaxed)
+        bytesHeld.add(pins.budgetedBytes - before, ordering: .relaxed)
+        if revoked == 0 { return }
+        revocations.add(revoked, ordering: .releasing)
+        for share in shares.dropFirst() { share.bell.ring() }
     }
 
     /// Counts a further backup, if one may begin.

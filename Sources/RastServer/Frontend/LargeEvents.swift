@@ -9,7 +9,11 @@ internal import RastNetwork
 final class LargeEvent {
     /// Identifies it at the thread that encodes it.
     let number: UInt64
-    let event: Event
+    let id: EventID
+    /// Whether its encoding has a remaining TTL.
+    fileprivate let hasTTL: Bool
+    /// Its part of the feeds' limit. Several common events fit into a feed, but only one of the largest.
+    let feedBytes: Int
     /// Whether it is the last event of its revision in the stream.
     let isLast: Bool
     let form: WatchFormat
@@ -40,7 +44,9 @@ final class LargeEvent {
         _ event: Event, isLast: Bool, _ form: WatchFormat, bytes: Int, number: UInt64, at now: UInt64,
         _ time: ClusterTime
     ) {
-        self.event = event
+        id = event.id
+        hasTTL = event.record.expiry.end != nil
+        feedBytes = max(32 << 10, event.record.valueCount / 64)
         self.isLast = isLast
         self.form = form
         self.bytes = bytes
@@ -61,9 +67,6 @@ final class LargeEvent {
         feeds = []
         return watchers
     }
-
-    /// Its part of the feeds' limit. Several common events fit into a feed, but only one of the largest.
-    var feedBytes: Int { max(32 << 10, event.record.valueCount / 64) }
 }
 
 extension Event {
@@ -89,8 +92,8 @@ extension Record {
 struct LargeEvents {
     private var events: [LargeEvent] = []
     private var last: UInt64 = 0
-    /// Events that the thread does not have yet.
-    private var unencoded: [LargeEvent] = []
+    /// Events that the thread does not have yet. Only it keeps their records, which may leave the history.
+    private var unencoded: [(number: UInt64, source: EncodedEvent)] = []
     /// The memory of all events. Each counts once, however many connections send it.
     private(set) var bytes = 0
 
@@ -112,10 +115,10 @@ struct LargeEvents {
         _ event: Event, isLast: Bool, _ form: WatchFormat, at now: UInt64, _ time: ClusterTime
     ) -> LargeEvent? {
         // The remaining TTL in an older encoding would be wrong.
-        let oldest = event.record.expiry.end == nil ? 0 : time.milliseconds - min(time.milliseconds, 1_000)
+        let oldest = time.milliseconds - min(time.milliseconds, 1_000)
         for large in events.reversed()
-        where large.event.id == event.id && large.isLast == isLast && large.form == form
-            && large.encodedAt.milliseconds >= oldest
+        where large.id == event.id && large.isLast == isLast && large.form == form
+            && (!large.hasTTL || large.encodedAt.milliseconds >= oldest)
         {
             large.neededAt = now
             return large
@@ -131,14 +134,13 @@ struct LargeEvents {
         let large = LargeEvent(event, isLast: isLast, form, bytes: bytes, number: last, at: now, time)
         events.append(large)
         self.bytes += bytes
-        unencoded.append(large)
+        unencoded.append((last, EncodedEvent(event, isLast: isLast, form, time)))
         return large
     }
 
     /// The events that are to be encoded now.
     mutating func takeUnencoded() -> [(number: UInt64, source: EncodedEvent)] {
-        defer { unencoded.removeAll() }
-        return unencoded.map { ($0.number, EncodedEvent($0.event, isLast: $0.isLast, $0.form, $0.encodedAt)) }
+        exchange(&unencoded, with: [])
     }
 
     /// Takes the bytes of an event. Returns it, with everything that waits for it.

@@ -85,8 +85,8 @@ final class WatchFeed {
     func write(_ large: LargeEvent) -> Int {
         let before = closeChunk()
         large.resume(self)
-        last = large.isLast ? .end(of: large.event.revision) : large.event.id
-        return before + append(.large(large), after: large.event.id.previous)
+        last = large.isLast ? .end(of: large.id.revision) : large.id
+        return before + append(.large(large), after: large.id.previous)
     }
 
     /// Makes a chunk for all present members of what was written. Answers its size.

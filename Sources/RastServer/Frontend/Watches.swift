@@ -84,6 +84,9 @@ struct Watches {
     /// No further events are written while the feeds hold this many bytes.
     private static let heldBytesMax = 256 << 10
 
+    /// The memory of the feeds beyond their limit: one batch of events is written for all its topics.
+    var excessBytes: Int { max(0, bytesHeld - Self.heldBytesMax) }
+
     /// Adds a watcher. Answers its topic.
     mutating func join(_ keys: WatchedKeys) -> WatchTopic { table.join(keys, written: written.revision) }
 

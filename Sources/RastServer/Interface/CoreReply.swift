@@ -37,6 +37,8 @@ enum CoreResult: Sendable {
     indirect case backup(SnapshotMetadata, Store, staleness: Staleness?)
     indirect case leases(Store, LeaseTimes)
     case leaseNotFound(revision: Revision)
+    /// A result with a copy of the store, or with many of its records.
+    indirect case pinned(CoreResult, StorePin)
 
     /// A watch begins after this event.
     case watch(after: EventID, revision: Revision)

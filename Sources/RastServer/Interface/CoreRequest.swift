@@ -36,6 +36,8 @@ enum CoreOperation: Sendable {
     case offer(key: ByteSlice, valueBytes: Int)
 
     case read(ReadQuery, ReadGuarantee)
+    /// A transaction that cannot write; answered by `.store`. For `requestsReadIndex`, see ``ReadGuarantee``.
+    indirect case query(Transaction, requestsReadIndex: Bool)
 
     case status, readiness, members, metrics
     /// The node takes a snapshot; answered by `.snapshotStored`.

@@ -129,6 +129,7 @@ struct Node: ~Copyable {
         ioThreads.executeRequests(on: &core)
         core.finishIteration()
         ioThreads.deliver(from: &core, &entrance.accepted)
+        if core.pins.update(to: core.replica.store) { limitPins() }
         meter.note(.requests)
         frontend.take(&core.replies[0], core.state)
         frontend.continueHeld()
@@ -194,6 +195,20 @@ struct Node: ~Copyable {
             frontend.take(&core.replies[0], core.state)
             frontend.continueAnswered()
         }
+    }
+
+    /// Cuts off responses whose copies of the store hold too much memory.
+    private mutating func limitPins() {
+        let (group, storeBytes) = (frontend.seat.group, core.replica.store.memoryBytes)
+        let storeBytesMax = max(min(configuration.storeBytesMax ?? .max, 1 << 60), storeBytes)
+        let revoked = core.pins.revoke(
+            beyond: frontend.shares.pinnedBytesMax(besideBuffers: group.bufferBytes),
+            spareBytes: 2 * storeBytesMax - storeBytes, at: now)
+        group.publish(core.pins, revoked: revoked)
+        if revoked == 0 { return }
+        log.log(
+            .warning, "cut off \(revoked) slow responses, because they kept overwritten keys in memory",
+            limitedAs: LimitedMessages("responses that were cut off"))
     }
 
     /// Gives the live watchers the events of this iteration.

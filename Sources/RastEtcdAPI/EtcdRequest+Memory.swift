@@ -1,0 +1,49 @@
+// The memory that a parsed request of etcd's API holds while it is under way.
+
+public import RastKeyValue
+
+extension EtcdRequest {
+    /// An operation, comparison or watch with its small allocations, or the response to a keepalive.
+    private static let itemBytes = 256
+
+    /// An estimate of its memory, if its body has this many bytes. Keys and values are Base64 there.
+    public func memoryBytes(bodyBytes: Int) -> Int {
+        let items =
+            switch self {
+            case .query(let transaction, _), .write(let transaction): transaction.itemCount
+            case .keepAlive(let leases): leases.count
+            case .watch(let commands): commands.count
+            case .get, .compact, .grant, .revoke, .timeToLive, .enqueue, .observe, .authenticate, .nodeStatus,
+                .leases, .hash:
+                1
+            }
+        return bodyBytes / 4 * 3 + items * Self.itemBytes
+    }
+
+    /// Whether it may wait for changes without a time limit.
+    public var isLasting: Bool {
+        switch self {
+        case .watch, .enqueue, .observe: true
+        case .get, .query, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .authenticate,
+            .nodeStatus, .leases, .hash:
+            false
+        }
+    }
+}
+
+extension Transaction {
+    fileprivate var itemCount: Int {
+        (then + otherwise).reduce(comparisons.count) { count, step in
+            if case .nested(let inner) = step { count + 1 + inner.itemCount } else { count + 1 }
+        }
+    }
+
+    /// The oldest past revision that it may read.
+    public var pastRevision: Revision? {
+        (then + otherwise).compactMap { step -> Revision? in
+            if case .nested(let inner) = step { return inner.pastRevision }
+            if case .select(let query) = step { return query.revision }
+            return nil
+        }.min()
+    }
+}

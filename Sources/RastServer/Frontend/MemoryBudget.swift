@@ -1,0 +1,24 @@
+// How the memory for clients is shared between its uses (Interface §10).
+
+/// The shares of `--max-connection-memory`, in bytes.
+///
+/// Uses that last are limited to a part of it. So every stream gets memory for its next part in the end.
+struct MemoryBudget {
+    let bytesMax: Int
+
+    /// The parsed form of a request that may last is always granted up to this size.
+    static let smallLastingBytesMax = 2 << 10
+
+    /// The most that requests hold together while they wait for changes.
+    var lastingBytesMax: Int { bytesMax / 4 }
+
+    /// The free memory that a response or a part waits for. One that is larger exceeds the limit alone.
+    func required(for bytes: Int) -> Int { min(bytes, bytesMax / 2) }
+
+    /// The most that old copies of the store hold, besides the largest one.
+    func pinnedBytesMax(besideBuffers buffers: Int) -> Int { max(bytesMax / 8, bytesMax / 4 * 3 - buffers) }
+
+    /// Responses to applied writes cannot be refused. Beyond this sum, a client that does not take its
+    /// response at once is cut off. The margin is more than the largest response to a transaction.
+    var cutOffBytes: Int { bytesMax + max(bytesMax / 4, 20 << 20) }
+}

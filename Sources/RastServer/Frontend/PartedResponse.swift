@@ -1,0 +1,62 @@
+// Responses that another thread encodes in parts, as the socket takes them.
+
+internal import RastAPI
+internal import RastKeyValue
+
+/// Makes a ``PartedText``, and returns its parts.
+///
+/// The loop reads ``text`` only while no part is being made.
+final class PartedResponse: ChunkSource, @unchecked Sendable {
+    enum ResponsePurpose {
+        /// The request has changed nothing, so it can be refused until its first part is sent.
+        case read
+        /// The request has taken effect. Its response waits for memory, or the outcome is unknown.
+        case write
+        /// The next chunks of a stream of etcd's API.
+        case messages
+    }
+
+    let purpose: ResponsePurpose
+    /// The response to a forwarded request is one part: its proof covers all of it. Nil for others.
+    private let wholeBytesMax: Int?
+    private var make: (@Sendable () -> PartedText)?
+    private(set) var text = PartedText()
+    /// Whether a part has been appended to the connection's output. Only the loop uses it.
+    var hasBegun = false
+
+    init(_ purpose: ResponsePurpose, wholeBytesMax: Int?, _ make: @escaping @Sendable () -> PartedText) {
+        self.purpose = purpose
+        self.wholeBytesMax = wholeBytesMax
+        self.make = make
+    }
+
+    /// The memory for a response of about this size until its first part is made.
+    ///
+    /// A part ends with a whole value, whose bytes may each take six. The references to records take up to an
+    /// eighth of their encoded size.
+    static func reservedBytes(for bytes: Int, valueBytesMax: Int, isWhole: Bool) -> Int {
+        bytes / 8 + (isWhole ? 2 * bytes : min(bytes, PartedText.partBytes + 6 * valueBytesMax))
+    }
+
+    /// The next part; nil if a response that must be one part is too large.
+    func next() -> [UInt8]? {
+        if let make = make.take() { text = make() }
+        var part: [UInt8]? = []
+        if let wholeBytesMax {
+            part = text.count <= wholeBytesMax ? text.joined : nil
+        } else {
+            var bytes: [UInt8] = []
+            bytes.reserveCapacity(min(text.partBytesMax + 512, text.count))
+            text.appendPart(to: &bytes)
+            part = bytes
+        }
+        // Releases the records on this thread.
+        if wholeBytesMax != nil || text.isOver { cancel() }
+        return part
+    }
+
+    func cancel() {
+        make = nil
+        text = PartedText()
+    }
+}

@@ -104,7 +104,11 @@ extension SimulatedCluster {
             process.replica.revoke(
                 client.lease ?? 1, within: client.index % 2 == 1 ? [[UInt8(ascii: "~")]] : nil,
                 idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
-        case .keepAlive, .readAccounts: process.replica.read(for: ticket, until: deadline)
+        case .keepAlive: process.replica.read(for: ticket, until: deadline)
+        case .readAccounts:
+            process.replica.transact(
+                Self.accountsQuery, idempotencyKey: client.idempotencyKey, for: ticket, until: deadline,
+                onFollower: client.requestNumber % 2 == 0)
         case .localRead(_, let revision):
             process.replica.read(atLeast: revision, for: ticket, until: deadline)
         case .putWithTTL(let ttl):
@@ -143,6 +147,8 @@ extension SimulatedCluster {
     }
 
     static let bank = Array("~bank/".utf8)
+    /// A transaction that cannot write. A reply from the log would not match its request.
+    private static let accountsQuery = Transaction(then: accountKeys.map { .get(key: $0) })
 
     private func put(_ key: [UInt8], _ money: Int) -> Transaction.Step {
         .put(key: key, value: Array("\(money)".utf8), contentType: [])
@@ -200,7 +206,9 @@ extension SimulatedCluster {
     }
 
     private func accounts(_ store: Store) -> [Account?] {
-        Self.accountKeys.map { key in store.record(key.span).map(account) }
+        let reply = store.evaluate(Self.accountsQuery, answerBytesMax: .max, scansMax: .max)
+        guard case .transacted(let done) = reply else { return [] }
+        return done.results.map { if case .got(let record?) = $0 { account(record) } else { nil } }
     }
 
     private func account(_ record: Record) -> Account {

@@ -71,6 +71,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case staleLeaderServes
     /// A read is answered before its index is applied (rule 15).
     case readBeforeApplied
+    /// A transaction that cannot write is answered from the local store, without a read index (rule 15).
+    case transactionWithoutReadIndex
 
     // Replies, and applied entries.
 

@@ -202,7 +202,7 @@ public struct Metrics: Sendable {
             "Time at which a certificate of this node expires; 0 without one.", certificateExpiry)
         text.gauge("rast_http_connections", "Number of open connections.", connections)
         text.gauge(
-            "rast_http_connection_bytes", "Memory of large request bodies and unsent responses.",
+            "rast_http_connection_bytes", "Memory of bodies, responses, watches and old values.",
             connectionBytes)
     }
 

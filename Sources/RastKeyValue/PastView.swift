@@ -19,7 +19,9 @@ struct PastView {
     private let tree: Tree
     private let history: EventHistory
     private let past: Revision
-    private let range: KeyRange
+    private let keys: PastKeys
+    /// The part of the range that can have needed keys.
+    private var needed: KeyRange
     /// The indexed events after the revision.
     private let runs: ArraySlice<EventRun>
     /// The records of that time that the other events replace.
@@ -29,17 +31,29 @@ struct PastView {
 
     /// A search in a run counts as this many visits of a record.
     private static let searchVisits = 4
+    private static let batchRecords = 16_384
 
     /// - Precondition: the revision is readable.
     init(
-        _ store: borrowing Store, at past: Revision, in range: KeyRange, _ budget: inout ScanBudget
+        _ store: borrowing Store, at past: Revision, for keys: PastKeys, _ budget: inout ScanBudget
     ) throws(OperationFailure) {
         (tree, history) = (store.tree, store.history)
         self.past = past
-        self.range = range
+        self.keys = keys
+        needed = keys.range
         let released = history.releasedChunks
         var next = history.firstChunk(after: .end(of: past))
         runs = history.runs.drop { $0.chunks.lowerBound - released <= next }
+        if keys.fold == nil, keys.limit <= Self.batchRecords {
+            var left = max(keys.limit, 1)
+            var last: Record?
+            tree.forEach(in: keys.range, reversed: keys.isReversed, createdBy: past) { record in
+                left -= 1
+                if left == 0 { last = record }
+                return left > 0
+            }
+            if let last { needed.narrow(through: last.key, reversed: keys.isReversed) }
+        }
         for run in runs {
             try scan(next..<run.chunks.lowerBound - released, &budget)
             next = run.chunks.upperBound - released
@@ -51,8 +65,9 @@ struct PastView {
         try budget.spend(chunks.count * EventHistory.chunkEvents / 8)
         for number in chunks {
             for event in history.chunk(number)
-            where event.revision > past && event.record.withKey({ range.contains($0) }) {
+            where event.revision > past && event.record.withKey({ keys.range.contains($0) }) {
                 keyGrowth += event.keyGrowth
+                guard event.record.withKey({ needed.contains($0) }) else { continue }
                 if let previous = event.previous, previous.revision <= past { replaced.put(previous) }
             }
         }
@@ -61,18 +76,18 @@ struct PastView {
     /// The number of keys in the range.
     func count(_ budget: inout ScanBudget) throws(OperationFailure) -> Int {
         try budget.spend(Self.searchVisits * runs.count)
-        return try runs.reduce(tree.count(in: range, &budget) - keyGrowth) {
-            $0 - $1.keyGrowth(in: range, of: history)
+        return try runs.reduce(tree.count(in: keys.range, &budget) - keyGrowth) {
+            $0 - $1.keyGrowth(in: keys.range, of: history)
         }
     }
 
-    /// A tree of the needed records. `keys` must have the range of this view.
-    func tree(of keys: PastKeys, _ budget: inout ScanBudget) throws(OperationFailure) -> Tree {
+    /// A tree of the needed records.
+    func neededTree(_ budget: inout ScanBudget) throws(OperationFailure) -> Tree {
         var found: [Record] = []
-        var rest = range
+        var rest = needed
         while found.count < keys.limit {
             // Most records after a folded one are not needed.
-            let limit = min(keys.limit - found.count, keys.fold == nil ? 4_096 : 32)
+            let limit = min(keys.limit - found.count, keys.fold == nil ? Self.batchRecords : 32)
             let batch = try records(in: rest, reversed: keys.isReversed, limit: limit, &budget)
             for record in batch where record.withKey({ rest.contains($0) }) {
                 found.append(record)

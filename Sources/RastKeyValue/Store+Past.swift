@@ -35,7 +35,7 @@ extension Store {
         store.tree =
             isUndoingFaster(keys, at: past)
             ? try tree(at: past, in: keys.range, &budget)
-            : try PastView(self, at: past, in: keys.range, &budget).tree(of: keys, &budget)
+            : try PastView(self, at: past, for: keys, &budget).neededTree(&budget)
         store.revision = past
         return store
     }
@@ -55,8 +55,8 @@ extension Store {
         if isUndoingFaster(keys, at: past) {
             return try tree(at: past, in: query.range, &budget).select(query, &budget)
         }
-        let view = try PastView(self, at: past, in: query.range, &budget)
-        var selection = try view.tree(of: keys, &budget).select(query, &budget)
+        let view = try PastView(self, at: past, for: keys, &budget)
+        var selection = try view.neededTree(&budget).select(query, &budget)
         selection.count = try view.count(&budget)
         return selection
     }

@@ -42,7 +42,7 @@ extension Replica {
         public var proposalBytesMax = defaultCacheBytesMax
         /// The store's memory limit while this node leads; see ``Store/memoryBytes``.
         public var storeBytesMax = Int.max
-        /// The memory for stored replies that does not count toward that limit (rule 33).
+        /// The memory for stored replies that does not count toward that limit (rule 34).
         public var replyBytes = defaultReplyBytes
         /// The number of leases of earlier leaders whose deadlines a new leader sets in one iteration.
         public var leasesPerIteration = 4_000

@@ -1,4 +1,4 @@
-// Counts the stored replies of each token, so that none uses up the idempotency keys of all (rule 33).
+// Counts the stored replies of each token, so that none uses up the idempotency keys of all (rule 34).
 internal import DequeModule
 internal import RaftCore
 internal import RastKeyValue

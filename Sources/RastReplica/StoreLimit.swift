@@ -1,4 +1,4 @@
-// How the store's memory is divided between keys and the replies stored for idempotency keys (rule 33).
+// How the store's memory is divided between keys and the replies stored for idempotency keys (rule 34).
 internal import RaftCore
 internal import RastKeyValue
 
@@ -57,9 +57,14 @@ struct StoreLimit: Sendable {
     /// Replies get their own memory, and half of what keys leave free. A token gets no more of that than it
     /// leaves to the others.
     func admits(reply: Int, of owner: UInt64, in store: borrowing Store, plus proposed: Int = 0) -> Bool {
-        let pool = replyBytes + max(0, bytesMax - store.dataMemoryBytes) / 2
+        let free = max(0, bytesMax - store.dataMemoryBytes)
+        let pool = replyBytes + free / 2
         let taken = store.storedReplyBytes + proposed + reply
         guard owner != 0 else { return taken <= pool }
-        return taken + shares.bytes(of: owner) + reply <= min(pool, IdempotencyKey.bytesMax)
+        let own = shares.bytes(of: owner) + reply
+        if taken + own <= min(pool, IdempotencyKey.bytesMax) { return true }
+        // Keys may have taken the free memory after another token got its share of it.
+        return own <= replyBytes / 64
+            && store.storedReplyMemoryBytes + proposed + reply <= free + replyBytes / 4 * 5
     }
 }

@@ -1,4 +1,4 @@
-// A full store accepts writes that do not enlarge it, and stored replies take only their share (rule 33).
+// A full store accepts writes that do not enlarge it, and stored replies take only their share (rule 34).
 import RaftCore
 import RastKeyValue
 import RastReplica
@@ -149,6 +149,16 @@ struct FullStoreTests {
             #expect(member.write([], once: "1 0", token: "greedy") == "replayed")
             member = Member.leader(member.replica.store, limit: limit, replyBytes: 200_000)
         }
+    }
+
+    @Test("other tokens get idempotency keys if keys take the free memory afterwards")
+    func filledAfterwards() {
+        var member = Member.leader([put("a", bytes: 5_000)], extra: 600_000, replyBytes: 100_000)
+        #expect(member.storeReplies(named: "r", token: "greedy") > 30)
+        var count = 0
+        while member.write([put("k\(count)", bytes: 20_000)]) == "transacted" { count += 1 }
+        #expect(member.write([delete("absent")], once: "d", token: "greedy") == "idempotencyFull")
+        #expect(member.write([delete("absent")], once: "d", token: "other") == "transacted")
     }
 
     @Test("replies are kept for ten minutes, and then removed without a write")

@@ -17,9 +17,39 @@ public enum MallocHeap {
     /// `malloc_trim` holds the arena's lock while the kernel frees pages, which takes long for gigabytes.
     /// So this allocates the free ranges, discards their content, and frees them again.
     public static func releaseLargeRanges() {
-        let (end, pageBytes) = (UInt(bitPattern: sbrk(0)), UInt(sysconf(Int32(_SC_PAGESIZE))))
+        let pageBytes = UInt(sysconf(Int32(_SC_PAGESIZE)))
+        let blocks = takeFreeRanges(of: largeSizes) { block, bytes in
+            let start = UInt(bitPattern: block)
+            let first = (start + pageBytes - 1) & ~(pageBytes - 1)
+            madvise(
+                block + Int(first - start), Int((start + bytes - first) & ~(pageBytes - 1)), MADV_DONTNEED)
+        }
+        for block in blocks { free(block) }
+    }
+
+    private static let largeSizes: [UInt] = [1 << 20, 64 << 10]
+
+    /// Occupies the free ranges below 64 KiB while it exists, so that new allocations lie close together.
+    /// The allocator would otherwise fill the smallest gaps first, wherever they are.
+    public final class GapFiller: @unchecked Sendable {
+        private let blocks: [UnsafeMutableRawPointer]
+
+        public init() {
+            let large = takeFreeRanges(of: largeSizes) { _, _ in }
+            blocks = takeFreeRanges(of: [8 << 10, 1 << 10, 256, 56]) { _, _ in }
+            for block in large { free(block) }
+        }
+
+        deinit { for block in blocks { free(block) } }
+    }
+
+    /// Allocates blocks of each size, until the heap has no free range for another one.
+    private static func takeFreeRanges(
+        of sizes: [UInt], _ body: (UnsafeMutableRawPointer, _ bytes: UInt) -> Void
+    ) -> [UnsafeMutableRawPointer] {
+        let end = UInt(bitPattern: sbrk(0))
         var blocks: [UnsafeMutableRawPointer] = []
-        for bytes: UInt in [1 << 20, 64 << 10] {
+        for bytes in sizes {
             while let block = malloc(Int(bytes)) {
                 let start = UInt(bitPattern: block)
                 // A block from a new mapping or a grown heap shows that no free range is left.
@@ -28,12 +58,10 @@ public enum MallocHeap {
                     break
                 }
                 blocks.append(block)
-                let first = (start + pageBytes - 1) & ~(pageBytes - 1)
-                let count = (start + bytes - first) & ~(pageBytes - 1)
-                madvise(block + Int(first - start), Int(count), MADV_DONTNEED)
+                body(block, bytes)
             }
         }
-        for block in blocks { free(block) }
+        return blocks
     }
 
     /// Releases all free pages. Other threads cannot allocate meanwhile.

@@ -13,21 +13,26 @@ struct MemoryReclaimer {
         case shrinking(to: Int)
         /// A thread releases pages, and then reports the resident bytes.
         case releasing(Locked<Int?>)
+        /// A thread occupies the gaps between the records, and reports 0.
+        case fillingGaps(Locked<Int?>)
         case relocating
     }
 
-    private var phase = Phase.idle
+    /// The replay of the log may have built and deleted many keys.
+    private var phase = Phase.shrinking(to: .max)
     private var nextCheck: UInt64 = 0
     /// The largest memory of the store, and of its history, since the last shrinking.
     private var peak = (store: 0, history: 0)
-    private var relocations = 0
+    private var relocations = Self.relocationsMax
+    /// Held during a relocation. Another thread makes and frees it.
+    private let gapFiller = Locked<MallocHeap.GapFiller?>(nil)
     /// The time of another release, because a slow client may have held the old records.
     private var retryAt = UInt64.max
 
-    /// The allocator fills the smallest gaps first, so each relocation merges only some of them.
+    /// Without memory to fill the gaps, each relocation merges only some of them.
     private static let relocationsMax = 12
     /// The resident memory of a node without keys, with its buffers.
-    private static let programBytes = 24 << 20
+    private static let programBytes = 18 << 20
     /// `malloc_trim` takes some milliseconds for this much free resident memory.
     private static let trimmedBytesMax = 128 << 20
     private static let spareBytes: UInt64 = 256 << 20
@@ -60,14 +65,18 @@ struct MemoryReclaimer {
             let isSmall = resident <= Self.programBytes + max(store, history) / 2 * 3
             retryAt = isSmall || now >= retryAt ? .max : now + 60 * Self.second
             phase = .idle
+            let bytesMax = replica.settings.storeBytesMax
             // The copy must fit into the memory that is planned for snapshots.
-            guard !isSmall, relocations < Self.relocationsMax, store <= replica.settings.storeBytesMax / 4 * 3
+            guard !isSmall, relocations < Self.relocationsMax, store <= bytesMax / 4 * 3
             else { return }
             guard !replica.hasSecondStore, !hasCopies else {
                 phase = .shrinking(to: store)
                 return
             }
             relocations += 1
+            fillGaps(if: (resident + store + history) / 2 <= bytesMax, store + history)
+        case .fillingGaps(let result):
+            guard result.withLock({ $0 != nil }) else { return }
             replica.relocateStore()
             phase = .relocating
         case .relocating:
@@ -79,24 +88,49 @@ struct MemoryReclaimer {
         }
     }
 
+    /// The copy then takes new pages, so there must be memory for `needed` more bytes.
+    private mutating func fillGaps(if hasMemory: Bool, _ needed: Int) {
+        let gapFiller = gapFiller
+        let result = Self.inBackground {
+            guard hasMemory, Self.hasAddresses(for: needed) else { return 0 }
+            gapFiller.withLock { $0 = MallocHeap.GapFiller() }
+            return 0
+        }
+        phase = result.map { .fillingGaps($0) } ?? .idle
+    }
+
     private mutating func release(_ garbage: Locked<Store?>, needed: Int) {
+        let gapFiller = gapFiller
+        let result = Self.inBackground {
+            garbage.withLock { $0 = nil }
+            gapFiller.withLock { $0 = nil }
+            let hasAddresses = Self.hasAddresses(for: 0)
+            if hasAddresses { MallocHeap.releaseLargeRanges() }
+            if !hasAddresses || Self.residentBytes <= needed + Self.trimmedBytesMax {
+                MallocHeap.releaseAll()
+            }
+            return Self.residentBytes
+        }
+        phase = result.map { .releasing($0) } ?? .idle
+    }
+
+    /// Returns the place of the result, or nil if no thread can start. The memory then stays for later writes.
+    private static func inBackground(_ work: @escaping @Sendable () -> Int) -> Locked<Int?>? {
         let result = Locked<Int?>(nil)
         do throws(SystemError) {
             try Thread(named: "reclaimer") {
-                garbage.withLock { $0 = nil }
-                // Other threads need new addresses while the free ranges are taken.
-                let hasAddresses = MemoryLimit.ofAddresses(threads: 0)?.bytes ?? .max > Self.spareBytes
-                if hasAddresses { MallocHeap.releaseLargeRanges() }
-                if !hasAddresses || Self.residentBytes <= needed + Self.trimmedBytesMax {
-                    MallocHeap.releaseAll()
-                }
-                result.withLock { $0 = Self.residentBytes }
+                let value = work()
+                result.withLock { $0 = value }
             }.detach()
-            phase = .releasing(result)
         } catch {
-            // Without a thread, the memory stays for later writes.
-            (phase, retryAt) = (.idle, .max)
+            return nil
         }
+        return result
+    }
+
+    /// Other threads need new addresses while the free ranges are taken.
+    private static func hasAddresses(for bytes: Int) -> Bool {
+        MemoryLimit.ofAddresses(threads: 0)?.bytes ?? .max > spareBytes + UInt64(bytes)
     }
 
     private static var residentBytes: Int { Int(ProcessNumbers.now(startedAt: 0).residentBytes) }

@@ -146,7 +146,7 @@ struct FullStoreTests {
         for term in 1...3 {
             #expect(member.storeReplies(named: "\(term) ", token: "greedy") > 0)
             #expect(member.write([put("a", bytes: 5_000)], once: "o\(term)", token: "other") == "transacted")
-            #expect(member.write([], once: "1 0", token: "greedy") == "replayed")
+            #expect(member.write([delete("absent")], once: "1 0", token: "greedy") == "replayed")
             member = Member.leader(member.replica.store, limit: limit, replyBytes: 200_000)
         }
     }

@@ -17,6 +17,8 @@ struct DiskCondition: Sendable {
     var deleted: (through: Revision, at: Instant)?
     /// The last reported value of ``OperatorEvent/majorityDiskFull(_:)``.
     var isMajorityFull = false
+    /// See ``Replica/takeDroppedHistory()``.
+    var droppedHistory: Revision?
     var hasFailed = false
     /// The time since which the disk has pending writes and has completed none.
     var busySince: Instant?

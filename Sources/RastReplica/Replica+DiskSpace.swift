@@ -1,6 +1,6 @@
 // Free disk space (rule 13): the replica reports the journal's free space to consensus, and compacts the log.
 internal import RaftCore
-internal import RastKeyValue
+public import RastKeyValue
 internal import RastWire
 
 extension Replica {
@@ -42,7 +42,7 @@ extension Replica {
 
     /// Whether a snapshot would free space on a full disk: it replaces a larger one, or enough of the log.
     var snapshotFreesSpace: Bool {
-        guard now >= nextSnapshot.restsUntil else { return false }
+        guard now >= nextSnapshot.pausedUntil else { return false }
         let before = nextSnapshot.lastStateBytes ?? Int(snapshot?.bytes ?? 0)
         // A smaller snapshot may fit where the last one failed.
         return before - stateBytes >= Self.snapshotWorthBytes
@@ -113,8 +113,11 @@ extension Replica {
         }
         guard mayProposeUpkeep, let place = proposeEntry() else { return }
         append(at: place) { Command.appendCompact(before: deleted.through, at: $0, to: &$1) }
-        disk.deleted = nil
+        (disk.deleted, disk.droppedHistory) = (nil, deleted.through)
     }
+
+    /// The revision before which this leader has dropped the history for space. Returns it once.
+    public mutating func takeDroppedHistory() -> Revision? { disk.droppedHistory.take() }
 
     /// The time in which watchers receive the deletes, and snapshots may free enough space.
     private static let historyGraceTime = Interval.milliseconds(3_000)

@@ -59,7 +59,7 @@ struct SnapshotSchedule: Sendable {
     /// ``Replica/stateBytes`` when the last snapshot began; nil before the first one of this process.
     var lastStateBytes: Int?
     /// A full disk causes no further snapshot before this time.
-    var restsUntil = Instant(nanoseconds: 0)
+    var pausedUntil = Instant(nanoseconds: 0)
 
     /// The disk space of the log since the last snapshot.
     var diskBytes: Int { logBytes + overheadBytes }
@@ -169,7 +169,7 @@ extension Replica {
         guard let taken = nextSnapshot.inProgress, taken.id == id else { return nil }
         nextSnapshot.inProgress = nil
         // Snapshots take at most half of the time of a node with a full disk.
-        nextSnapshot.restsUntil = now + (now - taken.began) + .milliseconds(100)
+        nextSnapshot.pausedUntil = now + (now - taken.began) + .milliseconds(100)
         return taken
     }
 

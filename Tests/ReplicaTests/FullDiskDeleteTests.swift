@@ -100,5 +100,7 @@ struct FullDiskDeleteTests {
         member.advance(3_000)
         #expect((member.replica.nextSnapshotBytes < 10_000) == staysFull)
         #expect((member.completeSnapshot() != nil) == staysFull)
+        let dropped = member.replica.takeDroppedHistory()
+        #expect(dropped == (staysFull ? member.replica.store.revision : nil))
     }
 }

@@ -1,6 +1,7 @@
 // Logs which members answer, and whether there is a quorum, as far as this node can know it.
 internal import Logging
 internal import RaftCore
+internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
 
@@ -41,6 +42,10 @@ extension Core {
         // Until it runs, a node reports the peers that its first start waits for.
         guard replica.view.isRunning, !replica.isRemoved else { return }
         reportOutdatedPeers()
+        if let revision = replica.takeDroppedHistory()?.rawValue {
+            log.warning(
+                "disks are still full after deletes: the history before revision \(revision) is dropped")
+        }
         let membership = replica.raft.membership
         health.members.keepOnly(membership.all)
         for id in membership.all where id != configuration.node {

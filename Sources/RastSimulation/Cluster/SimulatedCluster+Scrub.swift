@@ -15,7 +15,7 @@ struct FlippedFiles {
 extension SimulatedCluster {
     /// Most runs have no scrub, so that starts and peers still meet corrupted files.
     var scrubSettings: Scrubber.ScrubSettings {
-        var settings = Scrubber.ScrubSettings(interval: plan.seed % 7 < 3 ? .milliseconds(700) : nil)
+        var settings = Scrubber.ScrubSettings(interval: plan.seed % 7 < 3 ? .milliseconds(1_500) : nil)
         settings.readBytes = 16 << 10
         return settings
     }

@@ -50,7 +50,7 @@ public struct Scrubber: Sendable {
     }
 
     /// A file as it was at one moment.
-    private struct FileVersion: Sendable {
+    private struct ScrubbedFile: Sendable {
         let file: File
         let version: UInt64
         /// The journal's last operation at that moment. The disk has the content once that is complete.
@@ -61,7 +61,7 @@ public struct Scrubber: Sendable {
         /// The files that are not begun, the next one last.
         var files: [File]
         let bytesPerSecond: UInt64
-        var current: (file: FileVersion, read: ScrubRead)?
+        var current: (file: ScrubbedFile, read: ScrubRead)?
         /// The current read has failed once. A shortage of descriptors or memory passes.
         var isRetry = false
     }
@@ -79,7 +79,7 @@ public struct Scrubber: Sendable {
     /// Bad files that other reads have found.
     private var reported: [ScrubFinding] = []
     /// Bad files that are being replaced.
-    private var repairs: [FileVersion] = []
+    private var repairs: [ScrubbedFile] = []
 
     private static let retryTime = Interval.milliseconds(1_000)
     /// The owner's iterations may be this far apart. The time between them counts for later reads.
@@ -197,14 +197,14 @@ public struct Scrubber: Sendable {
     }
 
     /// The present content of a file; nil if a start would not read it.
-    private func version(of file: File, _ journal: Journal, _ snapshot: ScrubbedSnapshot?) -> FileVersion? {
+    private func version(of file: File, _ journal: Journal, _ snapshot: ScrubbedSnapshot?) -> ScrubbedFile? {
         let version: UInt64? =
             if case .snapshot(let id) = file {
                 snapshot?.id == id ? snapshot?.version : nil
             } else {
                 journal.version(of: file)
             }
-        return version.map { FileVersion(file: file, version: $0, operation: journal.queue.lastID) }
+        return version.map { ScrubbedFile(file: file, version: $0, operation: journal.queue.lastID) }
     }
 
     // MARK: Repairs
@@ -227,10 +227,10 @@ public struct Scrubber: Sendable {
         } else {
             journal.rewrite(finding, into: &operations)
         }
-        repairs.append(FileVersion(file: file, version: bad.version, operation: journal.queue.lastID))
+        repairs.append(ScrubbedFile(file: file, version: bad.version, operation: journal.queue.lastID))
     }
 
-    private func isReplaced(_ bad: FileVersion, _ journal: Journal, _ snapshot: ScrubbedSnapshot?) -> Bool {
+    private func isReplaced(_ bad: ScrubbedFile, _ journal: Journal, _ snapshot: ScrubbedSnapshot?) -> Bool {
         guard bad.file.folder != .root else { return journal.hasCompleted(bad.operation) }
         return version(of: bad.file, journal, snapshot)?.version != bad.version && journal.isCleanupComplete
     }

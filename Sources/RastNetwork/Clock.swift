@@ -9,8 +9,8 @@ public func monotonicNanoseconds() -> UInt64 {
     return UInt64(time.tv_sec) &* 1_000_000_000 &+ UInt64(time.tv_nsec)
 }
 
-/// The time for which the machine has been suspended, in nanoseconds (clock_gettime(2)). The result is too low
-/// by the time between its two readings, and never too high.
+/// The time for which the machine has been suspended, in nanoseconds (clock_gettime(2)). The result is too
+/// low by the time between its two readings, and never too high.
 public func suspendedNanoseconds() -> UInt64 {
     var time = timespec()
     clock_gettime(CLOCK_BOOTTIME, &time)

@@ -8,7 +8,7 @@ internal import RastSnapshot
 struct FlippedFiles {
     /// All files that were ever hit.
     var all: [File] = []
-    /// The last file that was hit while the process ran, and the passes that this process has completed since.
+    /// The last file that was hit while the process ran, and the passes of that process since then.
     var last: (file: File, generation: Int, passes: Int)?
 }
 
@@ -51,8 +51,8 @@ extension SimulatedCluster {
         try endIterationSoon(node)
     }
 
-    /// The second pass that ends after a flip has begun after it. Once its repairs are complete, the bad bytes
-    /// must be gone. The node then counts as healthy, so its next start must find all of its data.
+    /// The second pass that ends after a flip has begun after it. Once its repairs are complete, the bad
+    /// bytes must be gone. The node then counts as healthy, so its next start must find all of its data.
     private func checkScrubbed(_ node: SimulatedNode) throws(Violation) {
         node.flipped.last?.passes += 1
         guard let (file, generation, passes) = node.flipped.last, generation == node.generation, passes >= 2,

@@ -23,6 +23,7 @@ public struct ScrubRead: Sendable {
     /// Reads and verifies the part. Runs on the reader thread.
     ///
     /// - Parameter storage: reads from the disk, not from the page cache.
+    /// - Returns: the next part of the file, or its problem.
     public func carryOut(on storage: some Storage) -> ScrubResult {
         do throws(ScrubFinding) {
             switch content {

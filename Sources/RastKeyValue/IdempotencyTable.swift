@@ -36,7 +36,8 @@ struct IdempotencyTable: Sendable {
     /// Moves some replies after entry `index` to new allocations. Returns the entry of the last one.
     mutating func relocate(after index: UInt64) -> UInt64? {
         var moved: [Record] = []
-        let last = repliesByAge.replaceChunk(skipping: { Self.number(.index, of: $0) <= index }) { record in
+        func isMoved(_ record: Record) -> Bool { Self.number(.index, of: record) <= index }
+        let last = repliesByAge.replaceChunk(skipping: isMoved) { record in
             moved.append(record.relocated)
             return moved[moved.count - 1]
         }

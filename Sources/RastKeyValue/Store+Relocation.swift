@@ -5,11 +5,11 @@ public struct Relocation: Sendable {
     /// The store at the beginning. While it is held, the allocator cannot put a copy in the place of an old
     /// record, and each node and chunk is copied too.
     public let original: Store
-    fileprivate var phase = Phase.keys(.all)
+    fileprivate var phase = RelocationPhase.keys(.all)
     /// The latest moved record of each key that a later event replaces.
     fileprivate var replaced = Tree()
 
-    fileprivate enum Phase: Sendable {
+    fileprivate enum RelocationPhase: Sendable {
         case keys(KeyRange)
         case leases(tree: Int, KeyRange)
         case replies(after: UInt64)

@@ -72,10 +72,14 @@ struct LeaseDeadlines: Sendable {
 
     /// Drops invalid queue entries, and unused capacity.
     private mutating func rebuild() {
-        let leaseTimes = Dictionary(uniqueKeysWithValues: leaseTimes.lazy.map { ($0.key, $0.value) })
-        self.leaseTimes = leaseTimes
-        // Entries are distinct and totally ordered, so the dictionary's order has no effect.
-        queue = Heap(leaseTimes.map { QueueEntry(at: $0.value.queued, lease: $0.key) })
+        var times = [UInt64: LeaseTime](minimumCapacity: leaseTimes.count)
+        var entries: [QueueEntry] = []
+        // Each lease has a valid entry.
+        for entry in queue.unordered {
+            guard let time = leaseTimes[entry.lease], time.queued == entry.at else { continue }
+            if times.updateValue(time, forKey: entry.lease) == nil { entries.append(entry) }
+        }
+        (leaseTimes, queue) = (times, Heap(entries))
         stale = 0
     }
 

@@ -172,7 +172,7 @@ extension Replica {
         proposalBytes += cache.bytes - before
     }
 
-    /// Proposes an entry, whose command the caller must then append. If this node may not propose, the request fails.
+    /// Proposes an entry, whose command the caller must append. If this node may not, the request fails.
     ///
     /// - Parameters:
     ///   - growth: the memory that the write adds to the store.

@@ -47,7 +47,8 @@ struct ReplyShares: Sendable {
             add(-reservations.removeFirst().bytes, to: first.owner)
             guard first.index == index else { continue }
             if periods.last?.end ?? now <= now { periods.append(Period(end: now + Self.periodTime)) }
-            periods[periods.count - 1].bytesByOwner[first.owner, default: 0] += bytes
+            let before = periods[periods.count - 1].bytesByOwner[first.owner] ?? 0
+            periods[periods.count - 1].bytesByOwner[first.owner] = before + bytes
             add(bytes, to: first.owner)
         }
     }

@@ -119,7 +119,8 @@ struct PastIndexTests {
             var records: [Record] = []
             store.forEach(in: .all) { (records.append($0), true).1 }
             store.history.forEach(after: .end(of: .empty)) {
-                (records += [$0.record, $0.previous ?? $0.record], true).1
+                records += [$0.record, $0.previous ?? $0.record]
+                return true
             }
             return Set(records.map { $0.withKey { $0.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) } } })
         }

@@ -7,7 +7,7 @@ internal import RastReplica
 /// Releases free pages in another thread. If the remaining records are spread over too many pages, it has the
 /// replica move them together, and releases pages again.
 struct MemoryReclaimer {
-    private enum Phase {
+    private enum ReclaimPhase {
         case idle
         /// The store has shrunk to this size, and may shrink further.
         case shrinking(to: Int)
@@ -19,7 +19,7 @@ struct MemoryReclaimer {
     }
 
     /// The replay of the log may have built and deleted many keys.
-    private var phase = Phase.shrinking(to: .max)
+    private var phase = ReclaimPhase.shrinking(to: .max)
     private var nextCheck: UInt64 = 0
     /// The largest memory of the store, and of its history, since the last shrinking.
     private var peak = (store: 0, history: 0)
@@ -114,7 +114,7 @@ struct MemoryReclaimer {
         phase = result.map { .releasing($0) } ?? .idle
     }
 
-    /// Returns the place of the result, or nil if no thread can start. The memory then stays for later writes.
+    /// Returns the place of the result, or nil if no thread can start. The memory then stays.
     private static func inBackground(_ work: @escaping @Sendable () -> Int) -> Locked<Int?>? {
         let result = Locked<Int?>(nil)
         do throws(SystemError) {

@@ -130,16 +130,21 @@ private struct PinnedStore {
         #expect(!pins[2].isRevoked && pinned.held() == [5, 0])
     }
 
-    @Test("the only copy is revoked if a snapshot needs the memory, but not for records that both share")
+    @Test("the only copy is revoked if it is slow and a snapshot needs the memory, not for shared records")
     func snapshot() {
         var pinned = PinnedStore()
         let pin = pinned.pin()
+        let slow = pinned.pin(waited: 6_000_000_000)
         pinned.ledger.beginSnapshot(of: pinned.store)
         pinned.put(0..<10)
         #expect(pinned.revoke(beyond: 1, spare: 11) == 0)
+        slow.revoke()
         pinned.ledger.endSnapshot()
         pinned.ledger.beginSnapshot(of: pinned.store)
         pinned.put(0..<6)
+        #expect(pinned.revoke(beyond: 1, spare: 11) == 0)
+        pin.noteBlocked(at: 0)
+        pin.noteSent(at: 6_000_000_000)
         #expect(pinned.revoke(beyond: 1, spare: 11) == 1 && pin.isRevoked)
     }
 }

@@ -36,6 +36,11 @@ struct PinLedger {
     /// The same without the largest copy, for which the ``MemoryPlan`` has a second store.
     private(set) var budgetedBytes = 0
 
+    /// Beside a snapshot, copies whose clients read promptly may hold this much more. A snapshot ends soon,
+    /// and with little memory it would otherwise cut off every backup of a store that is being overwritten.
+    private static let promptBytes = 64 << 20
+    /// The most nanoseconds that such a response has waited for its client.
+    private static let promptWaitMax: UInt64 = 5_000_000_000
     /// A write copies a leaf of the tree, and seldom more.
     private static let leafBytes = 1_088
     /// An entry without events may have replaced a lease.
@@ -173,7 +178,11 @@ struct PinLedger {
     mutating func revoke(beyond budgetedMax: Int, spareBytes: Int, at now: UInt64) -> Int {
         func fits(_ isKept: (Int) -> Bool) -> Bool {
             let (sum, largest) = held { !copies[$0].isSnapshot && isKept($0) }
-            return sum - largest <= budgetedMax && held(by: isKept).sum <= spareBytes + budgetedMax
+            let hasSlow = copies.indices.contains {
+                isKept($0) && copies[$0].cost > 0 && copies[$0].pin.waitedTime(at: now) > Self.promptWaitMax
+            }
+            let totalMax = spareBytes + budgetedMax + (hasSlow ? 0 : Self.promptBytes)
+            return sum - largest <= budgetedMax && held(by: isKept).sum <= totalMax
         }
         if bytes == 0 || fits({ _ in true }) { return 0 }
         let candidates = copies.indices.filter { !copies[$0].isSnapshot && copies[$0].cost > 0 }

@@ -1,8 +1,7 @@
 // The memory that old copies of the store keep alive: how it is counted, and which copies are revoked.
 import RastKeyValue
+import RastServer
 import Testing
-
-@testable import RastServer
 
 private let megabyte = 1 << 20
 

@@ -1,13 +1,13 @@
 // The memory that old copies of the store keep alive, and which of them end when it is too much.
 
-internal import RastKeyValue
+package import RastKeyValue
 
 /// Counts the records that the store has replaced or removed while responses or a snapshot still have them.
 ///
 /// A copy of the store costs nothing at first, and grows with the writes that follow. Their events tell which
 /// copies have the replaced records. A record that several copies share counts once, and one that the history
 /// has anyway does not count. Where events do not tell, the ledger assumes the worst.
-struct PinLedger {
+package struct PinLedger {
     private struct PinnedCopy {
         var pin: StorePin
         let revision: Revision
@@ -17,6 +17,8 @@ struct PinLedger {
         var retained = 0
         /// The part of ``retained`` that no newer copy has.
         var exclusive = 0
+        /// The part of ``released`` that has left the history. It limits the sum with all newer copies.
+        var beyondHistory = 0
         /// The part of ``retained`` that is nodes of the tree.
         var nodeBytes = 0
         /// The memory that it would keep alive if it were the only copy.
@@ -32,9 +34,9 @@ struct PinLedger {
     private var seen = (revision: Revision.empty, index: UInt64(0), bytes: 0)
 
     /// The memory that responses keep alive.
-    private(set) var bytes = 0
+    package private(set) var bytes = 0
     /// The same without the largest copy, for which the ``MemoryPlan`` has a second store.
-    private(set) var budgetedBytes = 0
+    package private(set) var budgetedBytes = 0
 
     /// Beside a snapshot, copies whose clients read promptly may hold this much more. A snapshot ends soon,
     /// and with little memory it would otherwise cut off every backup of a store that is being overwritten.
@@ -46,22 +48,24 @@ struct PinLedger {
     /// An entry without events may have replaced a lease.
     private static let leaseBytes = 256
 
+    package init() {}
+
     var isEmpty: Bool { copies.isEmpty }
 
     /// Begins to count a copy of the store as it is now.
-    mutating func pin(_ store: borrowing Store) -> StorePin {
+    package mutating func pin(_ store: borrowing Store) -> StorePin {
         let pin = StorePin(bytesMax: Self.size(of: store))
         copies.append(PinnedCopy(pin: pin, revision: store.revision))
         return pin
     }
 
     /// A snapshot is never revoked, and takes the memory of the second store first.
-    mutating func beginSnapshot(of store: borrowing Store) {
+    package mutating func beginSnapshot(of store: borrowing Store) {
         snapshot = pin(store)
         copies[copies.count - 1].isSnapshot = true
     }
 
-    mutating func endSnapshot() { snapshot = nil }
+    package mutating func endSnapshot() { snapshot = nil }
 
     private static func size(of store: borrowing Store) -> Int {
         store.memoryBytes - store.storedReplyMemoryBytes
@@ -70,7 +74,7 @@ struct PinLedger {
     // Counting --------------------------------------------------------------------------------------------
 
     /// Counts the writes since the last call. Returns whether responses hold memory, or did until now.
-    mutating func update(to store: borrowing Store) -> Bool {
+    package mutating func update(to store: borrowing Store) -> Bool {
         defer { seen = (store.revision, store.appliedIndex, Self.size(of: store)) }
         if copies.isEmpty { return false }
         let before = bytes
@@ -81,6 +85,7 @@ struct PinLedger {
             let (copy, size) = (copies[index], copies[index].pin.bytesMax)
             copies[index].isPast = copy.pin.pastRevision.map { $0 < oldest } ?? false
             let beyondHistory = max(0, copy.released - store.history.replacedBytes)
+            copies[index].beyondHistory = beyondHistory
             copies[index].cost = copies[index].isPast ? size : min(size, copy.retained, beyondHistory)
         }
         addUp()
@@ -147,18 +152,22 @@ struct PinLedger {
 
     /// The memory that some of the copies hold together, and the most that one of them holds.
     private func held(by isIncluded: (Int) -> Bool) -> (sum: Int, largest: Int) {
-        var (sum, largest, unclaimed) = (0, 0, 0)
+        var (sum, past, largest, unclaimed) = (0, 0, 0, 0)
         // Each record counts for the newest included copy that can have it.
         for index in copies.indices.reversed() {
             unclaimed += copies[index].exclusive
             guard isIncluded(index) else { continue }
             let cost = copies[index].cost
-            let own = copies[index].isPast ? cost : min(cost, unclaimed)
-            if !copies[index].isPast { unclaimed -= own }
-            sum += own
             largest = max(largest, cost)
+            if copies[index].isPast {
+                past += cost
+            } else {
+                let own = min(cost, unclaimed, max(0, copies[index].beyondHistory - sum))
+                unclaimed -= own
+                sum += own
+            }
         }
-        return (max(sum, largest), largest)
+        return (max(sum + past, largest), largest)
     }
 
     private mutating func addUp() {
@@ -175,7 +184,7 @@ struct PinLedger {
     ///   - spareBytes: the further memory for the largest copy and a snapshot together.
     ///   - now: nanoseconds of the monotonic clock.
     /// - Returns: the number of revoked pins.
-    mutating func revoke(beyond budgetedMax: Int, spareBytes: Int, at now: UInt64) -> Int {
+    package mutating func revoke(beyond budgetedMax: Int, spareBytes: Int, at now: UInt64) -> Int {
         func fits(_ isKept: (Int) -> Bool) -> Bool {
             let (sum, largest) = held { !copies[$0].isSnapshot && isKept($0) }
             let hasSlow = copies.indices.contains {

@@ -259,7 +259,9 @@ extension Frontend {
         _ response: @escaping @Sendable (ResponseWriter) -> PartedText
     ) {
         guard count >= TimeBudget.largePageEntries else { return respond(slot) { $1 += response($0).joined } }
-        if isRead, connections[slot].current.etcd == nil, awaitsOthers(slot) { return }
+        // Forwarded responses are made one at a time anyway.
+        let isQueued = isRead && connections[slot].current.etcd == nil && connections[slot].origin == nil
+        if isQueued, awaitsOthers(slot) { return }
         respondInParts(slot, isRead ? .read : .write, bytes: count * Command.keyBytesMax, response)
     }
 

@@ -327,8 +327,10 @@ extension Frontend {
         return true
     }
 
-    /// Whether the client's timeout is over.
+    /// Whether the client's timeout is over. That of a transaction does not cover its response, whether it
+    /// writes or not.
     func isTimedOut(_ slot: Int) -> Bool {
+        if connections[slot].current.request.action == .transaction { return false }
         let milliseconds = connections[slot].current.request.timeoutMilliseconds
         return connections[slot].current.startedAt + milliseconds * 1_000_000 <= now
     }

@@ -41,7 +41,7 @@ extension Frontend {
             query, answerBytesMax: Self.loopAnswerBytesMax, scansMax: Self.loopScansMax)
         switch reply {
         case .answerTooLarge, .failed(.tooManyScans, _):
-            if awaitsOthers(slot) { return }
+            if connections[slot].origin == nil, awaitsOthers(slot) { return }
             // Few of these are made at a time, so their memory is checked once it is known.
             respondInParts(slot, .read, bytes: 0) {
                 response($0, store.evaluate(query, answerBytesMax: answerBytesMax, scansMax: scansMax))

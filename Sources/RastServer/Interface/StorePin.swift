@@ -1,13 +1,13 @@
 // The claim of a response on an old state of the store.
 
-internal import RastKeyValue
+package import RastKeyValue
 internal import Synchronization
 
 /// Accompanies a copy of the store, or records of it, for as long as a response needs them.
 ///
 /// The core's ``PinLedger`` counts the memory that the copy keeps alive until the last reference to its pin
 /// is gone. The frontend that has the response describes it here.
-final class StorePin: Sendable {
+package final class StorePin: Sendable {
     private let size: Atomic<Int>
     private let past = Atomic(UInt64.max)
     private let waited = Atomic<UInt64>(0)
@@ -17,13 +17,13 @@ final class StorePin: Sendable {
     init(bytesMax: Int) { size = Atomic(bytesMax) }
 
     /// The memory of everything that the response refers to.
-    var bytesMax: Int {
+    package var bytesMax: Int {
         get { size.load(ordering: .relaxed) }
         set { size.store(newValue, ordering: .relaxed) }
     }
 
     /// The response also has records that were replaced after this revision.
-    var pastRevision: Revision? {
+    package var pastRevision: Revision? {
         get {
             let number = past.load(ordering: .relaxed)
             return number == .max ? nil : Revision(number)
@@ -32,17 +32,17 @@ final class StorePin: Sendable {
     }
 
     /// Whether the response must end, because its memory is needed.
-    var isRevoked: Bool { revoked.load(ordering: .relaxed) }
+    package var isRevoked: Bool { revoked.load(ordering: .relaxed) }
 
-    func revoke() { revoked.store(true, ordering: .relaxed) }
+    package func revoke() { revoked.store(true, ordering: .relaxed) }
 
     /// The kernel takes no more bytes of the response.
-    func noteBlocked(at now: UInt64) {
+    package func noteBlocked(at now: UInt64) {
         _ = blockedSince.compareExchange(expected: .max, desired: now, ordering: .relaxed)
     }
 
     /// The kernel has everything that was written so far.
-    func noteSent(at now: UInt64) {
+    package func noteSent(at now: UInt64) {
         let since = blockedSince.exchange(.max, ordering: .relaxed)
         waited.add(now - min(now, since), ordering: .relaxed)
     }

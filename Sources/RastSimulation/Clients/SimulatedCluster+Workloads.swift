@@ -109,8 +109,7 @@ extension SimulatedCluster {
             process.replica.transact(
                 Self.accountsQuery, idempotencyKey: client.idempotencyKey, for: ticket, until: deadline,
                 onFollower: client.requestNumber % 2 == 0)
-        case .localRead(_, let revision):
-            process.replica.read(atLeast: revision, for: ticket, until: deadline)
+        case .localRead(_, let least): process.replica.read(atLeast: least, for: ticket, until: deadline)
         case .putWithTTL(let ttl):
             process.replica.put(
                 key: client.ttlKey.span, value: client.key.span, contentType: Span(), precondition: .none,

@@ -53,7 +53,6 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
     private let sleeping: UnsafeMutablePointer<UInt32>
     private var elements: [Element] = []
     private var isClosed = false
-    private var isInterrupted = false
     private let capacity: Int
 
     /// `capacity`: the maximum number of waiting elements. Further ones are refused.
@@ -91,19 +90,18 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
     }
 
     /// Moves all elements to `taken`, which must be empty. Sleeps while there are none, at most until
-    /// `deadline` or ``interrupt()``. Returns false if the mailbox is closed and empty.
+    /// `deadline`. Returns false if the mailbox is closed and empty.
     public func take(into taken: inout [Element], until deadline: UInt64? = nil) -> Bool {
         precondition(taken.isEmpty)
         pthread_mutex_lock(lock)
         defer { pthread_mutex_unlock(lock) }
-        while elements.isEmpty && !isClosed && !isInterrupted {
+        while elements.isEmpty && !isClosed {
             sleeping.pointee = 1
             pthread_mutex_unlock(lock)
             let result = rast_futex_wait(sleeping, 1, deadline ?? .max)
             pthread_mutex_lock(lock)
             if result == -ETIMEDOUT { break }
         }
-        isInterrupted = false
         swap(&elements, &taken)
         return !(taken.isEmpty && isClosed)
     }
@@ -117,13 +115,6 @@ public final class Mailbox<Element: Sendable>: @unchecked Sendable {
         defer { pthread_mutex_unlock(lock) }
         swap(&elements, &taken)
         return !(taken.isEmpty && isClosed)
-    }
-
-    /// Ends the receiver's current sleep, or its next one.
-    public func interrupt() {
-        pthread_mutex_lock(lock)
-        isInterrupted = true
-        unlockAndWake()
     }
 
     /// Refuses new elements. Waiting ones can still be taken.

@@ -1,4 +1,4 @@
-// A sync that hangs after many fast ones, so that the event loop has begun it itself (decision 24).
+// A sync that hangs after many fast ones: the node still answers, transfers leadership, and stops.
 import Foundation
 import Testing
 

@@ -271,17 +271,6 @@ import Testing
         }
     }
 
-    @Test("an interruption ends one sleep, also if it comes first")
-    func interruption() {
-        let mailbox = Mailbox<Int>()
-        var taken: [Int] = []
-        let deadline = monotonicNanoseconds() + 30_000_000_000
-        mailbox.interrupt()
-        #expect(mailbox.take(into: &taken, until: deadline) && monotonicNanoseconds() < deadline)
-        let soon = monotonicNanoseconds() + 2_000_000
-        #expect(mailbox.take(into: &taken, until: soon) && monotonicNanoseconds() >= soon)
-    }
-
     @Test("refuses elements when full, and returns nothing after a deadline")
     func limits() {
         let mailbox = Mailbox<Int>(capacity: 1)

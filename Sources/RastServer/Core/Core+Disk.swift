@@ -11,10 +11,8 @@ internal import RastWire
 extension Core {
     /// Takes over what the disk thread and the other threads have done.
     mutating func takeResults() {
-        dispatch.hasOwnOutcome = false
         disk.takeOutcomes(into: &buffers.outcomes)
         for outcome in buffers.outcomes {
-            dispatch.note(outcome)
             if outcome.syncNanoseconds > 0 { meters.diskSyncs.observe(nanoseconds: outcome.syncNanoseconds) }
             journal.completed(
                 outcome.id, failure: outcome.failure, into: &buffers.completions,

@@ -13,7 +13,7 @@ extension Core {
     mutating func start() {
         peers.update(to: replica.contacts)
         journal.start(format: replica.logFormat, into: &buffers.operations)
-        dispatch.submit(&buffers.operations, to: disk, requestsMax: nil)
+        disk.carryOut(&buffers.operations)
     }
 
     mutating func beginIteration(at now: UInt64) {
@@ -53,14 +53,8 @@ extension Core {
         meters.noteCommitted(through: replica.raft.commit, at: now)
         journal.iterationEnded(
             now: Instant(nanoseconds: now), commit: replica.raft.commit, into: &buffers.operations)
-        dispatch.submit(&buffers.operations, to: disk, requestsMax: idleRequestsMax)
+        disk.carryOut(&buffers.operations)
         publish()
-    }
-
-    /// A follower is idle if it gets only appends, and a leader if it has only the write of this batch.
-    private var idleRequestsMax: Int? {
-        guard replica.raft.role == .leader else { return 0 }
-        return replica.raft.log.lastIndex <= replica.raft.commit.next ? 1 : nil
     }
 
     /// Sends requests to peers. They follow the responses to clients.

@@ -107,7 +107,7 @@ extension Core {
     mutating func stopJournal() {
         journal.stop(
             commit: replica.raft.commit, into: &buffers.completions, operations: &buffers.operations)
-        dispatch.submit(&buffers.operations, to: disk, requestsMax: nil)
+        disk.carryOut(&buffers.operations)
         takeCompletions()
     }
 }

@@ -29,7 +29,6 @@ extension Core {
 
     private mutating func execute(_ request: CoreRequest) {
         let deadline = request.deadline
-        dispatch.requests += 1
         switch request.operation {
         case .put(let put): self.put(put, for: Ticket(request.ticket), until: deadline)
         case .delete(let key, let precondition, let idempotencyKey):
@@ -79,7 +78,6 @@ extension Core {
             changeMembers(change, isForced: isForced, for: Ticket(request.ticket), until: deadline)
         case .cancelForwarding(let leader): cancelForwarding(to: leader, for: request.ticket)
         case .peer(let call, let body, let number, let certificate):
-            if call == .append { dispatch.requests -= 1 }
             if let refusal = refusal(ofSender: certificate, call, body) {
                 return reply(.peerRefusal(refusal, number: number), to: request.ticket)
             }

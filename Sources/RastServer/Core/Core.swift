@@ -22,7 +22,6 @@ struct Core: ~Copyable {
     var journal: Journal
     var scrubber: Scrubber
     let disk: DiskThread
-    var dispatch = DiskDispatch()
     let reader: ReaderThread
     let worker: SnapshotThread
     /// Results of the other threads.
@@ -129,7 +128,7 @@ struct Core: ~Copyable {
     /// Whether there is something to do though no event comes.
     var hasWork: Bool {
         replica.hasEffects || replica.hasUnappliedEntries || replica.hasUpkeep || !buffers.operations.isEmpty
-            || replies.contains { !$0.isEmpty } || !peers.lostRequests.isEmpty || dispatch.hasOwnOutcome
+            || replies.contains { !$0.isEmpty } || !peers.lostRequests.isEmpty
     }
 
     /// When the next iteration is due though nothing happens.

@@ -35,14 +35,9 @@ struct Node: ~Copyable {
 
     /// Runs until the node is asked to end.
     ///
-    /// - Parameters:
-    ///   - onReady: is called once, when clients may come.
-    ///   - onBlockedEnd: is called on another thread if the node ends or fails while this one waits for the
-    ///     disk. It may end the process.
+    /// - Parameter onReady: is called once, when clients may come.
     /// - Throws: `SystemError` if a poller fails.
-    mutating func run(
-        onReady: () -> Void, onBlockedEnd: (inout Node, SystemError?) -> Void
-    ) throws(SystemError) {
+    mutating func run(onReady: () -> Void) throws(SystemError) {
         try entrance.register(with: poller)
         try poller.add(wake.descriptor, as: EventSource.wake.token, for: .arrivals)
         try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .arrivals)
@@ -57,38 +52,9 @@ struct Node: ~Copyable {
             !isOver
         {
             try iterate()
-            core.dispatch.release(to: core.disk)
         }
         onReady()
-        while !isOver {
-            try iterate()
-            if core.dispatch.ownWrite != nil { try writeBatch(onBlockedEnd) }
-        }
-    }
-
-    /// Writes the batch of the last iteration on this thread, unless there is other work (decision 24).
-    private mutating func writeBatch(_ onBlockedEnd: (inout Node, SystemError?) -> Void) throws(SystemError) {
-        let disk = core.disk
-        guard case .none = shutdown, !isOver, !hasWork, let batch = core.dispatch.ownWrite.take() else {
-            return core.dispatch.release(to: disk)
-        }
-        var failure: SystemError?
-        disk.carryOutHere(batch) {
-            do throws(SystemError) {
-                try iterate()
-                // The outcome may have arrived in this iteration, so that the next batch is kept.
-                core.dispatch.release(to: disk)
-                if !isOver { return true }
-            } catch {
-                failure = error
-            }
-            // This ends a write that waits for disk space.
-            disk.close()
-            onBlockedEnd(&self, failure)
-            return false
-        }
-        if let failure { throw failure }
-        core.dispatch.hasOwnOutcome = true
+        while !isOver { try iterate() }
     }
 
     private var isOver: Bool {
@@ -115,7 +81,6 @@ struct Node: ~Copyable {
         }
         frontend.adopt(&ioThreads.peers, polledBy: poller)
         frontend.reviewAccess()
-        if core.dispatch.hasOwnOutcome { core.takeResults() }
         if poller.isFull {
             // The kernel reports ready descriptors in turn, and a heartbeat may be behind thousands of them.
             for index in 0..<(try urgent.wait(until: 0)) { take(urgent[index]) }

@@ -91,7 +91,7 @@ package final class EmbeddedNode: Sendable {
             configuration.listen = HostPort(host: configuration.listen.host, port: url.place.port)
             configuration.advertise = url
         }
-        try node.run(onReady: { onReady(url) }, onBlockedEnd: { node, _ in node.ioThreads.end() })
+        try node.run { onReady(url) }
         return node.core.end == .withoutData
     }
 }

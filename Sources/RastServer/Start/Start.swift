@@ -44,27 +44,10 @@ public func serve(
         }
         var node = try Node.start(configuration, in: directory, signals, reloader, log)
         startSignals.end()
-        func finish(_ node: inout Node) throws(StartFailure) {
-            node.close()
-            security.audit?.close()
-            if node.core.end == .withoutData { try startWithoutData(directory, log, writer) }
-        }
-        try node.run {
-            ReadinessNotification.send(log)
-        } onBlockedEnd: { node, failure in
-            var status: Int32 = 0
-            do {
-                if let failure { throw failure }
-                try finish(&node)
-            } catch {
-                log.critical("cannot go on: \(error)")
-                status = 1
-            }
-            directory.leave()
-            writer.close()
-            _exit(status)
-        }
-        try finish(&node)
+        try node.run { ReadinessNotification.send(log) }
+        node.close()
+        security.audit?.close()
+        if node.core.end == .withoutData { try startWithoutData(directory, log, writer) }
     } catch  where !(error is StartFailure || error is UsageError) {
         throw StartFailure("Cannot go on: \(error).")
     }

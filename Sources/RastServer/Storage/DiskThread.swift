@@ -15,16 +15,6 @@ struct DiskOutcome: Sendable {
 
 /// Takes operations and returns outcomes, so that the event loop does not wait for a slow disk.
 final class DiskThread: Sendable {
-    /// Only the lock's holder uses it.
-    private struct JournalDisk: @unchecked Sendable {
-        /// Nil unless the thread runs.
-        var disk: PosixDisk?
-        var firstFailure: DiskFailure?
-        var ended: [DiskOutcome] = []
-    }
-
-    private let journalDisk = Locked(JournalDisk())
-    private let standby: LoopStandby
     private let operations = Mailbox<DiskOperation>()
     private let outcomes = Mailbox<DiskOutcome>()
     private let wake: LoopWaker
@@ -42,28 +32,10 @@ final class DiskThread: Sendable {
     /// The number of synced writes so far.
     var batches: UInt64 { synced.load(ordering: .relaxed) }
 
-    init(wake: LoopWaker) {
-        self.wake = wake
-        standby = LoopStandby(wake: wake)
-    }
+    init(wake: LoopWaker) { self.wake = wake }
 
     func start(on directory: DataDirectory) throws(SystemError) {
-        journalDisk.withLock { $0.disk = PosixDisk(directory) }
-        try Thread(named: "disk") { [self] in run() }.detach()
-    }
-
-    /// Carries out an operation on the loop's thread. Its outcome does not wake the loop.
-    ///
-    /// If that takes long, the disk thread calls `iterate` meanwhile, until it returns false.
-    ///
-    /// - Precondition: all earlier operations have their outcomes.
-    func carryOutHere(_ operation: DiskOperation, meanwhile iterate: () -> Bool) {
-        // The lock comes first, so that no later operation overtakes this one.
-        journalDisk.withLock { state in
-            standby.cover(
-                { complete(CollectionOfOne(operation), on: &state) }, by: iterate,
-                wakingWith: { operations.interrupt() })
-        }
+        try Thread(named: "disk") { [self] in run(on: PosixDisk(directory)) }.detach()
     }
 
     /// Takes operations, and empties `batch`.
@@ -107,46 +79,41 @@ final class DiskThread: Sendable {
         wake.notify()
     }
 
-    private func run() {
+    private func run(on disk: PosixDisk) {
         var taken: [DiskOperation] = []
-        while operations.take(into: &taken, until: standby.nextCheck()) {
-            if taken.isEmpty {
-                standby.check()
-                continue
-            }
-            journalDisk.withLock { complete(taken, on: &$0) }
+        var ended: [DiskOutcome] = []
+        var firstFailure: DiskFailure?
+        while operations.take(into: &taken) {
+            for operation in taken { ended.append(complete(operation, on: disk, &firstFailure)) }
+            outcomes.put(all: &ended)
             wake.notify()
             taken.removeAll(keepingCapacity: true)
         }
-        // The disk keeps the data directory locked.
-        journalDisk.withLock { $0.disk = nil }
     }
 
-    /// Carries out operations, and publishes their outcomes.
-    private func complete(_ batch: some Collection<DiskOperation>, on state: inout JournalDisk) {
-        guard let disk = state.disk else { return }
-        for operation in batch {
-            var failure = state.firstFailure
-            if case .write(.segment, _, let slices, _) = operation.action {
-                growthLimit.admit(slices.reduce(0) { $0 + UInt64($1.count) })
-            }
-            let began = monotonicNanoseconds()
-            if failure == nil {
-                do throws(DiskFailure) {
-                    try carryOut(operation.action, disk)
-                } catch {
-                    failure = error
-                    if !operation.action.mayFail(by: error) { state.firstFailure = error }
-                }
-            }
-            var outcome = DiskOutcome(id: operation.id, failure: failure)
-            if operation.isSyncedWrite {
-                outcome.syncNanoseconds = monotonicNanoseconds() - began
-                synced.add(1, ordering: .relaxed)
-            }
-            state.ended.append(outcome)
+    /// Carries out an operation, unless an earlier one has failed for good.
+    private func complete(
+        _ operation: DiskOperation, on disk: PosixDisk, _ firstFailure: inout DiskFailure?
+    ) -> DiskOutcome {
+        if case .write(.segment, _, let slices, _) = operation.action {
+            growthLimit.admit(slices.reduce(0) { $0 + UInt64($1.count) })
         }
-        outcomes.put(all: &state.ended)
+        let began = monotonicNanoseconds()
+        var failure = firstFailure
+        if failure == nil {
+            do throws(DiskFailure) {
+                try carryOut(operation.action, disk)
+            } catch {
+                failure = error
+                if !operation.action.mayFail(by: error) { firstFailure = error }
+            }
+        }
+        var outcome = DiskOutcome(id: operation.id, failure: failure)
+        if operation.isSyncedWrite {
+            outcome.syncNanoseconds = monotonicNanoseconds() - began
+            synced.add(1, ordering: .relaxed)
+        }
+        return outcome
     }
 }
 

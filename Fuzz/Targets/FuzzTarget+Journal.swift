@@ -10,6 +10,7 @@ extension FuzzTarget {
         var layout = Layout()
         for _ in 0..<64 where !input.isAtEnd { layout.add(&input) }
         var disk = layout.disk
+        try Self.salvage(disk)
         guard let first = try RecoveredDirectory.read(disk) else {
             try expect(
                 try RecoveredDirectory.read(disk) == nil, "a second start of the same directory succeeds")
@@ -41,6 +42,21 @@ extension FuzzTarget {
             "corruption found by only one start: \(one), "
                 + "\(two)")
         try expect(two.commit >= one.commit, "the commit index has decreased")
+    }
+
+    /// The valid entries of any directory are in order, and the gaps are the indexes between them.
+    private static func salvage(_ disk: FuzzDisk) throws(Contradiction) {
+        guard let log = try? LogSalvage(node: Layout.node, snapshot: .zero, from: disk) else { return }
+        var ids: [EntryID] = []
+        let read: Void? = try? log.forEach(after: .zero, from: disk) { _, line in
+            ids.append(line.id)
+            return true
+        }
+        try expect(read != nil, "a salvaged entry cannot be read again")
+        let isOrdered = zip(ids, ids.dropFirst()).allSatisfy { $0.index < $1.index && $0.term <= $1.term }
+        try expect(isOrdered, "salvaged entries are not in order: \(ids)")
+        let lost = log.gaps(after: .zero).reduce(0) { $0 + ($1.lost.upperBound.next - $1.lost.lowerBound) }
+        try expect(UInt64(ids.count) + lost == ids.last?.index.rawValue ?? 0, "the gaps are wrong")
     }
 
     private static func carryOut(
@@ -145,7 +161,7 @@ private struct Layout {
         case 2, 3: addSegment(&input)
         case 4...8: addBatch(&input)
         case 9: append(input.bytes())
-        case 10: append([UInt8](repeating: 0, count: input.below(3) * pageBytes))
+        case 10: addZerosOrStop(&input)
         case 11: flip(&input)
         case 12: shorten(&input)
         case 13: addCorruption(&input)
@@ -153,6 +169,15 @@ private struct Layout {
         case 15: disk.put(input.bytes(), .spare(input.isTrue() ? segment + 1 : number(&input)), at: 0)
         default: disk.files[input.isTrue() ? .segment(number(&input)) : .vote] = input.isTrue() ? nil : []
         }
+    }
+
+    private mutating func addZerosOrStop(_ input: inout FuzzInput) {
+        let pages = input.below(3)
+        guard pages == 0 else { return append([UInt8](repeating: 0, count: pages * pageBytes)) }
+        var page: [UInt8] = []
+        let last = index == 0 ? .zero : EntryID(term: Term(term), index: LogIndex(index))
+        LogEnd(segment: segment, batch: sequence, last: last).encode(into: &page)
+        disk.files[.logEnd] = page
     }
 
     private mutating func addVote(_ input: inout FuzzInput) {

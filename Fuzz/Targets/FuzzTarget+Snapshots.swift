@@ -2,6 +2,7 @@
 // itself.
 import RaftCore
 import RastJSON
+import RastJournal
 import RastKeyValue
 import RastSnapshot
 import RastWire
@@ -25,6 +26,7 @@ extension FuzzTarget {
                 "different stores in steps and at once"
             )
         }
+        try Self.salvage(file, atOnce.found)
         guard let found = atOnce.found else { return }
         try expect(found.bytes == UInt64(file.count), "\(found.bytes) bytes of \(file.count)")
         try expect(found.store.count == Int(found.head.keys), "the number of keys differs from the header")
@@ -47,6 +49,27 @@ extension FuzzTarget {
             return true
         }
         try expect(rows.isEmpty, "the keys differ after encoding and decoding")
+    }
+
+    /// The valid blocks of any file give a store that a new snapshot can hold.
+    private static func salvage(_ file: [UInt8], _ valid: SnapshotDecoder.Decoded?) throws(Contradiction) {
+        let head = file.firstIndex(of: 0x0A).flatMap { try? SnapshotHead(file.span.extracting(0..<$0)) }
+        let id = head?.last ?? EntryID(term: Term(1), index: LogIndex(1))
+        guard let salvage = try? SnapshotSalvage(id, from: FuzzDisk(files: [.snapshot(id): file])) else {
+            return try expect(valid == nil, "a valid snapshot cannot be salvaged")
+        }
+        if let valid {
+            try expect(
+                salvage.gaps.isEmpty && salvage.store.count == valid.store.count, "a valid snapshot has gaps")
+        }
+        let metadata = SnapshotMetadata(
+            cluster: ClusterID(high: 1, low: 2), last: id,
+            configuration: ClusterConfiguration(index: .zero, membership: Membership(voters: [NodeID(1)])))
+        var encoder = SnapshotEncoder(metadata, of: salvage.store.forNewCluster())
+        var again: [UInt8] = []
+        while let chunk = encoder.next() { again += chunk }
+        let second = read(again, step: .max)
+        try expect(second.found != nil, "a salvaged store is refused: \(second.problem)")
     }
 
     /// An accepted state must accept every command, and must be valid after them.

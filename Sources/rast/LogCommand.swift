@@ -88,7 +88,7 @@ struct LogCommand: ParsableCommand {
             return true
         }
         return log.gaps(after: log.first ?? .zero).map { lost, next in
-            "entries \(lost.lowerBound) to \(lost.upperBound) are missing before \(next)"
+            "\(lostText(lost)) before \(next)"
         }
     }
 }

@@ -116,9 +116,13 @@ struct RecoverCommand: ParsableCommand {
         switch lost {
         case .rows(let position): return "a part of the snapshot is lost (\(position))"
         case .entries(let indexes, let next):
-            let (first, last) = (indexes.lowerBound, indexes.upperBound)
-            return (first == last ? "entry \(first) is lost" : "entries \(first) to \(last) are lost")
-                + (next.map { " (before \($0))" } ?? " (the end of the log)")
+            return lostText(indexes) + (next.map { " (before \($0))" } ?? " (the end of the log)")
         }
     }
+}
+
+/// Names lost entries.
+func lostText(_ indexes: ClosedRange<LogIndex>) -> String {
+    let (first, last) = (indexes.lowerBound, indexes.upperBound)
+    return first == last ? "entry \(first) is lost" : "entries \(first) to \(last) are lost"
 }

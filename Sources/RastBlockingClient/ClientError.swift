@@ -1,5 +1,4 @@
-// Errors of requests to the cluster, with advice for the user and the exit status of the command (Interface
-// §12).
+// Errors of requests to the cluster, with advice for the user and the exit status of the command (cli.md).
 
 /// Why one endpoint gave no usable response.
 public struct NodeFailure: Error, Sendable {

@@ -17,7 +17,7 @@ public enum LoadFailure: Error, Sendable, CustomStringConvertible {
 
     static func system(_ error: SystemError) -> LoadFailure { .refusedBySystem(error.description) }
 
-    /// The exit status of the command (Interface §12).
+    /// The exit status of the command (cli.md).
     public var exitStatus: Int32 {
         switch self {
         case .unreachable, .noLeader: 3

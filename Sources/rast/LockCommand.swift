@@ -1,4 +1,4 @@
-// `rast lock`: runs a command while it holds a lock, which is a key with a lease (Interface §4, §12).
+// `rast lock`: runs a command while it holds a lock, which is a key with a lease (Interface §4, cli.md).
 internal import ArgumentParser
 internal import Glibc
 internal import RaftCore

@@ -1,4 +1,4 @@
-// The `rast` program: its subcommands, error output and exit status (Interface §12).
+// The `rast` program: its subcommands, error output and exit status (cli.md).
 internal import ArgumentParser
 internal import Glibc
 internal import RastServer

@@ -1,4 +1,4 @@
-// SIGTERM while responses are under way: they are completed within five seconds (Interface §12).
+// SIGTERM while responses are under way: they are completed within five seconds (cli.md).
 import Glibc
 import RastNetwork
 import Testing

@@ -1,4 +1,4 @@
-// The flags with which a node joins an existing cluster, and its own URLs (Interface §12).
+// The flags with which a node joins an existing cluster, and its own URLs (cli.md).
 internal import RaftCore
 internal import RastNetwork
 

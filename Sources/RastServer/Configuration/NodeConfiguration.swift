@@ -1,4 +1,4 @@
-// A node's settings and their checks: `rast serve` sets them from its flags (Interface §12).
+// A node's settings and their checks: `rast serve` sets them from its flags (cli.md).
 public import RaftCore
 internal import RastAPI
 internal import RastJournal

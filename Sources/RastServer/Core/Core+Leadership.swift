@@ -1,4 +1,4 @@
-// Transfers of leadership: at a client's request (Interface §8), and before a shutdown (Interface §12).
+// Transfers of leadership: at a client's request (Interface §8), and before a shutdown (cli.md).
 internal import RaftCore
 internal import RastAPI
 internal import RastJournal

@@ -1,5 +1,5 @@
 // A node's end: it announces it, transfers leadership, finishes requests in flight, and closes the journal
-// (Interface §12).
+// (cli.md).
 internal import Glibc
 internal import Logging
 internal import RaftCore

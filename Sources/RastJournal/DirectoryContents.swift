@@ -24,13 +24,17 @@ struct DirectoryContents {
     /// Small files whose content is corrupted.
     private(set) var corrupted: [File] = []
     /// Corrupted bytes that are not needed: padding, and copies of other bytes.
-    private(set) var unneededDamage: [FileDamage] = []
+    private(set) var unneededCorruption: [CorruptedBytes] = []
     /// The end of the log, if the node was stopped cleanly and has opened no segment since.
     private(set) var end: LogEnd?
     /// The file `stopped` exists, valid or not.
     private(set) var hasLogEnd = false
 
-    init(_ storage: some Storage, node: NodeID) throws(RecoveryError) {
+    private let allowsMisnamedSegments: Bool
+
+    /// With `allowsMisnamedSegments`, a header may have another number than its file.
+    init(_ storage: some Storage, node: NodeID, allowsMisnamedSegments: Bool = false) throws(RecoveryError) {
+        self.allowsMisnamedSegments = allowsMisnamedSegments
         try readIdentity(storage, node: node)
         try readSegments(storage, node: node)
         try readSnapshots(storage)
@@ -58,20 +62,20 @@ struct DirectoryContents {
         guard let newline = stored.firstIndex(of: 0x0A) else { return Array(stored) }
         var page = Array(stored[...newline])
         page.pad()
-        if page[...] != stored { noteDamage(in: file, at: offset) }
+        if page[...] != stored { noteUnneeded(in: file, at: offset) }
         return page
     }
 
-    private mutating func noteDamage(in file: File, at offset: Int = 0) {
-        let damage = FileDamage(file: file, offset: UInt64(offset))
-        if !unneededDamage.contains(damage) { unneededDamage.append(damage) }
+    private mutating func noteUnneeded(in file: File, at offset: Int = 0) {
+        let bytes = CorruptedBytes(file: file, offset: UInt64(offset))
+        if !unneededCorruption.contains(bytes) { unneededCorruption.append(bytes) }
     }
 
     private mutating func readLogEnd(_ storage: some Storage) throws(RecoveryError) {
         guard let bytes = try Self.read(storage, .logEnd, count: pageBytes) else { return }
         hasLogEnd = true
         let page = page(of: bytes, in: .logEnd)
-        guard let found = try? LogEnd(page.span) else { return noteDamage(in: .logEnd) }
+        guard let found = try? LogEnd(page.span) else { return noteUnneeded(in: .logEnd) }
         if cluster != nil, found.segment >= segments.last?.number ?? 0 { end = found }
     }
 
@@ -84,7 +88,7 @@ struct DirectoryContents {
         } catch {
             if error.problem == .format { throw .newer(.identity) }
             // The segment headers contain the same ids.
-            noteDamage(in: .identity)
+            noteUnneeded(in: .identity)
             return corrupted.append(.identity)
         }
         guard identity.node == node else {
@@ -118,7 +122,7 @@ struct DirectoryContents {
             let head = try readHead(storage, file.number, node: node)
             segments.append((file.number, file.bytes, head))
         }
-        mustStoreIdentity = cluster != nil && (stored == nil || unneededDamage.first?.file == .identity)
+        mustStoreIdentity = cluster != nil && (stored == nil || unneededCorruption.first?.file == .identity)
     }
 
     private mutating func readSnapshots(_ storage: some Storage) throws(RecoveryError) {
@@ -179,10 +183,10 @@ struct DirectoryContents {
         if let cluster, cluster != head.cluster {
             throw .cluster(found: head.cluster, expected: cluster, file)
         }
-        guard head.segment == number else {
+        guard head.segment == number || allowsMisnamedSegments else {
             // `rast log` may have opened the file just before the running node renamed and reused it.
             if try Self.read(storage, file, count: pageBytes) == nil { return nil }
-            throw .inconsistent(segment: number, offset: 0)
+            throw .misnamed(segment: number, content: head.segment)
         }
         cluster = head.cluster
         format = max(format, head.format)
@@ -197,7 +201,7 @@ struct DirectoryContents {
         for index in 0..<2 {
             let page = page(of: bytes, at: index * pageBytes, in: .vote)
             guard let found = try? VoteSlot(page.span, at: 0) else {
-                if hasOthers { noteDamage(in: .vote, at: index * pageBytes) }
+                if hasOthers { noteUnneeded(in: .vote, at: index * pageBytes) }
                 continue
             }
             if let slot, slot.count >= found.count { continue }

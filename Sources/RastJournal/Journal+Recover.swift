@@ -91,7 +91,9 @@ extension Journal {
             }
             throw .corruptedLog(corruption)
         }
-        if let corruption = recovered.corruption { throw .recordedCorruption(corruption) }
+        if let corruption = recovered.corruption ?? recovered.invalidated {
+            throw .recordedCorruption(corruption)
+        }
         guard plan?.isDataLossRecorded == false, recovered.last.index > .zero else { return }
         vote.hasLostData = false
         recovered.hasLostData = false
@@ -185,8 +187,8 @@ extension Journal {
             cluster: directory.cluster, incarnation: incarnation, hardState: vote.held,
             hasLostData: vote.hasLostData,
             base: log.base, runs: log.runs, last: log.last, commit: log.commit,
-            tail: log.window.blocks(after: log.commit), corruption: corruption,
-            unneededDamage: log.lost == nil ? directory.unneededDamage + log.corrupted : [],
+            tail: log.window.blocks(after: log.commit), corruption: corruption, invalidated: log.invalidated,
+            unneededCorruption: log.lost == nil ? directory.unneededCorruption + log.corrupted : [],
             hasHistory: vote.hasLostData || vote.held.term > .zero || log.last.index > .zero
                 || corruption != nil,
             bytes: log.bytes, tornBytes: log.tornBytes)

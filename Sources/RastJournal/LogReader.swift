@@ -37,8 +37,8 @@ struct LogReader<Source: Storage> {
     /// Discards the buffer, so that the next call reads the file again.
     mutating func discardBuffer() { bytes.removeAll(keepingCapacity: true) }
 
-    /// Reads the batch at `offset`, and leaves its entries in ``bytes``. Returns nil if there is no batch with
-    /// a valid checksum.
+    /// Reads the batch at `offset`, and leaves its entries in ``bytes``. Returns nil unless its checksum
+    /// is valid.
     mutating func batch(at offset: UInt64) throws(RecoveryError) -> Batch? {
         try announcedBatch(at: offset).flatMap { $0.integrity == .corrupted ? nil : $0 }
     }

@@ -19,19 +19,26 @@ extension LogRecovery {
             }
         } else if snapshot != .zero || isSnapshotLost || !numbers.isEmpty || directory.hadLog {
             neededSnapshot = directory.segments.first?.head?.base
-            let isHeaderLost = !numbers.isEmpty && neededSnapshot == nil
-            endLog(
-                isHeaderLost ? .header : isSnapshotLost || neededSnapshot != nil ? .snapshot : .segment,
-                segment: numbers.first ?? 1)
+            let first = numbers.first ?? 1
+            if !numbers.isEmpty, neededSnapshot == nil {
+                endLog(.header, segment: first)
+            } else if snapshot != .zero, !isSnapshotLost, first > 1 {
+                // The folder of the snapshots is there, so the log lacks its beginning.
+                neededSnapshot = nil
+                endLog(.segment, segment: first - 1)
+            } else {
+                endLog(isSnapshotLost || neededSnapshot != nil ? .snapshot : .segment, segment: first)
+            }
             mustDiscard = true
         }
+        if lost == nil { try findInvalidatedBatches(directory, from: storage) }
         for segment in directory.segments where segment.head == nil { noteCorrupted(segment.number) }
-        if let end = directory.end, !mustDiscard {
+        if let end = directory.end, !mustDiscard || lost?.reason == .header {
             let last = numbers.last ?? 0
             if lost == nil, last < end.segment { endLog(.segment, segment: last + 1) }
             if lost != nil, continueLog(after: end.last) { closeGap() }
         }
-        if let missing, directory.snapshots.isEmpty {
+        if let missing, directory.snapshots.isEmpty, directory.corruption == nil {
             // Only snapshots allow the removal of segments. So a person removed this one, and can put it
             // back.
             throw .missing(segment: missing)
@@ -80,6 +87,29 @@ extension LogRecovery {
         // Without the next header, the last valid batch of this segment is not known.
         let isFollowed = next?.number == number + 1 && next?.head != nil
         try read(&reader, number: number, head: head, limit: limit, isFollowed: isFollowed, onEntry: onEntry)
+    }
+
+    /// Finds durable batches that a corrupted start of an earlier release has made invalid, if no leader has
+    /// sent entries since. They may be the only copy, also once `damaged` is removed.
+    private mutating func findInvalidatedBatches(
+        _ directory: DirectoryContents, from storage: some Storage
+    ) throws(RecoveryError) {
+        guard let newest = directory.segments.last?.head, newest.format < .recordedLogEnd else { return }
+        for (position, segment) in directory.segments.enumerated()
+        where segment.number >= lastSegmentWithEntries {
+            guard let limit = directory.lastValidBatch(at: position) else { continue }
+            var reader = LogReader(storage, .segment(segment.number), end: segment.bytes)
+            var offset = UInt64(pageBytes)
+            while offset < segment.bytes {
+                let batch = try reader.batch(at: offset)
+                if let head = batch?.head, head.segment == segment.number, head.durable > limit {
+                    invalidated = Corruption(
+                        reason: .batch, segment: segment.number, offset: offset, index: last.index.next)
+                    return
+                }
+                offset = batch?.end ?? offset + UInt64(pageBytes)
+            }
+        }
     }
 
     /// Ends the log if the segment at `position` does not follow the batches that were read.

@@ -28,7 +28,7 @@ struct LogRecovery {
     /// The missing or corrupted part at which the log ends, unless later files show that it is not needed.
     private(set) var lost: (reason: Corruption.CorruptedPart, segment: UInt64, offset: UInt64)?
     /// The first corrupted batch or header of each segment, needed or not.
-    private(set) var corrupted: [FileDamage] = []
+    private(set) var corrupted: [CorruptedBytes] = []
     /// The batches after `durable`.
     private(set) var unconfirmed: [Batch] = []
     /// The log does not continue the snapshot.
@@ -37,6 +37,10 @@ struct LogRecovery {
     var neededSnapshot: EntryID?
     /// The number of a missing segment at which the log ends.
     var missing: UInt64?
+    /// See ``RecoveryReport/invalidated``.
+    var invalidated: Corruption?
+    /// The last segment from which an entry was read.
+    private(set) var lastSegmentWithEntries: UInt64 = 0
     /// The segments that were read.
     var segments: [Journal.SegmentSummary] = []
     /// Earlier segments, which are not needed.
@@ -170,7 +174,7 @@ struct LogRecovery {
     /// Adds a segment to the corrupted ones.
     mutating func noteCorrupted(_ segment: UInt64, offset: UInt64 = 0) {
         guard !corrupted.contains(where: { $0.file == .segment(segment) }) else { return }
-        corrupted.append(FileDamage(file: .segment(segment), offset: offset))
+        corrupted.append(CorruptedBytes(file: .segment(segment), offset: offset))
     }
 
     /// The corruption at which the log ends, with the first index that may be lost.
@@ -215,6 +219,7 @@ extension LogRecovery {
             let begin = offset
             guard let group = try? nextGroup(bytes, &offset, upTo: batch.entries.upperBound), append(group)
             else { throw .inconsistent(segment: number, offset: batch.offset) }
+            lastSegmentWithEntries = number
             if let current = segments.indices.last {
                 segments[current].highest = max(segments[current].highest, last.index)
             }

@@ -33,15 +33,19 @@ public struct LogSalvage {
     ///   - storage: the data directory.
     /// - Throws: `RecoveryError` if a file cannot be read, or belongs to another node or version.
     public init(node: NodeID, snapshot: EntryID, from storage: some Storage) throws(RecoveryError) {
-        let directory = try DirectoryContents(storage, node: node)
+        let directory = try DirectoryContents(storage, node: node, allowsMisnamedSegments: true)
         cluster = directory.cluster
         recordedLast = directory.end?.last
-        for (number, bytes, head) in directory.segments {
+        let segments = directory.segments.sorted {
+            $0.head?.segment ?? $0.number < $1.head?.segment ?? $1.number
+        }
+        for (number, bytes, head) in segments {
             if let head, head.base != .zero { _ = dropConflicts(with: head.base) }
             // A reused file still has entries of its earlier use, which a snapshot has covered since.
             let covered = head.map { $0.isReused ? $0.base.index : .zero } ?? runs.last?.last ?? .zero
             var reader = LogReader(storage, .segment(number), end: bytes)
-            try search(&reader, number: number, covered: max(covered, snapshot.index))
+            try search(
+                &reader, number: number, as: head?.segment ?? number, covered: max(covered, snapshot.index))
         }
         if snapshot != .zero { _ = dropConflicts(with: snapshot) }
     }
@@ -70,12 +74,12 @@ public struct LogSalvage {
 
     /// The ranges of missing entries between `index` and the last valid entry. Each has the position of the
     /// entry that follows it.
-    public func gaps(after index: LogIndex) -> [(lost: ClosedRange<LogIndex>, next: FileDamage)] {
-        var gaps: [(lost: ClosedRange<LogIndex>, next: FileDamage)] = []
+    public func gaps(after index: LogIndex) -> [(lost: ClosedRange<LogIndex>, next: CorruptedBytes)] {
+        var gaps: [(lost: ClosedRange<LogIndex>, next: CorruptedBytes)] = []
         var expected = index.next
         for run in runs[position(of: expected)...] {
             if run.first > expected {
-                let next = FileDamage(file: .segment(run.segment), offset: run.offset)
+                let next = CorruptedBytes(file: .segment(run.segment), offset: run.offset)
                 gaps.append((expected...run.first.previous, next))
             }
             expected = run.last.next
@@ -86,16 +90,17 @@ public struct LogSalvage {
     /// The index of the first valid entry.
     public var first: LogIndex? { runs.first?.first }
 
-    /// Adds the entries of a segment. Outside of valid batches, only those after `covered` count.
+    /// Adds the entries of the file `number`, whose header says `segment`. Outside of valid batches, only
+    /// those after `covered` count.
     private mutating func search(
-        _ reader: inout LogReader<some Storage>, number: UInt64, covered: LogIndex
+        _ reader: inout LogReader<some Storage>, number: UInt64, as segment: UInt64, covered: LogIndex
     ) throws(RecoveryError) {
         let page = UInt64(pageBytes)
         var offset = page
         while offset < reader.end {
             if offset % page == 0, let batch = try reader.batch(at: offset) {
                 var start = batch.entries.lowerBound
-                while batch.head.segment == number, start < batch.entries.upperBound,
+                while batch.head.segment == segment, start < batch.entries.upperBound,
                     let line = try? EntryLine.read(reader.bytes.span, at: start)
                 {
                     let position = batch.entriesOffset + UInt64(start - batch.entries.lowerBound)

@@ -25,6 +25,8 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
     case missingLog
     /// A valid batch or segment contradicts the log before it.
     case inconsistent(segment: UInt64, offset: UInt64)
+    /// The file of a segment has the header of another one.
+    case misnamed(segment: UInt64, content: UInt64)
     /// The state machine cannot apply a committed entry.
     case entry(EntryID, reason: String)
 
@@ -54,13 +56,16 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
             "\(corruption); nothing was changed: put back a good copy of the file, and start again. "
                 + Self.ifAlone
         case .recordedCorruption(let corruption):
-            "the file `damaged` records that \(corruption); nothing was changed. \(Self.ifAlone)"
+            "an earlier start has found that \(corruption); nothing was changed. \(Self.ifAlone)"
         case .missingLog:
             "log/ is empty, and this node had a log; nothing was changed: "
                 + "mount or put back that folder, and start again. \(Self.ifLost)"
         case .inconsistent(let segment, let offset):
             "\(File.segment(segment)) is valid, but contradicts the log before byte \(offset): "
                 + "please report this. \(Self.ifLost)"
+        case .misnamed(let segment, let content):
+            "\(File.segment(segment)) has the content of \(File.segment(content)); nothing was changed: "
+                + "put the right file back, and start again. \(Self.ifLost)"
         case .entry(let id, let reason):
             "entry \(id) cannot be applied (\(reason)): "
                 + "start with the version of rast that the other nodes run"
@@ -89,7 +94,7 @@ extension RecoveryError {
     public var isLoss: Bool {
         switch self {
         case .missing, .missingSnapshot, .corruptedSnapshot, .corruptedLog, .recordedCorruption, .missingLog,
-            .inconsistent:
+            .inconsistent, .misnamed:
             true
         case .disk, .node, .cluster, .newer, .entry: false
         }

@@ -26,8 +26,11 @@ public struct RecoveryReport: Sendable {
     public let tail: [EntryBlock]
     /// Corruption of the log, found now or recorded before.
     public let corruption: Corruption?
+    /// The first of durable batches that an earlier start has made invalid, if no entry has followed. Either
+    /// a leader has repaired the log, or they are the only copy.
+    public let invalidated: Corruption?
     /// Corrupted bytes that recovery has done without.
-    public var unneededDamage: [FileDamage]
+    public var unneededCorruption: [CorruptedBytes]
     /// Whether the node has ever voted, or has an entry or a snapshot (rule 1).
     public let hasHistory: Bool
     /// The total size of all valid batches.
@@ -37,7 +40,7 @@ public struct RecoveryReport: Sendable {
 }
 
 /// The position of corrupted bytes.
-public struct FileDamage: Hashable, Sendable, CustomStringConvertible {
+public struct CorruptedBytes: Hashable, Sendable, CustomStringConvertible {
     public let file: File
     /// The offset of the page, batch or block that contains them.
     public let offset: UInt64

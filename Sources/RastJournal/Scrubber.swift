@@ -87,10 +87,10 @@ public struct Scrubber: Sendable {
 
     /// - Parameters:
     ///   - settings: when and how fast files are read.
-    ///   - damage: corrupted bytes that the start did not need. It has replaced the small files itself.
-    public init(_ settings: ScrubSettings, replacing damage: [FileDamage] = []) {
+    ///   - corrupted: bytes that the start did not need. It has replaced the small files itself.
+    public init(_ settings: ScrubSettings, replacing corrupted: [CorruptedBytes] = []) {
         self.settings = settings
-        reported = damage.filter { $0.file.folder != .root }
+        reported = corrupted.filter { $0.file.folder != .root }
             .map { ScrubFinding($0.file, .corrupted(offset: $0.offset)) }
     }
 

@@ -101,14 +101,14 @@ public struct RecoveredNode {
             throw .disk(error)
         }
         guard salvage?.isComplete == true, let head = salvage?.head, let bytes = salvage?.bytes,
-            let damage = salvage?.gaps.first?.position
+            let position = salvage?.gaps.first?.position
         else { return nil }
         var replay = Replay(salvage?.store ?? Store())
         salvage = nil
         var node = try RecoveredNode(options, from: storage, (head, 0, bytes), corrupted: [], replay: &replay)
         // Such a transaction may have succeeded, with the history.
         guard !node.hasMissedHistory, !node.applyingTail().hasMissedHistory else { return nil }
-        node.log.unneededDamage.append(damage)
+        node.log.unneededCorruption.append(position)
         return node
     }
 
@@ -140,8 +140,8 @@ public struct RecoveredNode {
 }
 
 extension Replay {
-    /// Applies an entry. Returns whether it is a transaction that has failed because the history does not reach
-    /// back to its revision.
+    /// Applies an entry. Returns whether it is a transaction that has failed because the history does not
+    /// reach back to its revision.
     fileprivate mutating func missesHistory(applying bytes: Span<UInt8>, _ line: EntryLine) -> Bool {
         guard case .failed(.compacted, _) = apply(bytes, line) else { return false }
         // A compaction fails in the same way, and changes no key.

@@ -21,9 +21,9 @@ public struct Survivor {
     public struct Gap {
         public enum LostPart: Equatable {
             /// These entries. A valid one follows at the position, unless the log ends with them.
-            case entries(ClosedRange<LogIndex>, before: FileDamage?)
+            case entries(ClosedRange<LogIndex>, before: CorruptedBytes?)
             /// Rows of the snapshot.
-            case rows(FileDamage)
+            case rows(CorruptedBytes)
         }
         public let lost: LostPart
         public internal(set) var entries = 0
@@ -68,7 +68,7 @@ public struct Survivor {
             if error.isLoss { return false }
             throw error
         }
-        (corruption, wasCatchingUp) = (found.log.corruption, found.log.hasLostData)
+        (corruption, wasCatchingUp) = (found.log.corruption ?? found.log.invalidated, found.log.hasLostData)
         guard corruption == nil else { return false }
         salvaged = AppliedState(
             store: found.applyingTail().store, last: found.log.last, members: found.origin.lastMembership)

@@ -10,7 +10,7 @@ public struct SnapshotSalvage {
     public let head: SnapshotHead?
     public let store: Store
     /// The corrupted parts, each with the number of valid keys before it.
-    public let gaps: [(position: FileDamage, keysBefore: Int)]
+    public let gaps: [(position: CorruptedBytes, keysBefore: Int)]
     /// Whether the corruption is only in the history, or in the last line.
     public let isComplete: Bool
     /// The length of the file.
@@ -27,16 +27,20 @@ public struct SnapshotSalvage {
             restoration = Restoration(
                 revision: .largest, clusterTime: .zero, appliedIndex: id.index.rawValue, hash: 0)
         }
-        var gaps = head == nil ? [(position: FileDamage(file: reader.file, offset: 0), keysBefore: 0)] : []
+        var gaps =
+            head == nil ? [(position: CorruptedBytes(file: reader.file, offset: 0), keysBefore: 0)] : []
         var revision = Revision.empty
         reading: while true {
             let offset = reader.offset
             switch try reader.next() {
             case .end: break reading
             case .corrupted(let isLast):
-                gaps.append((FileDamage(file: reader.file, offset: offset), restoration.count))
+                gaps.append((CorruptedBytes(file: reader.file, offset: offset), restoration.count))
                 if isLast { break reading }
-            case .rows(let block):
+            case .rows(let block, let hasCorruptedEvent):
+                if hasCorruptedEvent {
+                    gaps.append((CorruptedBytes(file: reader.file, offset: offset), restoration.count))
+                }
                 Self.addRows(of: block, to: &restoration)
                 if head == nil { revision = max(revision, Self.highestRevision(in: block)) }
             }
@@ -92,8 +96,8 @@ private struct BlockReader<Source: Storage> {
     var offset: UInt64 = 0
 
     enum SnapshotPart {
-        /// A valid block, with its header.
-        case rows([UInt8])
+        /// A block with its header, in which all rows but those of the history are valid.
+        case rows([UInt8], hasCorruptedEvent: Bool)
         case corrupted(isLast: Bool)
         case end
     }
@@ -124,12 +128,25 @@ private struct BlockReader<Source: Storage> {
         if let (head, sum) = try? SnapshotBlockHead.read(line), head.bytes <= SnapshotDecoder.lineBytesMax {
             let total = SnapshotBlockHead.lineBytes + Int(head.bytes)
             let block = try read(at: offset, count: total)
-            if block.count == total, (try? SnapshotBlockHead.verify(block.span, sum: sum, after: 0)) != nil {
+            let isValid =
+                block.count == total && (try? SnapshotBlockHead.verify(block.span, sum: sum, after: 0)) != nil
+            if isValid || block.count == total && Self.hasFlippedEvent(block, sum: sum) {
                 offset += UInt64(total)
-                return .rows(block)
+                return .rows(block, hasCorruptedEvent: !isValid)
             }
         }
         return .corrupted(isLast: !(try findBlock()))
+    }
+
+    /// Whether one bit in a row of the history explains the wrong checksum. Earlier releases wrote the last
+    /// keys and the first events into one block.
+    private static func hasFlippedEvent(_ block: [UInt8], sum: UInt32) -> Bool {
+        guard block.count <= 2 * SnapshotEncoder.blockBytes,
+            let (offset, mask) = SnapshotBlockHead.flippedBit(in: block.span, sum: sum),
+            let newline = block[..<offset].lastIndex(of: 0x0A), newline + 3 < block.count
+        else { return false }
+        let kind = block[newline + 3] ^ (offset == newline + 3 ? mask : 0)
+        return "pde".utf8.contains(kind)
     }
 
     /// Moves to the next text with which a block begins, or else to the end of the file.

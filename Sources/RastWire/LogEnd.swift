@@ -2,8 +2,8 @@
 public import RaftCore
 internal import RastJSON
 
-/// The last batch and the last entry of a stopped node: `{"sum":"8 hex","segment":3,"batch":17,"last":[2,40]}`
-/// and a newline, padded to 4 KiB. From format 4 on.
+/// The last batch and the last entry of a stopped node:
+/// `{"sum":"8 hex","segment":3,"batch":17,"last":[2,40]}` and a newline, padded to 4 KiB. From format 4 on.
 ///
 /// Without it, a log that has lost its end looks like a shorter log.
 public struct LogEnd: Hashable, Sendable {

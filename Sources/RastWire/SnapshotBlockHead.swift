@@ -72,6 +72,18 @@ public struct SnapshotBlockHead: Hashable, Sendable {
         return (SnapshotBlockHead(bytes: bytes, rows: rows), sum)
     }
 
+    /// The one bit whose flipping would give a block the checksum `own`; nil if there is none.
+    public static func flippedBit(in block: Span<UInt8>, sum own: UInt32) -> (offset: Int, mask: UInt8)? {
+        let difference = checksum(block, in: prefixBytes..<block.count) ^ own
+        // CRC-32 is linear: the difference depends only on the bit's distance from the end.
+        var expected: UInt32 = 1
+        for distance in 0..<8 * (block.count - prefixBytes) {
+            expected = expected >> 1 ^ (expected & 1 == 0 ? 0 : 0xEDB8_8320)
+            if expected == difference { return (block.count - 1 - distance / 8, 0x80 >> (distance % 8)) }
+        }
+        return nil
+    }
+
     /// Verifies the checksum of a block.
     ///
     /// - Parameters:

@@ -58,7 +58,7 @@ struct LogCommand: ParsableCommand {
 
     private static func problems(in report: RecoveryReport) -> [String] {
         (report.corruption.map { ["\($0)"] } ?? [])
-            + report.unneededDamage.filter { $0.file.folder == .log }
+            + report.unneededCorruption.filter { $0.file.folder == .log }
             .map { "\($0) is corrupted, but no key is lost" }
     }
 

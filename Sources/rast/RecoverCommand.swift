@@ -20,8 +20,8 @@ struct RecoverCommand: ParsableCommand {
             cannot return. The old data stay in DIR/before-recovery-N. After an interruption no node starts \
             there, and the same command completes the recovery.
 
-            In corrupted files it reports each gap, and the valid entries and keys behind it. --yes keeps the \
-            data before the first gap, and with --keep-after-gaps all valid data.
+            In corrupted files it reports each gap, and the valid entries and keys behind it. --yes keeps \
+            the data before the first gap, and with --keep-after-gaps all valid data.
 
             EXAMPLES:
               rast recover --data data/1
@@ -72,7 +72,7 @@ struct RecoverCommand: ParsableCommand {
     private func report(of survivor: SurvivorDirectory, keeping kept: Survivor.AppliedState?) -> [String] {
         let contents = survivor.contents
         let title = "\(data): node \(survivor.node) of cluster \(survivor.cluster)"
-        guard let kept else { return [title] + report(gapsIn: contents) }
+        guard let kept else { return [title] + report(gapsIn: survivor) }
         var lines = [
             "\(title), \(keyCount(UInt64(kept.store.count))) at revision \(kept.store.revision)",
             "Its last entry has term \(kept.last.term) and index \(kept.last.index).",
@@ -86,20 +86,21 @@ struct RecoverCommand: ParsableCommand {
         if contents.wasCatchingUp || kept.members?.isVoter(survivor.node) == false {
             lines.append("This node was not a voter, so it may be far behind.")
         }
-        return lines + report(gapsIn: contents)
+        return lines + report(gapsIn: survivor)
             + ["The watch history and the responses for idempotency keys are not kept."]
     }
 
-    private func report(gapsIn contents: Survivor) -> [String] {
+    private func report(gapsIn survivor: SurvivorDirectory) -> [String] {
+        let contents = survivor.contents
         var lines = contents.corruption.map { ["A start finds that \($0)."] } ?? []
         for (number, gap) in contents.gaps.enumerated() {
             let entries = gap.entries == 1 ? "1 valid entry" : "\(gap.entries) valid entries"
-            lines.append(
-                "Gap \(number + 1): \(text(of: gap.lost)). Behind it: \(entries), \(keyCount(UInt64(gap.keys)))."
-            )
+            let keys = keyCount(UInt64(gap.keys))
+            lines.append("Gap \(number + 1): \(text(of: gap.lost)). Behind it: \(entries), \(keys).")
         }
-        if case .entries(let lost, _) = contents.gaps.first?.lost, lost.lowerBound == LogIndex(1) {
-            lines.append("If a start has moved a snapshot to corrupted/, first move it back to snapshot/.")
+        if !contents.gaps.isEmpty, !survivor.movedFiles.isEmpty {
+            lines.append("Earlier starts have moved corrupted files away. To read them too, first run:")
+            lines += survivor.movedFiles.map { "  cp -p \(shellWord($0.kept)) \(shellWord($0.original))" }
         }
         guard contents.gaps.contains(where: { $0.entries + $0.keys > 0 }) else { return lines }
         let all = keyCount(UInt64(contents.salvaged.store.count))

@@ -39,10 +39,8 @@ extension Failures {
             for others in ["", ",\(target.url)"] {
                 let etcd = try CannedServer([at(5)])
                 defer { etcd.end() }
-                try shell.run(
-                    "rast import --from-etcd \(target.url) --endpoints \(etcd.url)\(others) --finish --replace",
-                    1,
-                    "is not rast")
+                let urls = "--from-etcd \(target.url) --endpoints \(etcd.url)\(others)"
+                try shell.run("rast import \(urls) --finish --replace", 1, "is not rast")
                 #expect(etcd.requests.count == 1 && etcd.requests[0].hasPrefix("GET "))
             }
         }

@@ -86,7 +86,7 @@ struct CorruptionTests {
                 flips += 1
                 let found = try recover(disk).recovery
                 let note = "\(page.file), byte \(page.offset + offset)"
-                let isHarmless = found.report.unneededDamage.map(\.file) == [page.file]
+                let isHarmless = found.report.unneededCorruption.map(\.file) == [page.file]
                 #expect((found.report.corruption != nil || isHarmless) == page.isRecorded, "\(note)")
                 if isHarmless { #expect(found.lines == intact, "\(note)") }
                 let isPadding = member.disk.bytes(of: page.file)[page.offset + offset] == 0x20
@@ -266,7 +266,7 @@ struct CorruptionTests {
         ) { _ = try recover(disk) }
         disk = member.disk
         disk.replace(.segment(2), with: member.disk.bytes(of: .segment(1)))
-        #expect(throws: RecoveryError.inconsistent(segment: 2, offset: 0)) { _ = try recover(disk) }
+        #expect(throws: RecoveryError.misnamed(segment: 2, content: 1)) { _ = try recover(disk) }
     }
 
     @Test("a missing log is corruption if the log was corrupted before")

@@ -20,7 +20,7 @@ struct CorruptedStartTests {
     @Test("corrupted bytes that are not needed are reported with their file")
     func reported() throws {
         let node = try stopped()
-        #expect(try WritingNode(node.disk).recovered.log.unneededDamage.isEmpty)
+        #expect(try WritingNode(node.disk).recovered.log.unneededCorruption.isEmpty)
         let cases: [(String, Int, Folder)] = [
             (#""key":"old6""#, 8, .log), (#""key":"new12""#, 1_000, .log), (#"{"put":"old3""#, 9, .snapshot),
             (#"{"vote""#, 20, .root), (#""node":1}"#, 100, .root),
@@ -30,10 +30,11 @@ struct CorruptedStartTests {
             try disk.flip(text, distance: distance, in: folder)
             let started = try WritingNode(disk)
             let changed = disk.files.filter { node.disk.files[$0.key] != $0.value }.map(\.key)
-            #expect(started.recovered.log.unneededDamage.map(\.file) == changed, "\(text)")
+            #expect(started.recovered.log.unneededCorruption.map(\.file) == changed, "\(text)")
             #expect(started.store.hash == node.store.hash, "\(text)")
             guard folder == .root else { continue }
-            #expect(try WritingNode(started.disk).recovered.log.unneededDamage.isEmpty, "\(text) is replaced")
+            #expect(
+                try WritingNode(started.disk).recovered.log.unneededCorruption.isEmpty, "\(text) is replaced")
         }
     }
 
@@ -88,6 +89,47 @@ struct CorruptedStartTests {
         var emptied = PlainDisk()
         emptied.files[.logEnd] = disk.files[.logEnd]
         #expect(try WritingNode(emptied).recovered.log.corruption == nil)
+    }
+
+    @Test("entries that a corrupted start of an earlier release has made invalid are not given up")
+    func invalidatedByEarlierRelease() throws {
+        var disk = try stopped(format: .reusedSegments).disk
+        let page = try #require(disk.files[.segment(2)])
+        let old = try SegmentHead(page.span, at: 0)
+        var head = SegmentHead(
+            cluster: old.cluster, node: old.node, incarnation: old.incarnation, segment: 50, after: old.after,
+            durable: old.after, base: try #require(Journal.snapshots(in: disk).first))
+        head.format = .reusedSegments
+        head.encode(into: &disk.files[.segment(50), default: []])
+        #expect(throws: RecoveryError.self) { try WritingNode(disk) }
+        #expect(try Survivor(node: WritingNode.id, from: disk).intact?.store.count == 27)
+    }
+
+    @Test("a node with peers starts without the first segment after its snapshot, and waits for a leader")
+    func missingFirstSegment() throws {
+        var disk = try stopped(voters: 3).disk
+        disk.files[.segment(2)] = nil
+        #expect(try WritingNode(disk).recovered.log.corruption?.segment == 2)
+    }
+
+    @Test("a flipped bit in the history costs no key in a block that has both, as earlier releases wrote it")
+    func sharedBlock() throws {
+        let node = try stopped()
+        let file = File.snapshot(try #require(node.journal.snapshot))
+        let lines = try #require(node.disk.files[file]).split(separator: 0x0A).map { $0 + [0x0A] }
+        var bytes = Array(lines[0])
+        let rows = lines.dropFirst().dropLast().filter { !$0.starts(with: #"{"block""#.utf8) }
+        SnapshotBlockHead.reserve(in: &bytes)
+        bytes += rows.joined()
+        _ = SnapshotBlockHead.fill(&bytes, at: lines[0].count, rows: UInt64(rows.count), after: 0)
+        let history = try #require(bytes.firstRange(of: #"{"put""#.utf8)).lowerBound
+        for offset in history - 60..<bytes.count {
+            var disk = node.disk
+            disk.files[file] = bytes
+            disk.files[file]?[offset] ^= 1 << (offset % 8)
+            let values = (try? WritingNode(disk))?.store.values
+            #expect(values == (offset < history ? nil : node.store.values), "byte \(offset)")
+        }
     }
 
     @Test("a single node needs no earlier vote, but a member of a larger cluster does", arguments: [1, 3])

@@ -40,6 +40,15 @@ struct SurvivorTests {
         #expect(found.salvaged.store.count == 13 && found.salvaged.last.index == LogIndex(20))
     }
 
+    @Test("swapped segments lose nothing")
+    func swapped() throws {
+        var disk = try numbered().disk
+        (disk.files[.segment(2)], disk.files[.segment(3)]) = (
+            disk.files[.segment(3)], disk.files[.segment(2)]
+        )
+        #expect(try survivor(disk).intact?.store.count == 21)
+    }
+
     @Test("entries that an unfinished repair has made invalid are still found")
     func unfinishedRepair() throws {
         var disk = try numbered(voters: 3).disk

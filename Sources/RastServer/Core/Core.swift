@@ -86,7 +86,7 @@ struct Core: ~Copyable {
         replica.progress.stopwatch = { monotonicNanoseconds() }
         journal = recovered.journal
         scrubber = Scrubber(
-            .init(interval: configuration.scrubInterval), replacing: recovered.log.unneededDamage)
+            .init(interval: configuration.scrubInterval), replacing: recovered.log.unneededCorruption)
         replies = Array(repeating: [], count: 1 + configuration.ioThreadCount)
         diskSpace = DiskSpaceRecord(usage: directory.usage())
         meters = CoreMeters()

@@ -34,15 +34,16 @@ extension RecoveredNode {
         for corrupted in corruptedSnapshots {
             logger?.critical("\(directory.path)/\(File.snapshot(corrupted.id)): \(corrupted.error)")
         }
-        for damage in log.unneededDamage {
+        for bytes in log.unneededCorruption {
             logger?.warning(
-                "\(directory.path)/\(damage) is corrupted, but no key is lost: the file will be replaced")
+                "\(directory.path)/\(bytes) is corrupted, but no key is lost: the file will be replaced")
         }
         if let corruption = log.corruption {
             logger?.critical(
                 """
-                \(directory.path): \(corruption). This node keeps all its files, and does not vote or campaign \
-                until a leader has repaired it. If none can be elected, stop it and run `rast recover`
+                \(directory.path): \(corruption). This node keeps all its files, and does not vote or \
+                campaign until a leader has repaired it. If none can be elected, stop it and run \
+                `rast recover`
                 """)
         }
     }

@@ -26,6 +26,17 @@ public final class SurvivorDirectory {
     /// The path of the copy, which is a complete data directory.
     public var copyPath: String { "\(directory.path)/\(copyName)" }
 
+    /// The paths of segments and snapshots that are only in `corrupted` now, and their original paths.
+    public var movedFiles: [(kept: String, original: String)] {
+        ((try? directory.kept()) ?? []).compactMap { file in
+            let parts = file.name.split(separator: "-", maxSplits: 2)
+            guard parts.count == 3 else { return nil }
+            let original = "\(directory.path)/\(parts[1])/\(parts[2])"
+            guard access(original, F_OK) != 0 else { return nil }
+            return ("\(directory.path)/\(DataDirectory.keptName)/\(file.name)", original)
+        }
+    }
+
     /// Locks and reads the directory. Changes no data.
     public init(at path: String, calls: DirectoryCalls = DirectoryCalls()) throws(StartFailure) {
         // Opening it for writing would create a directory at a mistyped path.

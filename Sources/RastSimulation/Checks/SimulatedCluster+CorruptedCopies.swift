@@ -8,8 +8,8 @@ internal import RastSnapshot
 internal import RastWire
 
 extension SimulatedCluster {
-    /// A copy may be corrupted in ways that the cluster would not survive, also that of a single node. The run
-    /// does not depend on it.
+    /// A copy may be corrupted in ways that the cluster would not survive, also that of a single node.
+    /// The run does not depend on it.
     func checkCorruptedCopy(of node: SimulatedNode, _ read: RecoveryResult) throws(Violation) {
         guard node.health == .healthy, node.generation % 8 == 2, read.recovered.last.index > .zero, bug == nil
         else { return }

@@ -125,7 +125,7 @@ extension SimulatedCluster {
         let replica = Replica(
             settings: replicaSettings(node), recovered: origin(node, read), seed: node.random.next())
         node.process = SimulatedNode.MemberProcess(
-            replica, read.journal, Scrubber(scrubSettings, replacing: read.recovered.unneededDamage))
+            replica, read.journal, Scrubber(scrubSettings, replacing: read.recovered.unneededCorruption))
         trace.begin(now)
         trace.node(node.index)
         trace.text("starts, incarnation ", read.recovered.incarnation.rawValue)

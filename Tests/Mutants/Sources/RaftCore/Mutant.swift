@@ -160,7 +160,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case lostEndIgnored
     /// Recovery skips corrupted batches at the end of the log, whatever they contain (rule 8).
     case gapAtEndTakenForCovered
-    /// A corrupted start opens a new segment, whose header makes the entries behind the gap invalid (rule 12).
+    /// A corrupted start opens a new segment, which makes the entries behind the gap invalid (rule 12).
     case startVoidsLogBehindGap
     /// A corrupted node without peers starts (rule 12).
     case corruptedNodeStartsAlone

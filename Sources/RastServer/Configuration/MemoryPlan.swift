@@ -50,7 +50,7 @@ public struct MemoryPlan: Hashable, Sendable {
         storeBytes = max(oneCopy - history.memoryBytes - replyBytes, memory / 16, 1 << 20)
     }
 
-    /// Lowers the default limits of the history to this much memory. Limits that flags have set stay.
+    /// Lowers the default limits of the history to this much memory. Other limits stay.
     private static func fit(_ limits: Store.HistoryLimits, into bytes: Int) -> Store.HistoryLimits {
         guard limits == .standard, limits.memoryBytes > bytes else { return limits }
         // Coarse steps give equal machines equal limits, although their free addresses differ a little.

@@ -228,10 +228,11 @@ extension Frontend {
             let slot = Int(token.slot)
             let bytes = connections[slot].load.bytesAwaited ?? 0
             let reserve = bytesMax(slot) - configuration.connectionBytesMax
-            if bytes > free + reserve || !isNextForPeer(slot) {
+            let mustWait = bytes > free + reserve || !isNextForPeer(slot)
+            if mustWait, !hasLostPeer(slot), !delaysPeer(slot) {
                 waiting.append(token)
             } else {
-                free -= bytes
+                if !mustWait { free -= bytes }
                 connections[slot].load.bytesAwaited = nil
                 makeRunnable(slot)
             }

@@ -52,13 +52,21 @@ extension Frontend {
             && connections[peer].outbound.count < Connection.unsentBytesMax
     }
 
-    /// Whether the response to a forwarded request has waited so long that it is dropped, for the sake of the
-    /// peer's later requests. Also true if the peer is gone.
-    func delaysPeer(_ response: CompressedResponse, _ slot: Int) -> Bool {
-        guard let origin = connections[slot].origin else { return false }
-        guard connections.contains(origin.connection) else { return true }
+    /// Whether the connection of a forwarded request has ended.
+    func hasLostPeer(_ slot: Int) -> Bool {
+        connections[slot].origin.map { !connections.contains($0.connection) } ?? false
+    }
+
+    /// Whether the response to a forwarded request has waited for memory so long that it is dropped, for the
+    /// sake of the peer's later requests. The time behind the peer's earlier requests does not count.
+    func delaysPeer(_ slot: Int) -> Bool {
+        guard let origin = connections[slot].origin, connections.contains(origin.connection),
+            case .compressing(let response) = connections[slot].state
+        else { return false }
+        let peer = Int(origin.connection.slot)
+        if !connections[peer].peerRequests.isFirst(origin.number) { response.beganAt = now }
         return now >= response.beganAt + Self.peerDelayMax
-            && !connections[Int(origin.connection.slot)].peerRequests.isLast(origin.number)
+            && !connections[peer].peerRequests.isLast(origin.number)
     }
 
     private static let peerDelayMax: UInt64 = 1_000_000_000

@@ -257,8 +257,11 @@ extension Frontend {
         case .backup, .list, .parts:
             guard connections[slot].outbound.isEmpty else { return }
             if response.reservedBytes == 0 {
-                if delaysPeer(response, slot) { return abandon(slot) }
-                guard hasStreamMemory(for: response.chunkBytes, slot) else { return }
+                if hasLostPeer(slot) { return abandon(slot) }
+                guard hasStreamMemory(for: response.chunkBytes, slot) else {
+                    if delaysPeer(slot) { abandon(slot) }
+                    return
+                }
                 response.reservedBytes = response.chunkBytes
                 updateMemory(slot)
             }

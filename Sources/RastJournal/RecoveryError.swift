@@ -76,8 +76,8 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
 extension RecoveryError {
     /// The advice for a folder or file that cannot be put back.
     private static var ifLost: String {
-        "If it is lost for good, empty the data directory: the other members named by --peers restore this "
-            + "node. Without others, `rast recover` keeps the readable data; or restore a backup"
+        "If it is lost for good, a single node needs `rast recover` or a backup. Only if a majority of the "
+            + "members is healthy, empty the data directory instead: they restore this node"
     }
 
     private static var ifAlone: String {

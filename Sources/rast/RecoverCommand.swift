@@ -48,7 +48,9 @@ struct RecoverCommand: ParsableCommand {
             throw failed("Nothing was changed. No data lie before the first gap: add --keep-after-gaps.")
         }
         guard yes else {
-            throw failed("Nothing was changed. Stop all other members, and repeat this with --yes.")
+            throw failed(
+                "Nothing was changed. Stop all other members, and run this on each. Then repeat it with "
+                    + "--yes where the last entry has the highest term, and then the highest index.")
         }
         // Clients may have seen later revisions than this node has.
         let highest = survivor.contents.salvaged.store.revision
@@ -115,7 +117,7 @@ struct RecoverCommand: ParsableCommand {
 
     private func text(of lost: Survivor.Gap.LostPart) -> String {
         switch lost {
-        case .rows(let position): return "a part of the snapshot is lost (\(position))"
+        case .rows(let position): return "the keys in a part of the snapshot are lost (\(position))"
         case .entries(let indexes, let next):
             return lostText(indexes) + (next.map { " (before \($0))" } ?? " (the end of the log)")
         }

@@ -257,7 +257,8 @@ struct ReuseTests {
     func liveReader() throws {
         var (member, file, _) = try reusing()
         member.disk.replace(.segment(2), with: member.disk.bytes(of: file))
-        #expect(throws: RecoveryError.inconsistent(segment: 2, offset: 0)) { try recover(member.disk) }
+        let error = #expect(throws: RecoveryError.self) { try recover(member.disk) }
+        #expect(error?.description.hasPrefix("log/2.ndjson has the content of \(file);") == true)
         let storage = OvertakenStorage(member.disk, file: .segment(2))
         let report = try Journal.read(node: NodeID(1), from: storage) { _, _ in }
         #expect(report.corruption == nil && report.last.index.rawValue == member.commit)

@@ -183,8 +183,8 @@ extension NodeCondition {
         case .healthy: ""
         case .corrupted:
             """
-            the log lacks entries that were durable; a leader repairs it. If none can be elected, stop this \
-            node and run `rast recover`
+            the log lacks entries that were durable; a leader repairs it. If none can be elected, stop all \
+            members, and compare them by `rast recover`
             """
         case .lostData: "the data were lost; this node votes again once the leader has readmitted it"
         case .divergedState: "the state is not the majority's; it is being repaired"

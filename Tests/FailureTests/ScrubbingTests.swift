@@ -81,7 +81,11 @@ extension Failures {
                 try cluster.start(1, flags + ["--snapshot-entries", "1000000"])
                 try cluster.ready()
                 for number in 0..<300 { try cluster.store(1, "a", "\(number)") }
-                #expect(cluster.log(1).ranges(of: "snapshot at entry").count >= 2)
+                // Snapshots are written at a low priority.
+                let hasTwo = Clock.poll(seconds: 60) {
+                    cluster.log(1).ranges(of: "snapshot at entry").count >= 2
+                }
+                #expect(hasTwo)
                 try snapshot(cluster)
                 let folder = "/proc/\(try #require(cluster[1].process?.id))/fd"
                 var open: [String] = []

@@ -135,6 +135,15 @@ struct PackageTests {
         Allowance.uncommonTerms.expect(sentences.flatMap { Rules.uncommonTerms($0.sentences, in: $0.path) })
     }
 
+    @Test("no assignment leaks its old value")
+    func leaks() {
+        let harmless: Set = [
+            "watcher?.cursor", "watcher?.position", "pin?.pastRevision", "pin?.bytesMax", "security?.token",
+            "key?.key",
+        ]
+        expectNone(Rules.leakingAssignments(sources, except: harmless))
+    }
+
     @Test("the sources contain no notes of open work")
     func finished() { expectNone(sources.flatMap(Rules.notesToSelf)) }
 

@@ -190,6 +190,13 @@ struct RuleTests {
         #expect(lines(Rules.forced(source("try! a\nb as! C\ntry !a\n\"try!\"\ntry? a\n"))) == [1, 2])
     }
 
+    @Test("assignments through an optional are found, but only where a ~Copyable type can be involved")
+    func leakingAssignments() {
+        let body = "{\n a?.b = c\n a!.b.c = nil\n a?.b == c\n a?.enter(b)\n a = b?.c\n a?.count = 1\n }"
+        let files = ["struct A: ~Copyable {}", "extension A \(body)", "struct B \(body)"].map { source($0) }
+        #expect(lines(Rules.leakingAssignments(files, except: ["a?.count"])) == [2, 3])
+    }
+
     @Test("fatalError and @testable are found")
     func words() {
         let file = source("@testable import A\nfatalError(\"x\")\n// fatalError\n")

@@ -34,7 +34,7 @@ extension Frontend {
         form.appendRetry(to: &opening)
         // (An empty chunk would end the stream.)
         if !opening.isEmpty { append(opening, to: slot) }
-        connections[slot].watcher?.mode = .currentKeys(CurrentKeysStream(keys, of: store))
+        connections[slot].watcher?.enter(.currentKeys(CurrentKeysStream(keys, of: store)))
     }
 
     /// Sends the next of the current keys, once the kernel has the last ones. After all of them, a progress
@@ -55,7 +55,7 @@ extension Frontend {
         keys.append(form, now: core.clusterTime, to: &scratch)
         if keys.isOver {
             form.appendProgress(watcher.cursor, isOpening: false, to: &scratch)
-            connections[slot].watcher?.mode = .behind
+            connections[slot].watcher?.enter(.behind)
             connections[slot].current.pin = nil
         }
         append(scratch, to: slot)

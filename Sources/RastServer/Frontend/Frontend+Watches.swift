@@ -95,7 +95,7 @@ extension Frontend {
         } else if watcher.cursor == .end(of: watches.served) || watcher.topic.isQuiet(after: watcher.cursor) {
             becomeLive(slot)
         } else {
-            connections[slot].watcher?.mode = .scanning
+            connections[slot].watcher?.enter(.scanning)
             watches.scanning.append(connections.token(at: slot))
         }
     }
@@ -103,7 +103,7 @@ extension Frontend {
     /// Takes the next events from the history.
     mutating func take(_ found: FoundEvents, _ slot: Int) {
         guard let watcher = connections[slot].watcher else { return }
-        connections[slot].watcher?.mode = .behind
+        connections[slot].watcher?.enter(.behind)
         guard let form = watcher.form else {
             watcher.topic.note(found, after: watcher.start)
             if !found.matches.isEmpty { return endPoll(slot) }
@@ -158,16 +158,16 @@ extension Frontend {
         let token = connections.token(at: slot)
         if let feed = watcher.feed {
             connections[slot].watcher?.position = feed.end
-            connections[slot].watcher?.mode = .live(feed.join(token))
+            connections[slot].watcher?.enter(.live(feed.join(token)))
         } else {
-            connections[slot].watcher?.mode = .live(watcher.topic.polls.count)
+            connections[slot].watcher?.enter(.live(watcher.topic.polls.count))
             watcher.topic.polls.append(token)
         }
     }
 
     /// A watcher continues once more events are served.
     private mutating func waitForEvents(_ slot: Int) {
-        connections[slot].watcher?.mode = .ahead
+        connections[slot].watcher?.enter(.ahead)
         watches.ahead.insert(connections.token(at: slot))
     }
 
@@ -175,9 +175,9 @@ extension Frontend {
     private mutating func endLive(_ slot: Int) {
         guard let watcher = connections[slot].watcher, case .live(let place) = watcher.mode else { return }
         connections[slot].watcher?.cursor = watches.cursor(of: watcher)
-        connections[slot].watcher?.mode = .behind
+        connections[slot].watcher?.enter(.behind)
         if let moved = watches.removeLive(watcher, at: place) {
-            connections[Int(moved.slot)].watcher?.mode = .live(place)
+            connections[Int(moved.slot)].watcher?.enter(.live(place))
         }
     }
 
@@ -275,7 +275,7 @@ extension Frontend {
     /// Ends the live polls of a topic, which may be thousands, in this and later iterations.
     private mutating func endPolls(_ topic: WatchTopic, unchangedThrough revision: Revision) {
         for token in topic.polls where connections.contains(token) {
-            connections[Int(token.slot)].watcher?.mode = .changed
+            connections[Int(token.slot)].watcher?.enter(.changed)
             connections[Int(token.slot)].watcher?.cursor = .end(of: revision)
             makeRunnable(Int(token.slot))
         }
@@ -292,7 +292,7 @@ extension Frontend {
             if watcher.cursor > .end(of: watches.served) || !watches.written.isEnd {
                 ahead.insert(token)
             } else {
-                connections[slot].watcher?.mode = .behind
+                connections[slot].watcher?.enter(.behind)
                 makeRunnable(slot)
             }
         }

@@ -29,7 +29,7 @@ struct WatchPosition {
     let start: EventID
     /// It has everything up to here. Not updated while it is live.
     var cursor: EventID
-    var mode = Mode.behind
+    private(set) var mode = Mode.behind
     /// Of a live watcher: the number of the next chunk that it takes.
     var position = 0
 
@@ -39,6 +39,9 @@ struct WatchPosition {
         start = cursor
         self.cursor = cursor
     }
+
+    /// Swift 6.3 does not release the old mode in `connection.watcher?.mode = …`; see `Rules+Leaks.swift`.
+    mutating func enter(_ mode: Mode) { self.mode = mode }
 
     /// Nil: a long poll.
     var feed: WatchFeed? { form.map { topic.feeds[$0.rawValue] } }

@@ -69,7 +69,10 @@ extension Failures {
                 cluster.kill(1)
                 try cluster.start(1)
                 try cluster.ready()
-                #expect(cluster.status(1, "store", "keys") as? Int == faults.count + 2)
+                // A ready node may still have to apply the last entry. A linearizable read waits for that.
+                for key in ["old", "new"] + faults.indices.map({ "after-\($0)" }) {
+                    #expect(cluster.get(1, "/kv/\(key)", milliseconds: 20_000)?.status == 200, "\(key)")
+                }
                 #expect(cluster.condition(1) == "whole")
             }
         }

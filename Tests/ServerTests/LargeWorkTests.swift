@@ -94,7 +94,8 @@ struct LargeWorkTests {
     func meter() throws {
         let node = try TestNode(electionTimeout: 5_000)
         let caller = try TestClient(node.port)
-        let request = "PUT /kv/a HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx"
+        // These keep the loop busy. Between writes it would mostly wait for the disk.
+        let request = "GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n"
         let message = "the event loop was busy for "
         // A stopped process is in the middle of an iteration, unless it waits for events.
         try until {

@@ -82,6 +82,9 @@ struct RecoverCommand: ParsableCommand {
         let others = (kept.members?.all ?? []).filter { $0 != survivor.node }.map(\.description)
         if !others.isEmpty { lines.append("The other members were: \(others.joined(separator: ", ")).") }
         lines.append("Writes after revision \(kept.store.revision) may be missing, even acknowledged ones.")
+        if case .rows = contents.gaps.first?.lost, keepAfterGaps {
+            lines.append("Older keys are missing too, because the snapshot is corrupted.")
+        }
         if let commit = contents.commit, kept.last.index > commit {
             lines.append("Entries after index \(commit) are not known to be committed. They are kept.")
         }

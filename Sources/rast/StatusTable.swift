@@ -71,7 +71,10 @@ struct StatusTable {
             reports.isEmpty
             ? "\(members.count { $0.status != nil }) of \(members.count) answer"
             : "\(reports.count { $0 }) of \(members.count) healthy"
-        let leader = view.leaderID.map { "led by node \($0)" } ?? "NO LEADER"
+        let full = members.count { $0.member?.isFull == true }
+        let leader =
+            (full > 0 ? "\(full) with a full disk, " : "")
+            + (view.leaderID.map { "led by node \($0)" } ?? "NO LEADER")
         return
             "\(health), \(leader), term \(latest.term), revision \(latest.revision), \(keyCount(latest.keys))"
     }

@@ -162,8 +162,8 @@ extension Core {
             return "the log cannot grow (\(refusal.message))"
         }
         return """
-            the disk is full: \(configuration.data) has \(usage.freeBytes ?? 0) bytes left, of which \
-            \(diskReserve) are kept for a snapshot (--disk-reserve)
+            the disk is full: \(configuration.data) has \(usage.freeBytes ?? 0) bytes left, and \
+            \(diskReserve) are to stay free for a snapshot (--disk-reserve)
             """
     }
 }

@@ -57,6 +57,7 @@ let package = Package(
         target("RaftCore", settings: deterministic),
         target("RastJSON", settings: deterministic),
         target("RastHTTP", settings: deterministic),
+        target("RastIO", settings: deterministic),
         .systemLibrary(name: "CRastZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(
             name: "CRastDeflate", pkgConfig: "libdeflate", providers: [.apt(["libdeflate-dev"])]),
@@ -76,7 +77,10 @@ let package = Package(
             ], settings: deterministic),
         target(
             "RastService",
-            ["RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastKeyValue", "RaftCore"],
+            [
+                "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastKeyValue", "RaftCore", "RastAPI",
+                "RastHTTP", "RastJSON", "RastIO", .product(name: "DequeModule", package: "swift-collections"),
+            ],
             settings: deterministic),
         target("RastAPI", ["RastHTTP", "RastJSON", "RastKeyValue"], settings: deterministic),
         target("RastAccess", ["RastJSON", "RastHTTP", "RastKeyValue", "RastAPI"], settings: deterministic),
@@ -87,20 +91,20 @@ let package = Package(
             "RastSimulation",
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
-                "RastKeyValue", "RastJSON", "RastService",
+                "RastKeyValue", "RastJSON", "RastService", "RastIO",
             ],
             settings: deterministic + [unchecked]),
         // The shell: system calls, server and command line.
         .target(name: "CRastLinux"),
         .systemLibrary(name: "CRastOpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         target("RastTLS", ["CRastOpenSSL"]),
-        target("RastNetwork", ["CRastLinux", "RastTLS"]),
+        target("RastNetwork", ["CRastLinux", "RastIO", "RastTLS"]),
         target(
             "RastServer",
             [
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
-                "RastKeyValue", "RastAccess", "RastEtcdAPI", "RastTLS", "CRastAssets", "CRastLinux",
+                "RastKeyValue", "RastAccess", "RastEtcdAPI", "RastIO", "RastTLS", "CRastAssets", "CRastLinux",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
@@ -109,7 +113,7 @@ let package = Package(
             ["RastServer", "RastNetwork", "RaftCore", .product(name: "Logging", package: "swift-log")]),
         target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastNetwork", "RastTLS"]),
         target("RastImport", ["RastBlockingClient", "RastJSON", "RastNetwork"]),
-        target("RastLoad", ["RastBlockingClient", "RastHTTP", "RastNetwork", "RastTLS"]),
+        target("RastLoad", ["RastBlockingClient", "RastHTTP", "RastIO", "RastNetwork", "RastTLS"]),
         // Embedded files.
         .target(name: "CRastAssets"),
         .executableTarget(
@@ -143,7 +147,7 @@ let package = Package(
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),
         tests("EtcdAPI", ["RastEtcdAPI", "RastAPI", "RastKeyValue"]),
-        tests("Network", ["RastNetwork", "CRastLinux"]),
+        tests("Network", ["RastNetwork", "RastIO", "CRastLinux"]),
         tests("TLS", ["RastTLS"]),
         tests("Client", ["RastBlockingClient", "RastTLS"]),
         tests("Load", ["RastLoad"]),

@@ -3,6 +3,7 @@ import CCallgrind
 import RaftCore
 import RastAPI
 import RastHTTP
+import RastIO
 import RastKeyValue
 import RastNetwork
 import RastReplica

@@ -11,6 +11,7 @@ extension ResponseWriter {
     /// this node.
     ///
     /// - Returns: the response's status; nil if it is malformed.
+    @discardableResult
     public func append(forwarded answer: Span<UInt8>, to out: inout [UInt8]) -> Int? {
         // HTTP/1.1 200 OK
         guard answer.count > 15, answer.begins(with: "HTTP/1.1 ") else { return nil }

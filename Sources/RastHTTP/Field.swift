@@ -195,3 +195,13 @@ struct FieldLine {
         return MessageError(.badFieldName, at: offset)
     }
 }
+
+extension Fields {
+    /// A copy of the value of a rare field. The name must be lowercase.
+    public func value(named name: StaticString, in bytes: Span<UInt8>) -> [UInt8]? {
+        guard let range = next(named: name, after: 0, in: bytes) else { return nil }
+        var value: [UInt8] = []
+        for offset in range { value.append(bytes[offset]) }
+        return value
+    }
+}

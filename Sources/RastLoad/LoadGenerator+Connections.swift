@@ -1,5 +1,6 @@
 // Opens, writes to and closes connections, and follows the leader.
 internal import RastBlockingClient
+internal import RastIO
 internal import RastNetwork
 internal import RastTLS
 

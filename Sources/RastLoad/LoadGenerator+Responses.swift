@@ -1,5 +1,6 @@
 // Reads and counts responses, handles errors, checks timeouts, and publishes progress.
 internal import RastBlockingClient
+internal import RastIO
 internal import RastNetwork
 internal import RastTLS
 internal import Synchronization

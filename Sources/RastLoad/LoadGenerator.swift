@@ -1,6 +1,7 @@
 // The load of one thread: its clients, their connections, and the event loop.
 internal import Glibc
 internal import RastBlockingClient
+internal import RastIO
 internal import RastNetwork
 internal import Synchronization
 

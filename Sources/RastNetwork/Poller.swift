@@ -1,6 +1,7 @@
 // Waits for events on many descriptors with epoll(7).
 internal import CRastLinux
 internal import Glibc
+public import RastIO
 
 /// An event on a registered descriptor.
 public struct PollerEvent: Sendable {

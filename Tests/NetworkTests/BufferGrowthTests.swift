@@ -1,4 +1,5 @@
 // The growth of a receive buffer while a large body arrives.
+import RastIO
 import RastNetwork
 import Testing
 

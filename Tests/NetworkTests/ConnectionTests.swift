@@ -1,5 +1,6 @@
 // Send and receive buffers, timers, mailboxes and addresses.
 import Glibc
+import RastIO
 import RastNetwork
 import Testing
 

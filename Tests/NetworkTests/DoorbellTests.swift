@@ -1,4 +1,5 @@
 // Wake-ups between two event loops.
+import RastIO
 import RastNetwork
 import Testing
 

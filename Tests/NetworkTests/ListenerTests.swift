@@ -1,4 +1,5 @@
 // Listeners on several addresses: one port, and every connection is accepted.
+import RastIO
 import RastNetwork
 import Testing
 

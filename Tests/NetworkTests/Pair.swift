@@ -1,5 +1,6 @@
 // A TCP connection over loopback, as a test fixture.
 import Glibc
+import RastIO
 import RastNetwork
 import Testing
 

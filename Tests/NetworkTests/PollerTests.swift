@@ -1,4 +1,5 @@
 // The poller, the slot map, wake-ups, and socket errors.
+import RastIO
 import RastNetwork
 import Testing
 

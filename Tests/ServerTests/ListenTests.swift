@@ -1,5 +1,6 @@
 // Where a node listens, and which addresses it accepts for itself and its peers.
 import RaftCore
+import RastIO
 import RastNetwork
 import RastServer
 import Testing

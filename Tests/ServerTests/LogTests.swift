@@ -1,6 +1,7 @@
 // Log lines: their form, and the limit for repeated messages.
 import Logging
 import RastServer
+import RastService
 import Testing
 
 /// A filter. `#expect` cannot call mutating functions, so it is a class.

@@ -1,6 +1,7 @@
 // The memory that old copies of the store keep alive: how it is counted, and which copies are revoked.
 import RastKeyValue
 import RastServer
+import RastService
 import Testing
 
 private let megabyte = 1 << 20

@@ -19,7 +19,7 @@ struct Module: Equatable {
             return Module(
                 name: name, isDeterministic: isDeterministic,
                 dependencies: Set(row[2].components(separatedBy: ", ").filter { !$0.isEmpty }),
-                systemModules: isDeterministic ? [] : shellModules.union(moreModules[name] ?? []))
+                systemModules: (isDeterministic ? [] : shellModules).union(moreModules[name] ?? []))
         }
     }
 
@@ -27,6 +27,8 @@ struct Module: Equatable {
     private static let moreModules: [String: Set<String>] = [
         "rast": ["FoundationEssentials"], "RastClient": ["FoundationEssentials"],
         "RastNode": ["FoundationEssentials"],
+        // Atomic counters that I/O threads share. With one thread they are deterministic.
+        "RastService": ["Synchronization"], "RastFrontend": ["Synchronization"],
     ]
 }
 

@@ -3,8 +3,10 @@ internal import RaftCore
 internal import RastAPI
 internal import RastAccess
 internal import RastEtcdAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import RastWire
 
 extension Frontend {
@@ -116,7 +118,7 @@ extension Frontend {
     }
 
     /// Takes the result that a request of this API waits for.
-    mutating func take(_ result: CoreResult, _ exchange: EtcdExchange, _ slot: Int) {
+    mutating func take(_ result: ServiceResult, _ exchange: EtcdExchange, _ slot: Int) {
         do throws(EtcdError) {
             switch result {
             case .record(let record, let revision, _):

@@ -4,8 +4,10 @@ internal import RastAPI
 internal import RastAccess
 internal import RastEtcdAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import RastWire
 
 extension Frontend {
@@ -154,9 +156,11 @@ extension Frontend {
     }
 
     /// The leader has created the key of a forwarded request.
-    mutating func take(receipt response: ByteSlice, _ exchange: EtcdExchange, _ slot: Int) throws(EtcdError) {
+    mutating func take(
+        receipt response: ForwardedResponse, _ exchange: EtcdExchange, _ slot: Int
+    ) throws(EtcdError) {
         guard case .enqueue(var candidate) = exchange.request else { return }
-        let body = Array(response.bytes[response.range].drop { $0 != UInt8(ascii: "{") })
+        let body = Array(response.body.bytes[response.body.range])
         try candidate.take(receipt: body.span)
         exchange.request = .enqueue(candidate)
         exchange.progress = .entered

@@ -1,6 +1,7 @@
 // Threads that compress responses, so that neither the loop nor snapshots wait for it.
 internal import DequeModule
 internal import Glibc
+internal import RastIO
 internal import RastNetwork
 
 /// A chunk of a response; nil after the last.

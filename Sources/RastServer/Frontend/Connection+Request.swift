@@ -2,6 +2,7 @@
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP
+internal import RastIO
 internal import RastJSON
 internal import RastKeyValue
 internal import RastNetwork

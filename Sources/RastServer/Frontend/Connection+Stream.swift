@@ -1,5 +1,6 @@
 // Frames the parts of a stream: in chunks, or in HTTP/1.0 until the connection ends (RFC 9112 §6.3, §7.1).
 internal import RastHTTP
+internal import RastIO
 internal import RastNetwork
 
 extension Connection {

@@ -2,7 +2,9 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastNetwork
+internal import RastService
 internal import RastWire
 
 /// An accepted connection.

@@ -1,6 +1,7 @@
 // The source of new connections: the listener itself, or the thread that completes TLS handshakes.
 internal import Logging
 internal import RaftCore
+internal import RastIO
 internal import RastNetwork
 
 struct Entrance: ~Copyable {

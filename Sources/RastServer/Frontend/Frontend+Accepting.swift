@@ -1,6 +1,7 @@
 // Accepts connections, and moves them between threads (Interface §10, decision 18).
 internal import Logging
 internal import RaftCore
+internal import RastIO
 internal import RastNetwork
 internal import RastTLS
 internal import Synchronization

@@ -3,8 +3,10 @@ internal import Logging
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import RastTLS
 internal import RastWire
 

@@ -4,7 +4,9 @@ internal import Logging
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastNetwork
+internal import RastService
 internal import RastTLS
 internal import Synchronization
 

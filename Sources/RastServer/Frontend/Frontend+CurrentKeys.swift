@@ -1,8 +1,10 @@
 // Watches that begin with the current keys (Interface §3).
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 
 /// The keys that a watch begins with, the state that has them, and the position among them.
 final class CurrentKeysStream {

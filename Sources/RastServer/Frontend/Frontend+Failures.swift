@@ -3,14 +3,16 @@ internal import Logging
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import RastWire
 internal import Synchronization
 
 extension Frontend {
     /// Answers that there is no result: where else to ask, or what is known of the outcome.
-    mutating func fail(_ slot: Int, _ failure: CoreFailure) {
+    mutating func fail(_ slot: Int, _ failure: ServiceFailure) {
         if connections[slot].current.etcd?.isStreaming == true { return stopReading(slot) }
         if holds(slot, failure) { return }
         guard let head = connections[slot].head, let request = connections[slot].request else { return }
@@ -23,7 +25,7 @@ extension Frontend {
         case .notLeader(let leader, let url?, _) where mayRedirect:
             let bytes = connections[slot].inbound.bytes
             answer.appendRedirect(
-                leader: leader.rawValue, url: Array(url.description.utf8).span, head: head,
+                leader: leader.rawValue, url: Array(url.utf8).span, head: head,
                 in: bytes.span.extracting(connections[slot].inbound.unread),
                 to: &connections[slot].outbound.bytes)
         case .notLeader(_, _, let noLeader), .noLeader(let noLeader):

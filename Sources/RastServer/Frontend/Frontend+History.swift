@@ -1,8 +1,10 @@
 // Reads the store's history for watchers. The event loop lends it to the frontend.
 internal import DequeModule
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 
 /// The events that a scan of the history has found.
 struct FoundEvents {

@@ -1,8 +1,10 @@
 // Sends large events to watchers, once another thread has encoded them (Interface §3).
 
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 
 extension Frontend {
     /// Sends a large event to a watcher that is behind, or has it encoded first.

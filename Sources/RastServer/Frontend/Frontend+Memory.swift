@@ -2,8 +2,10 @@
 internal import Logging
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import Synchronization
 
 /// The memory that connections hold beyond small buffers.

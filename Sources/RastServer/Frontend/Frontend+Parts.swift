@@ -2,8 +2,10 @@
 // (Interface §10).
 
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 
 extension Frontend {
     /// Has another thread make a response, and sends it as fast as the client takes it.
@@ -140,7 +142,7 @@ extension Frontend {
     // Copies of the store ---------------------------------------------------------------------------------
 
     /// Handles a result with a copy of the store, and keeps its pin if the response goes on.
-    mutating func take(_ result: CoreResult, pinnedBy pin: StorePin, _ slot: Int) {
+    mutating func take(_ result: ServiceResult, pinnedBy pin: StorePin, _ slot: Int) {
         let token = connections.token(at: slot)
         connections[slot].current.pin = pin
         take(result, slot)

@@ -1,7 +1,9 @@
 // Reads of a key or a list at a past revision (Interface §2, `at`).
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 
 /// Finds many past keys on another thread. The loop reads ``store`` only after the chunk has arrived.
 final class RewoundStore: ChunkSource, @unchecked Sendable {

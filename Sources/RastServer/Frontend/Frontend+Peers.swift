@@ -4,8 +4,10 @@ internal import RaftCore
 internal import RastAPI
 internal import RastEtcdAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import RastTLS
 internal import RastWire
 
@@ -22,7 +24,7 @@ extension Frontend {
         connections[slot].state = .submitting
         schedule.submitting.append(token)
         requests.append(
-            CoreRequest(
+            ServiceRequest(
                 ticket: token, deadline: Instant(nanoseconds: now),
                 operation: .peer(call, body: body, number: number, certificate)))
     }
@@ -111,38 +113,33 @@ extension Frontend {
     // Requests that this node has forwarded ---------------------------------------------------------------
 
     /// Sends the leader's response to the client.
-    mutating func passOn(_ response: ByteSlice, _ slot: Int) {
+    mutating func passOn(_ response: ForwardedResponse, _ slot: Int) {
         if holds(slot, refusedBy: response) { return }
         if let exchange = connections[slot].current.etcd, case .enqueue = exchange.request,
-            Connection.status(of: response.bytes, at: response.range.lowerBound) == 200
+            response.status == 200
         {
             return take(.leaderResponse(response), exchange, slot)
         }
-        if response.count > TimeBudget.largeBytes, !hasMemory(for: shares.required(for: response.count), slot)
-        {
+        let count = response.bytes.count
+        if count > TimeBudget.largeBytes, !hasMemory(for: shares.required(for: count), slot) {
             // The leader has executed the request. To keep its response for later would take the memory too.
             let isRead = [.lease, .leases].contains(connections[slot].current.request.action)
             return isRead ? refuse(slot, .bodyMemoryFull) : fail(slot, .timedOut(.unknown))
         }
         let start = connections[slot].outbound.bytes.count
-        let bytes = response.bytes
-        let status = answer(slot).append(
-            forwarded: bytes.span.extracting(response.range), to: &connections[slot].outbound.bytes)
-        if status == nil {
-            // The leader has executed the request, and its response is not HTTP.
-            lostForwarded(slot, wasSent: true, nil)
-        } else {
-            endResponse(slot, from: start)
-            sendIfLarge(slot)
-        }
+        let bytes = response.bytes.bytes
+        answer(slot).append(
+            forwarded: bytes.span.extracting(response.bytes.range), to: &connections[slot].outbound.bytes)
+        endResponse(slot, from: start)
+        sendIfLarge(slot)
     }
 
     /// There is no response of the leader.
-    mutating func lostForwarded(_ slot: Int, wasSent: Bool, _ noLeader: NoLeader?) {
+    mutating func lostForwarded(_ slot: Int, wasSent: Bool, _ noLeader: NoLeader) {
         if connections[slot].current.request.action == .members {
             // This node answers what it knows itself.
             request(.members, for: slot)
-        } else if let noLeader, !wasSent {
+        } else if !wasSent {
             // Nothing was applied: the request has not left this node, or the leader has refused it. A leader
             // that has just failed is replaced within a moment.
             let isChanging = NoLeader(

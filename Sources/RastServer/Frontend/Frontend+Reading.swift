@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastNetwork
 internal import RastWire
 

@@ -3,21 +3,23 @@ internal import RaftCore
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import RastTLS
 internal import RastWire
 
 extension Frontend {
     /// Takes a batch of replies, and empties it.
-    mutating func take(_ replies: inout [CoreReply], _ core: CoreState) {
+    mutating func take(_ replies: inout [ServiceReply], _ core: ServiceState) {
         self.core = core
         for index in replies.indices { take(replies.span[index]) }
         schedule.postponed.noteAnswered(replies)
         replies.removeAll(keepingCapacity: true)
     }
 
-    private mutating func take(_ reply: CoreReply) {
+    private mutating func take(_ reply: ServiceReply) {
         let token = reply.ticket
         // The client may have left meanwhile.
         guard connections.contains(token) else { return }
@@ -56,7 +58,7 @@ extension Frontend {
     }
 
     /// Takes the result that a connection waits for.
-    mutating func take(_ result: CoreResult, _ slot: Int) {
+    mutating func take(_ result: ServiceResult, _ slot: Int) {
         if case .pinned(let result, let pin) = result { return take(result, pinnedBy: pin, slot) }
         if let exchange = connections[slot].current.etcd { return take(result, exchange, slot) }
         switch result {

@@ -4,9 +4,11 @@ internal import RaftCore
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
+internal import RastService
 internal import RastWire
 
 extension Frontend {
@@ -164,15 +166,15 @@ extension Frontend {
     }
 
     /// Hands the request under way to the core, and waits for the reply.
-    mutating func request(_ operation: CoreOperation, for slot: Int) {
+    mutating func request(_ operation: ServiceOperation, for slot: Int) {
         connections[slot].state = .waiting
         send(operation, for: slot)
     }
 
-    mutating func send(_ operation: CoreOperation, for slot: Int) {
+    mutating func send(_ operation: ServiceOperation, for slot: Int) {
         let timeout = Interval.milliseconds(connections[slot].current.remainingMilliseconds(at: now))
         requests.append(
-            CoreRequest(
+            ServiceRequest(
                 ticket: connections.token(at: slot), deadline: Instant(nanoseconds: now) + timeout,
                 operation: operation))
     }

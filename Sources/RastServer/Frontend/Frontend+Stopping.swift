@@ -3,6 +3,7 @@
 internal import DequeModule
 internal import RastAPI
 internal import RastEtcdAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
 

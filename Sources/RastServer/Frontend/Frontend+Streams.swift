@@ -3,8 +3,10 @@
 internal import DequeModule
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import RastWire
 
 extension Frontend {

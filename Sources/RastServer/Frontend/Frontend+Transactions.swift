@@ -1,8 +1,10 @@
 // Transactions that cannot write, of both APIs: they are evaluated on a copy of the store (Interface §2).
 
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import RastWire
 
 extension Frontend {

@@ -3,8 +3,10 @@ internal import DequeModule
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 
 extension Frontend {
     /// A watcher with this many unsent bytes gets no further events. It is behind, and continues at its
@@ -318,7 +320,7 @@ extension Frontend {
     }
 
     /// Ends all watches, and all long polls with this failure.
-    mutating func endWatches(_ failure: CoreFailure) {
+    mutating func endWatches(_ failure: ServiceFailure) {
         if watches.table.isEmpty { return }
         for slot in 0..<connections.limit where connections.isTaken(slot) {
             guard let watcher = connections[slot].watcher else { continue }

@@ -4,13 +4,15 @@ internal import RaftCore
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 
 /// Reads requests, and sends responses, lists and events. The core's thread and each I/O thread have one.
 ///
 /// It knows neither the replica nor the journal, and does not interpret messages of peers. It passes requests
-/// to the core as ``CoreRequest``s, and gets ``CoreReply``s. A connection's functions take its slot in
+/// to the core as ``ServiceRequest``s, and gets ``ServiceReply``s. A connection's functions take its slot in
 /// ``connections``.
 struct Frontend: ~Copyable {
     private(set) var configuration: NodeConfiguration
@@ -19,9 +21,9 @@ struct Frontend: ~Copyable {
     var access: AccessControl
     var connections = SlotMap<Connection>()
     /// For the core, which empties it.
-    var requests: [CoreRequest] = []
+    var requests: [ServiceRequest] = []
     /// As the core last published it.
-    var core = CoreState()
+    var core = ServiceState()
     /// Nanoseconds of the monotonic clock at the beginning of the iteration.
     var now: UInt64 = 0
     var phase = ServicePhase()
@@ -54,7 +56,7 @@ struct Frontend: ~Copyable {
     var isStopping: Bool { phase.isStopping }
     var isLeaving: Bool { phase.isLeaving }
 
-    mutating func beginIteration(at now: UInt64, _ core: CoreState) {
+    mutating func beginIteration(at now: UInt64, _ core: ServiceState) {
         self.now = now
         self.core = core
         budget = TimeBudget(from: now)

@@ -2,6 +2,7 @@
 internal import Glibc
 internal import RastAPI
 internal import RastNetwork
+internal import RastService
 internal import Synchronization
 
 /// One frontend's part of the sums. Others read it.

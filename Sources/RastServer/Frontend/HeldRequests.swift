@@ -2,7 +2,9 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastNetwork
+internal import RastService
 internal import RastWire
 
 /// Requests that were certainly not applied, and are tried again.
@@ -10,7 +12,7 @@ struct HeldRequests {
     struct Held {
         let token: SlotToken
         /// The client's answer if no leader comes in time.
-        let failure: CoreFailure
+        let failure: ServiceFailure
         let retryAt: UInt64
     }
     var requests: [Held] = []
@@ -32,7 +34,7 @@ extension Frontend {
     /// gets the failure at once.
     ///
     /// - Returns: whether it does. Otherwise, the client is to get the failure.
-    mutating func holds(_ slot: Int, _ failure: CoreFailure) -> Bool {
+    mutating func holds(_ slot: Int, _ failure: ServiceFailure) -> Bool {
         guard connections[slot].current.hasRequest, connections[slot].current.request.action.isHeld,
             connections[slot].remainder(connections[slot].current.parser.head) == .nothing
         else { return false }
@@ -64,20 +66,12 @@ extension Frontend {
 
     /// As ``holds(_:_:)``, for the leader's response to a forwarded request: whether the leader has refused
     /// it because it leads no more.
-    mutating func holds(_ slot: Int, refusedBy response: ByteSlice) -> Bool {
-        let bytes = response.bytes[response.range]
-        guard Connection.status(of: response.bytes, at: response.range.lowerBound) == 503 else {
+    mutating func holds(_ slot: Int, refusedBy response: ForwardedResponse) -> Bool {
+        guard response.unavailability == .noLeader || response.unavailability == .shuttingDown else {
             return false
         }
-        for code in [ErrorCode.noLeader, .shuttingDown]
-        where bytes.firstRange(of: Array("\"code\":\"\(code.rawValue)\"".utf8)) != nil
-            || bytes.firstRange(of: Array("\nRast-Error: \(code.rawValue)\r".utf8)) != nil
-        {
-            return holds(
-                slot,
-                .noLeader(NoLeader(reason: .notLeading, reachable: [], missing: [], lastLeader: nil)))
-        }
-        return false
+        return holds(
+            slot, .noLeader(NoLeader(reason: .notLeading, reachable: [], missing: [], lastLeader: nil)))
     }
 
     /// Tries the held requests again once there is a leader. Their bytes are still in the buffer.

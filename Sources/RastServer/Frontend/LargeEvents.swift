@@ -1,6 +1,7 @@
 // Large events: another thread encodes them once, and all watchers send the same bytes (Interface §3).
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastJSON
 internal import RastKeyValue
 internal import RastNetwork

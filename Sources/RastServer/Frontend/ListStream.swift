@@ -2,6 +2,7 @@
 internal import DequeModule
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
 

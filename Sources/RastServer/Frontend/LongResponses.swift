@@ -1,8 +1,10 @@
 // Long responses that another thread writes: two at once, so that no short one waits for many of them.
 internal import RaftCore
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 
 /// Connections whose long responses wait for others to be written.
 struct LongResponses {

@@ -1,4 +1,5 @@
 // Responses to a peer's pipelined requests, in the order of the requests (RFC 9112 §9.3.2).
+internal import RastIO
 internal import RastNetwork
 
 /// A request of a peer: its connection, and its number there.

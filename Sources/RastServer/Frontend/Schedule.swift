@@ -1,6 +1,8 @@
 // Work of connections that waits for a later moment, and the time that an iteration has for it.
 internal import DequeModule
+internal import RastIO
 internal import RastNetwork
+internal import RastService
 
 /// Connections with deferred work, by the moment at which it is continued.
 struct Schedule {
@@ -62,7 +64,7 @@ struct PostponedResponses {
         return waiting.popFirst()
     }
 
-    mutating func noteAnswered(_ replies: [CoreReply]) {
+    mutating func noteAnswered(_ replies: [ServiceReply]) {
         if resumed.isEmpty { return }
         resumed.removeAll { token in replies.contains { $0.ticket == token } }
     }
@@ -88,11 +90,11 @@ struct TimeBudget {
     /// A request takes about three steps.
     private static let stepsPerCheck = 8
     /// A value of this many bytes makes a response large. Lists and metrics always do.
-    static let largeBytes = 64 << 10
+    static let largeBytes = ServiceResult.largeBytes
     /// Another thread copies larger values into their responses.
     static let copiedBytesMax = 1 << 20
     /// Another thread writes pages of this many entries.
-    static let largePageEntries = 2_000
+    static let largePageEntries = ServiceResult.largeEntries
 
     init() {}
 

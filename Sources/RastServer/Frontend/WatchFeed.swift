@@ -1,6 +1,7 @@
 // The events for the live watchers of a topic: encoded once, and taken by each in its turn (Interface §3).
 internal import DequeModule
 internal import RastHTTP
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
 

@@ -1,5 +1,6 @@
 // The watched keys and prefixes, so that an event finds its watchers by binary search (Interface §3).
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
 

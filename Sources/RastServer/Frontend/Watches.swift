@@ -1,6 +1,7 @@
 // All watchers: their positions, and the events that are written for the live ones (Interface §3, rule 24).
 internal import DequeModule
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
 

@@ -3,6 +3,7 @@ package import Logging
 internal import RastAccess
 internal import RastJSON
 internal import RastNetwork
+package import RastService
 
 /// A message for the log.
 package struct LogLine: Sendable {

@@ -2,6 +2,7 @@
 internal import Glibc
 public import Logging
 public import RastNetwork
+internal import RastService
 internal import Synchronization
 
 /// Writes log lines. Lines that do not fit in its queue, or cannot be written, are dropped and counted. So a
@@ -143,5 +144,18 @@ extension Logger {
     /// Logs a message whose text differs from that of similar ones, which are limited together.
     func log(_ level: Logger.Level, _ message: String, limitedAs kind: LimitedMessages) {
         log(level: level, "\(message)", metadata: [LogBackend.kindKey: .stringConvertible(kind)])
+    }
+
+    func log(_ message: LogMessage) {
+        let level: Level =
+            switch message.severity {
+            case .info: .info
+            case .notice: .notice
+            case .warning: .warning
+            case .error: .error
+            case .critical: .critical
+            }
+        guard let kind = message.kind else { return log(level: level, "\(message.text)") }
+        log(level, message.text, limitedAs: kind)
     }
 }

@@ -1,24 +1,6 @@
 // Limits repeated log messages: the first at once, then one a minute with the number of those left out.
 internal import Logging
-
-/// Similar messages that are limited together though their texts differ.
-package struct LimitedMessages: Hashable, Sendable, CustomStringConvertible {
-    package let description: String
-    /// How many of them the log has in a minute before it leaves further ones out.
-    package let countMax: Int
-
-    package init(_ description: String, countMax: Int = 1) {
-        self.description = description
-        self.countMax = countMax
-    }
-
-    /// For messages about a change, each of which must be logged.
-    package static let unlimited = LimitedMessages("", countMax: .max)
-    static let longIterations = LimitedMessages("long iterations")
-    static let failedHandshakes = LimitedMessages("failed handshakes", countMax: 5)
-    static let refusedPeers = LimitedMessages("refused peers", countMax: 3)
-    static let slowRequests = LimitedMessages("slow requests", countMax: 100)
-}
+internal import RastService
 
 /// Decides which messages are written. Only warnings and errors repeat often, so others are not limited
 /// unless they name a kind.

@@ -3,6 +3,7 @@ internal import Logging
 internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 
 /// Serves the clients that the core's thread passes to it, and exchanges batches with that thread.
 struct FrontendLoop: ~Copyable {
@@ -12,7 +13,7 @@ struct FrontendLoop: ~Copyable {
     private let wake: LoopWaker
     private let channel: FrontendChannel
     private var reloads: Reloads
-    private var input = CoreOutput()
+    private var input = ServiceOutput()
     private var readGroups = ReadGroups()
     private var connectionsTaken = 0
     /// As last reported to the core's thread.

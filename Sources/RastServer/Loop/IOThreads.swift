@@ -4,6 +4,7 @@ internal import RastAPI
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
+internal import RastService
 
 /// Starts and ends the I/O threads, and owns the core's end of each channel.
 struct IOThreads: ~Copyable {
@@ -11,7 +12,7 @@ struct IOThreads: ~Copyable {
         let channel: FrontendChannel
         let handle: Moved<Thread>
         /// Requests that are taken from the channel, and not executed yet.
-        var requests: [CoreRequest] = []
+        var requests: [ServiceRequest] = []
         var connectionsSent = 0
         var needsHistory = false
         /// The revision of the history that it has; nil if it has none.
@@ -76,33 +77,33 @@ struct IOThreads: ~Copyable {
     }
 
     /// Executes the collected requests, in the order in which each thread has sent them.
-    mutating func executeRequests(on core: inout Core) {
+    mutating func executeRequests(on host: inout ServiceHost) {
         if isEmpty { return }
         let end = monotonicNanoseconds() + Self.executionTime
         turn = (turn + 1) % threads.count
         for step in threads.indices {
-            core.execute(&threads[(turn + step) % threads.count].requests, until: end)
+            host.execute(&threads[(turn + step) % threads.count].requests, until: end)
         }
     }
 
     /// Gives each thread its replies, its new connections and the core's state. A new state alone wakes only
     /// threads with watchers.
-    mutating func deliver(from core: inout Core, _ accepted: inout [[Moved<Connection>]]) {
+    mutating func deliver(from host: inout ServiceHost, _ accepted: inout [[Moved<Connection>]]) {
         for index in threads.indices {
             let (channel, needsHistory) = (threads[index].channel, threads[index].needsHistory)
-            let revision = needsHistory ? core.state.revision : nil
-            let hasEvents = revision != threads[index].historyRevision || core.state.divergence != nil
-            let hasWork = !core.replies[index + 1].isEmpty || !accepted[index].isEmpty
+            let revision = needsHistory ? host.service.state.revision : nil
+            let hasEvents = revision != threads[index].historyRevision || host.service.state.divergence != nil
+            let hasWork = !host.service.replies[index + 1].isEmpty || !accepted[index].isEmpty
             threads[index].historyRevision = revision
             threads[index].connectionsSent += accepted[index].count
-            var history = needsHistory ? core.replica.store.history : nil
+            var history = needsHistory ? host.service.replica.store.history : nil
             channel.toFrontend.withLock {
-                $0.replies.append(moving: &core.replies[index + 1])
+                $0.replies.append(moving: &host.service.replies[index + 1])
                 $0.connections.append(moving: &accepted[index])
-                $0.state = core.state
+                $0.state = host.service.state
                 // The previous one is released outside of the lock.
                 swap(&$0.history, &history)
-                if let divergence = core.state.divergence { $0.divergence = .noLeader(divergence) }
+                if let divergence = host.service.state.divergence { $0.divergence = .noLeader(divergence) }
             }
             if hasWork || needsHistory && hasEvents { channel.frontendBell.ring() }
         }

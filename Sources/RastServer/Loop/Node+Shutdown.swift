@@ -3,8 +3,10 @@
 internal import Glibc
 internal import Logging
 internal import RaftCore
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 
 /// How far a node's shutdown is.
 enum Shutdown {
@@ -80,24 +82,25 @@ extension Node {
     /// A transfer that a client has requested has its time first.
     private var successors: Shutdown.Successors {
         Shutdown.Successors(
-            next: core.transfer == nil ? now : now + configuration.electionTimeout.nanoseconds)
+            next: host.service.isTransferring ? now + configuration.electionTimeout.nanoseconds : now)
     }
 
     private mutating func stopServing(_ successors: Shutdown.Successors) {
-        let read = core.catchUp(until: Instant(nanoseconds: now + Self.waitsTime / 2))
+        let read = host.service.catchUp(until: Instant(nanoseconds: now + Self.waitsTime / 2))
         shutdown = .endingWaits(until: now + Self.waitsTime, read: read, successors)
         frontend.phase.isStopping = true
         ioThreads.announce(frontend.phase)
     }
 
     private mutating func endWaits(until: UInt64, _ read: SlotToken?, _ successors: Shutdown.Successors) {
-        if let read, core.waitingReads.contains(read), now < until { return }
+        if let read, host.service.isWaiting(read), now < until { return }
         if frontend.phase.lastPolledRevision == nil {
-            frontend.phase.lastPolledRevision = core.state.revision
+            frontend.phase.lastPolledRevision = host.service.state.revision
             ioThreads.announce(frontend.phase)
         }
         if now < until, frontend.hasWaits || ioThreads.hasWaits { return }
-        core.close()
+        host.service.close()
+        host.health.isStopping = true
         shutdown = .draining(until: now + Self.finishTime, successors)
         transferLeadership()
     }
@@ -105,9 +108,9 @@ extension Node {
     /// Sets the last revision of streams, once the store has every write that this node acknowledges.
     private mutating func endStreams(until: UInt64) {
         guard frontend.phase.lastStreamedRevision == nil,
-            core.hasAppliedOwnWrites || now + Self.finishTime / 2 >= until
+            host.hasAppliedOwnWrites || now + Self.finishTime / 2 >= until
         else { return }
-        frontend.phase.lastStreamedRevision = core.state.revision
+        frontend.phase.lastStreamedRevision = host.service.state.revision
         ioThreads.announce(frontend.phase)
     }
 
@@ -125,21 +128,24 @@ extension Node {
         case .endingWaits(let until, let read, let successors): endWaits(until: until, read, successors)
         case .draining(let until, _):
             endStreams(until: until)
-            let isBusy = core.hasWaitingRequests || core.leadsOthers || frontend.isBusy || ioThreads.isBusy
+            let isBusy =
+                host.service.hasWaitingRequests || host.service.leadsOthers || frontend.isBusy
+                || ioThreads.isBusy
             if isBusy && now < until {
                 transferLeadership()
                 return
             }
             if !entrance.isClosed { closeEntrance() }
             if now < min(until, entrance.acceptedAt + Self.firstRequestTime) { return }
-            if core.leadsOthers { log.warning("leadership could not be transferred") }
+            if host.service.leadsOthers { log.warning("leadership could not be transferred") }
             if now >= until,
-                core.hasWaitingRequests || frontend.hasRequestsInFlight || ioThreads.hasRequestsInFlight
+                host.service.hasWaitingRequests || frontend.hasRequestsInFlight
+                    || ioThreads.hasRequestsInFlight
             {
                 log.warning("5 s have passed: requests that are still in flight get no response")
             }
             shutdown = .closingJournal(until: max(until, now + Self.finishTime / 5))
-            core.stopJournal()
+            host.service.stopJournal()
         case .closingJournal(let until): if now >= until { shutdown = .over }
         }
     }
@@ -163,7 +169,8 @@ extension Node {
         case .announced(_, let known), .draining(_, let known): successors = known
         case .none, .endingWaits, .closingJournal, .over: return
         }
-        guard now >= successors.next, let successor = core.transferLeadership(after: successors.asked) else {
+        guard now >= successors.next, let successor = host.service.transferLeadership(after: successors.asked)
+        else {
             return
         }
         log.info("transferring leadership to node \(successor)")
@@ -180,7 +187,7 @@ extension Node {
     mutating func close() {
         frontend.flush()
         ioThreads.end()
-        core.disk.close()
+        host.disk.close()
         log.notice("stopped")
     }
 }

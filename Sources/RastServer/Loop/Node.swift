@@ -2,9 +2,11 @@
 internal import Logging
 internal import RaftCore
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
+internal import RastService
 
 /// The event loop of a node. It decides nothing: it passes events to their owners, and requests and replies
 /// between them.
@@ -15,7 +17,7 @@ struct Node: ~Copyable {
     /// Serves peers, and without I/O threads also clients.
     var frontend: Frontend
     var ioThreads: IOThreads
-    var core: Core
+    var host: ServiceHost
     var poller: Poller
     /// Peers' connections and the wake-up of finished writes, once more. They must not wait behind thousands
     /// of ready clients.
@@ -43,12 +45,13 @@ struct Node: ~Copyable {
         try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .arrivals)
         try poller.add(signals.descriptor, as: EventSource.signals.token, for: .reading)
         try poller.add(ioThreads.bell.descriptor, as: EventSource.doorbell.token, for: .arrivals)
-        core.start()
+        host.start()
         // A cluster of one elects itself first, or it would refuse a request that follows at once. Other
         // nodes must not wait for a leader: their peers may be started only after them.
         let isAlone = configuration.peers.count == 1 && configuration.join == nil
         let deadline = now + 5_000_000_000
-        while isAlone, core.replica.raft.membership.voters.count <= 1, !core.state.isLeader, now < deadline,
+        while isAlone, host.service.replica.raft.membership.voters.count <= 1, !host.service.state.isLeader,
+            now < deadline,
             !isOver
         {
             try iterate()
@@ -59,7 +62,7 @@ struct Node: ~Copyable {
 
     private var isOver: Bool {
         if case .over = shutdown { return true }
-        return core.end != .none
+        return host.service.end != nil
     }
 
     /// Waits for events, and handles all of them.
@@ -73,11 +76,11 @@ struct Node: ~Copyable {
         now = monotonicNanoseconds()
         meter.begin(at: now)
         if let changed = reloads.takeConfiguration() { reload(changed) }
-        core.beginIteration(at: now)
-        frontend.beginIteration(at: now, core.state)
+        host.beginIteration(at: now)
+        frontend.beginIteration(at: now, host.service.state)
         if let changed = reloads.takeCredentials() {
             frontend.reload(changed)
-            core.peers.reload(changed)
+            host.peers.reload(changed)
         }
         frontend.adopt(&ioThreads.peers, polledBy: poller)
         frontend.reviewAccess()
@@ -87,38 +90,38 @@ struct Node: ~Copyable {
         }
         frontend.continueDeferred()
         for index in 0..<count { take(poller[index]) }
-        core.expirePeerTimers()
+        host.expirePeerTimers()
         frontend.expireTimers()
         meter.note(.events)
         exchange()
-        ioThreads.executeRequests(on: &core)
-        core.finishIteration()
-        ioThreads.deliver(from: &core, &entrance.accepted)
-        if core.pins.update(to: core.replica.store) { limitPins() }
+        ioThreads.executeRequests(on: &host)
+        host.finishIteration()
+        ioThreads.deliver(from: &host, &entrance.accepted)
+        if host.service.pins.update(to: host.service.replica.store) { limitPins() }
         meter.note(.requests)
-        frontend.take(&core.replies[0], core.state)
+        frontend.take(&host.service.replies[0], host.service.state)
         frontend.continueHeld()
-        if frontend.needsHistory { frontend.readHistory(core.replica.store.history) }
+        if frontend.needsHistory { frontend.readHistory(host.service.replica.store.history) }
         frontend.flush()
-        core.flushPeers()
+        host.flushPeers()
         meter.note(.responses)
         serveWatchers()
         registerConnections()
         continueShutdown()
-        if let message = meter.end(with: .watchers, applying: core.meters.applying) {
+        if let message = meter.end(with: .watchers, applying: host.service.meters.applying) {
             log.log(.warning, message, limitedAs: .longIterations)
         }
-        core.meters.loops.observe(nanoseconds: meter.duration)
+        host.meters.loops.observe(nanoseconds: meter.duration)
     }
 
     private var hasWork: Bool {
-        core.hasWork || frontend.hasWork || frontend.hasHistoryWork || ioThreads.hasRequests
+        host.hasWork || frontend.hasWork || frontend.hasHistoryWork || ioThreads.hasRequests
     }
 
     /// When the next iteration is due though no event comes.
     private func nextIteration() -> UInt64 {
         if hasWork || !ioThreads.beginSleep() { return 0 }
-        let moment = min(core.wakeAt, frontend.wakeAt)
+        let moment = min(host.wakeAt, frontend.wakeAt)
         switch shutdown {
         case .none: return moment
         case .announced(let until, _): return min(moment, until)
@@ -129,7 +132,7 @@ struct Node: ~Copyable {
     /// Takes over the settings that can change while the node runs.
     private mutating func reload(_ changed: NodeConfiguration) {
         configuration.reload(from: changed)
-        core.configuration.reload(from: changed)
+        host.reload(from: changed)
         frontend.reload(from: changed)
     }
 
@@ -137,14 +140,14 @@ struct Node: ~Copyable {
         let slot = readiness.token.slot
         switch slot & EventSource.kindMask {
         case EventSource.connectionBits: frontend.take(readiness)
-        case EventSource.linkBits: core.take(readiness, ofLink: Int(slot & ~EventSource.kindMask))
+        case EventSource.linkBits: host.take(readiness, ofLink: Int(slot & ~EventSource.kindMask))
         default:
             if readiness.token == EventSource.listener.token {
                 if !frontend.acceptConnections(at: &entrance, polledBy: poller) { pauseListening() }
             } else if readiness.token == EventSource.wake.token {
                 wake.rearm()
-                core.takeResults()
-                core.takeHandshakes()
+                host.takeResults()
+                host.takeHandshakes()
                 frontend.takeChunks()
             } else if readiness.token == EventSource.signals.token {
                 while let signal = signals.next() { take(signal: signal) }
@@ -156,20 +159,20 @@ struct Node: ~Copyable {
     /// reads and the like have their replies here: the others wait for the end of the iteration or longer.
     private mutating func exchange() {
         while !frontend.requests.isEmpty {
-            core.execute(&frontend.requests)
-            frontend.take(&core.replies[0], core.state)
+            host.service.execute(&frontend.requests)
+            frontend.take(&host.service.replies[0], host.service.state)
             frontend.continueAnswered()
         }
     }
 
     /// Cuts off responses whose copies of the store hold too much memory.
     private mutating func limitPins() {
-        let (group, storeBytes) = (frontend.seat.group, core.replica.store.memoryBytes)
+        let (group, storeBytes) = (frontend.seat.group, host.service.replica.store.memoryBytes)
         let storeBytesMax = max(min(configuration.storeBytesMax ?? .max, 1 << 60), storeBytes)
-        let revoked = core.pins.revoke(
+        let revoked = host.service.pins.revoke(
             beyond: frontend.shares.pinnedBytesMax(besideBuffers: group.bufferBytes),
             spareBytes: 2 * storeBytesMax - storeBytes, at: now)
-        group.publish(core.pins, revoked: revoked)
+        group.publish(host.service.pins, revoked: revoked)
         if revoked == 0 { return }
         log.log(
             .warning, "cut off \(revoked) slow responses, because they kept overwritten keys in memory",
@@ -178,7 +181,7 @@ struct Node: ~Copyable {
 
     /// Gives the live watchers the events of this iteration.
     private mutating func serveWatchers() {
-        if frontend.needsHistory { frontend.writeEvents(from: core.replica.store.history) }
+        if frontend.needsHistory { frontend.writeEvents(from: host.service.replica.store.history) }
         frontend.serveWatchers()
         if frontend.isStopping { frontend.endServedWatches() }
     }
@@ -187,7 +190,7 @@ struct Node: ~Copyable {
 
     private mutating func registerConnections() {
         frontend.registerPeers(with: urgent)
-        core.peers.registerConnections(with: poller, urgent: urgent)
+        host.peers.registerConnections(with: poller, urgent: urgent)
         guard let moment = listensAgainAt, now >= moment else { return }
         do throws(SystemError) {
             try entrance.register(with: poller)

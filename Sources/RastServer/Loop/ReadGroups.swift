@@ -1,8 +1,10 @@
 // Reads of keys that an I/O thread passes to the core as one request, and looks up itself (decision 18).
 internal import RaftCore
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import RastWire
 
 /// Replaces reads with the same guarantee and deadline by one request for the store's records.
@@ -25,12 +27,12 @@ struct ReadGroups {
     private static let readsPerWriteMin: UInt64 = 4
 
     /// Groups the reads that are like the first one, unless writes are frequent.
-    mutating func combine(_ requests: inout [CoreRequest], storeRevision: Revision) {
+    mutating func combine(_ requests: inout [ServiceRequest], storeRevision: Revision) {
         guard requests.count > 1, let place = requests.firstIndex(where: { $0.keyRead != nil }),
             let guarantee = requests[place].keyRead?.guarantee
         else { return }
         let (ticket, deadline) = (requests[place].ticket, requests[place].deadline)
-        func key(ofMember request: CoreRequest) -> ByteSlice? {
+        func key(ofMember request: ServiceRequest) -> ByteSlice? {
             guard request.deadline == deadline, let read = request.keyRead else { return nil }
             return read.guarantee == guarantee ? read.key : nil
         }
@@ -38,7 +40,7 @@ struct ReadGroups {
         revision = storeRevision
         guard writes <= UInt64(requests.count) / Self.readsPerWriteMin else { return }
         var reads: [GroupedRead] = []
-        var others: [CoreRequest] = []
+        var others: [ServiceRequest] = []
         reads.reserveCapacity(requests.count)
         for request in requests {
             if let key = key(ofMember: request) {
@@ -52,11 +54,12 @@ struct ReadGroups {
         requests.removeAll(keepingCapacity: true)
         requests += others
         requests.insert(
-            CoreRequest(ticket: ticket, deadline: deadline, operation: .read(.records, guarantee)), at: place)
+            ServiceRequest(ticket: ticket, deadline: deadline, operation: .read(.records, guarantee)),
+            at: place)
     }
 
     /// Replaces the reply to each group by replies to its reads. This releases the records.
-    mutating func expand(_ replies: inout [CoreReply]) {
+    mutating func expand(_ replies: inout [ServiceReply]) {
         if waiting.isEmpty { return }
         for place in replies.indices {
             guard let reads = waiting.removeValue(forKey: replies[place].ticket) else { continue }
@@ -66,18 +69,18 @@ struct ReadGroups {
         }
     }
 
-    private static func reply(to read: GroupedRead, from result: CoreResult) -> CoreReply {
+    private static func reply(to read: GroupedRead, from result: ServiceResult) -> ServiceReply {
         guard case .records(let records, let revision, let staleness) = result else {
-            return CoreReply(ticket: read.ticket, result: result)
+            return ServiceReply(ticket: read.ticket, result: result)
         }
         let bytes = read.key.bytes
         let record = records.record(bytes.span.extracting(read.key.range))
-        return CoreReply(
+        return ServiceReply(
             ticket: read.ticket, result: .record(record, revision: revision, staleness: staleness))
     }
 }
 
-extension CoreRequest {
+extension ServiceRequest {
     fileprivate var keyRead: (key: ByteSlice, guarantee: ReadGuarantee)? {
         if case .read(.record(let key), let guarantee) = operation { (key, guarantee) } else { nil }
     }

@@ -3,6 +3,7 @@ internal import RastAPI
 internal import RastAccess
 internal import RastHTTP
 internal import RastNetwork
+internal import RastService
 internal import RastTLS
 
 /// The rules of one node, with its current credentials.
@@ -113,13 +114,11 @@ struct AccessControl {
             throw .forbidden("Peers need a certificate from --peer-tls-ca in --peer-tls-cert: \(reason)")
         }
         // A peer can use all keys, so open routes of peers would make tokens useless.
-        if settings.authenticatesClients, peer.address?.isLoopback != true { throw Self.proofRequired }
+        if settings.authenticatesClients, peer.address?.isLoopback != true { throw .peerProofRequired }
     }
 
     static let secretRequired = Refusal.forbidden(
         "Peers must prove the secret of the cluster: give all nodes the same --peer-secret-file.")
-    static let proofRequired = Refusal.forbidden(
-        "This node controls access, and accepts peers only with --peer-tls-cert or --peer-secret-file.")
 
     /// The present time for the audit log. It is formatted once for each millisecond.
     mutating func timeText() -> String {

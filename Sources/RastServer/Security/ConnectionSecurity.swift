@@ -1,7 +1,10 @@
 // The proofs that the other end of an accepted connection has given.
 internal import RastAccess
 internal import RastNetwork
+public import RastService
 internal import RastTLS
+
+extension Certificate: VerifiedCertificate {}
 
 /// Connections of a node without security flags have none, and so pay nothing for it.
 final class ConnectionSecurity {

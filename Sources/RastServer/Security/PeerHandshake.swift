@@ -1,6 +1,7 @@
 // Secures a new connection to a peer: TLS, and the challenge for the shared secret. It blocks.
 internal import RastAccess
 internal import RastHTTP
+internal import RastIO
 internal import RastJSON
 internal import RastNetwork
 internal import RastTLS

@@ -120,13 +120,3 @@ package final class PeerSession: @unchecked Sendable {
         return Hexadecimal.digits(of: authenticator.finish())
     }
 }
-
-extension Fields {
-    /// A copy of the value of a rare field. The name must be lowercase.
-    func value(named name: StaticString, in bytes: Span<UInt8>) -> [UInt8]? {
-        guard let range = next(named: name, after: 0, in: bytes) else { return nil }
-        var value: [UInt8] = []
-        value.append(bytes: bytes.extracting(range))
-        return value
-    }
-}

@@ -1,7 +1,9 @@
 // Accepts connections and completes their TLS handshakes on a thread of its own.
 internal import Logging
 internal import RaftCore
+internal import RastIO
 internal import RastNetwork
+internal import RastService
 internal import RastTLS
 internal import Synchronization
 

@@ -3,6 +3,7 @@ internal import Glibc
 package import Logging
 internal import RastJournal
 internal import RastNetwork
+internal import RastService
 internal import Synchronization
 
 /// Runs a node on threads of its own, and releases all its resources at the end.
@@ -92,6 +93,6 @@ package final class EmbeddedNode: Sendable {
             configuration.advertise = url
         }
         try node.run { onReady(url) }
-        return node.core.end == .withoutData
+        return node.host.service.end == .withoutData
     }
 }

@@ -47,7 +47,7 @@ public func serve(
         try node.run { ReadinessNotification.send(log) }
         node.close()
         security.audit?.close()
-        if node.core.end == .withoutData { try startWithoutData(directory, log, writer) }
+        if node.host.service.end == .withoutData { try startWithoutData(directory, log, writer) }
     } catch  where !(error is StartFailure || error is UsageError) {
         throw StartFailure("Cannot go on: \(error).")
     }
@@ -120,7 +120,7 @@ extension Node {
         let disk = DiskThread(wake: wake)
         var isStarted = false
         defer { if !isStarted { disk.close() } }
-        let core = try Core(
+        let host = try ServiceHost(
             configuration, in: directory, recovered, disk, reloader.security.credentials, wake, log)
         let group = try FrontendGroup(ioThreads: configuration.ioThreadCount, disk)
         var ioThreads = IOThreads(group)
@@ -133,7 +133,7 @@ extension Node {
         reloads = Reloads(reloader)
         self.entrance = entrance
         self.ioThreads = ioThreads
-        self.core = core
+        self.host = host
         self.poller = poller
         self.urgent = urgent
         self.configuration = configuration

@@ -1,6 +1,7 @@
 // Responses while the node reads its data: it is alive, not ready, and how far it is (Interface §7).
 internal import RastAPI
 internal import RastHTTP
+internal import RastIO
 internal import RastNetwork
 internal import RastTLS
 internal import Synchronization

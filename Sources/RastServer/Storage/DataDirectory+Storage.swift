@@ -2,6 +2,7 @@
 internal import Glibc
 public import RastJournal
 internal import RastNetwork
+internal import RastService
 
 extension DataDirectory: Storage {
     public func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { try files(in: .log) }

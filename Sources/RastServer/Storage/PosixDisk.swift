@@ -1,6 +1,7 @@
 // The journal's disk operations as system calls.
 internal import CRastLinux
 internal import Glibc
+internal import RastIO
 package import RastJournal
 internal import RastNetwork
 internal import RastWire

@@ -35,6 +35,8 @@ struct ReferenceModel {
     /// Keys with this prefix have a TTL, and are never deleted by clients.
     static let ttlPrefix = Array("~passing/".utf8)
     var leases = LeaseHistory()
+    /// The limit of the store under which entries were admitted.
+    var storeLimits: [EntryID: Int] = [:]
     /// The first contradiction within the committed log.
     private(set) var problem: String?
     /// The keys of the list workload, since each of these revisions.
@@ -69,7 +71,11 @@ struct ReferenceModel {
             let term = table.committed[applied].record.term
             guard index < commands.count, let command = commands[index].first(where: { $0.term == term })
             else { return }
+            let bytes = store.dataMemoryBytes
             apply(command.bytes, index)
+            if !storeLimits.isEmpty {
+                checkLimit(of: EntryID(term: Term(term), index: LogIndex(UInt64(index))), bytes)
+            }
             applied = index
         }
     }
@@ -112,6 +118,15 @@ struct ReferenceModel {
             return true
         }
         listVersions.append((revision, keys))
+    }
+
+    /// An entry must not enlarge the store beyond its limit, except by the digits of counters.
+    private mutating func checkLimit(of entry: EntryID, _ bytesBefore: Int) {
+        guard let limit = storeLimits[entry], store.dataMemoryBytes > max(limit, bytesBefore + 64) else {
+            return
+        }
+        problem =
+            "store limit: entry \(entry) enlarges the store to \(store.dataMemoryBytes) of \(limit) bytes"
     }
 
     /// A write with an idempotency key must take effect only once while its reply is kept (HTTP API §6).

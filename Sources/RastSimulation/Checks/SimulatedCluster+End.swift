@@ -3,6 +3,7 @@ internal import RaftCore
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
 
 extension SimulatedCluster {
     /// Ends all faults: links and clocks are repaired, and paused processes continue.
@@ -24,12 +25,14 @@ extension SimulatedCluster {
     }
 
     /// Ends the run once the cluster has recovered, and fails after the limit. As an operator would, restarts
-    /// a node whose disk has failed.
+    /// a node whose disk has failed, or whose store has a limit.
     func checkEnd() throws(Violation) {
         guard now >= nextEndCheck else { return }
         nextEndCheck = after(50 * Self.millisecond)
         for node in nodes where node.isUp && !node.isPaused {
-            if node.hasDiskFailed || node.process?.replica.raft.votingStatus == .retired {
+            if node.hasDiskFailed || node.process?.replica.raft.votingStatus == .retired
+                || node.process?.replica.settings.storeBytesMax == storeBytesMax
+            {
                 crash(node, isPower: false)
             }
         }
@@ -60,7 +63,9 @@ extension SimulatedCluster {
             guard node.health == .healthy || node.process?.replica.raft.votingStatus == .healthy else {
                 return "node \(node.id) is not healthy"
             }
-            if node.process?.scrubber.isRepairing == true { return "node \(node.id) keeps a corrupted file" }
+            if node.process?.service.scrubber.isRepairing == true {
+                return "node \(node.id) keeps a corrupted file"
+            }
             guard applied == nil || applied == its else {
                 return "node \(node.id) has applied \(its), another one \(applied ?? .zero)"
             }

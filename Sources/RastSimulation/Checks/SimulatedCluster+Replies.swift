@@ -1,15 +1,23 @@
 // Checks of replies to writes: each must follow from the committed log at that moment.
 internal import RaftCore
+internal import RastIO
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
 
 extension SimulatedCluster {
-    private func proposed(for ticket: Ticket) -> EntryID? {
-        if let workloadAttempt = WorkloadAttempt.number(ticket) {
-            return workloadAttempts[workloadAttempt].proposed
+    func check(_ result: ServiceResult, for ticket: SlotToken, by node: SimulatedNode) throws(Violation) {
+        switch result {
+        case .written(let reply, let revision):
+            guard let entry = node.process?.proposals.removeValue(forKey: ticket) else { return }
+            try checkReply(reply, revision, for: entry, by: node)
+        case .failed(let failure):
+            guard let entry = node.process?.proposals.removeValue(forKey: ticket),
+                case .timedOut(.notApplied) = failure
+            else { return }
+            try checkNotApplied(entry, by: node)
+        default: return
         }
-        guard ticket.rawValue < UInt64(attempts.count) else { return nil }
-        return attempts[Int(ticket.rawValue)].proposed
     }
 
     /// The term of the entry that is committed at `index`, if any is.
@@ -19,10 +27,9 @@ extension SimulatedCluster {
     }
 
     /// The reply must belong to the client's own entry, and must be the one that the log defines.
-    func checkReply(
-        _ reply: Reply, _ revision: Revision, to ticket: Ticket, by node: SimulatedNode
+    private func checkReply(
+        _ reply: Reply, _ revision: Revision, for entry: EntryID, by node: SimulatedNode
     ) throws(Violation) {
-        guard let entry = proposed(for: ticket) else { return }
         guard committedTerm(at: entry.index) == entry.term.rawValue else {
             throw Violation(
                 "reply: node \(node.id) replies for \(entry), which is not committed"
@@ -39,8 +46,7 @@ extension SimulatedCluster {
 
     /// Rule 18: a node reports a write as not applied only once an entry of another term is committed at its
     /// index.
-    func checkNotApplied(_ ticket: Ticket, by node: SimulatedNode) throws(Violation) {
-        guard let entry = proposed(for: ticket) else { return }
+    private func checkNotApplied(_ entry: EntryID, by node: SimulatedNode) throws(Violation) {
         guard let term = committedTerm(at: entry.index), term != entry.term.rawValue else {
             throw Violation(
                 "reply: node \(node.id) reports \(entry) as not applied, but it was applied or may still be")

@@ -1,7 +1,11 @@
 // Clients of single keys: each makes one call at a time, follows redirects, and records the outcome.
 internal import RaftCore
+internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
+internal import RastWire
 
 /// A client that reads and writes single keys. Its calls are recorded in the history.
 final class KeyClient {
@@ -44,7 +48,7 @@ struct CallAttempt {
 enum SimulatedResponse {
     case replied(Reply, Revision)
     case read(ObservedRecord?, at: Revision)
-    case failed(RequestFailure)
+    case failed(ServiceFailure)
     /// Whether the lease exists.
     case keepAlive(Bool)
     case accounts([Account?], Revision)
@@ -54,6 +58,26 @@ enum SimulatedResponse {
     case unreachable
     /// There will be no response.
     case lost
+    /// A result that answers another kind of request.
+    case unexpected
+
+    init(_ result: ServiceResult) {
+        switch result {
+        case .written(let reply, let revision): self = .replied(reply, revision)
+        case .record(let record, let revision, _): self = .read(record.map(ObservedRecord.init), at: revision)
+        case .failed(let failure): self = .failed(failure)
+        default: self = .unexpected
+        }
+    }
+}
+
+extension ObservedRecord {
+    init(_ record: Record) {
+        // A value that no call has written becomes a number that no call uses.
+        self.init(
+            value: SimulatedCluster.value(of: record.value) ?? UInt64(UInt32.max), revision: record.revision,
+            createdRevision: record.createdRevision, version: record.version)
+    }
 }
 
 extension SimulatedCluster {
@@ -138,29 +162,23 @@ extension SimulatedCluster {
         guard isAwake(node, generation: node.generation, else: event) else { return }
         updateClock(of: node)
         let call = history.calls[attempt.call]
-        let ticket = Ticket(UInt64(number))
-        let deadline = node.clock(at: now) + .milliseconds(node.random.draw(300...3_000))
-        let before = node.process?.replica.raft.log.lastIndex
         var idempotencyKey: IdempotencyKey?
         if clients[attempt.client].hasIdempotencyKey {
             idempotencyKey = IdempotencyKey(
                 key: Array("call \(attempt.call)".utf8), request: .init(high: UInt64(attempt.call), low: 0))
         }
-        submit(call, idempotencyKey, to: node, ticket, deadline)
-        if let last = node.process?.replica.raft.log.last, last.index != before {
-            attempts[number].proposed = EntryID(term: last.term, index: before?.next ?? last.index)
-        }
+        attempts[number].proposed = try execute(
+            operation(call, idempotencyKey, node), for: Requester.keyClient.ticket(number), on: node)
         if bug == .writeTwice, case .put = call.action, call.condition == .none {
-            submit(call, nil, to: node, Ticket(UInt64(1 << 40)), deadline)
+            try execute(operation(call, nil, node), for: Requester.nobody.ticket(number), on: node)
         }
         try endIterationSoon(node)
     }
 
-    private func submit(
-        _ call: RecordedCall, _ idempotencyKey: IdempotencyKey?, to node: SimulatedNode, _ ticket: Ticket,
-        _ deadline: Instant
-    ) {
-        let key = Self.keys[call.key]
+    private func operation(
+        _ call: RecordedCall, _ idempotencyKey: IdempotencyKey?, _ node: SimulatedNode
+    ) -> ServiceOperation {
+        let key = ByteSlice(Self.keys[call.key])
         var precondition = Precondition.none
         switch call.condition {
         case .none: break
@@ -168,22 +186,17 @@ extension SimulatedCluster {
         case .isAt(let revision, _): precondition.ifMatch = .one(revision)
         }
         switch call.action {
+        case .read where bug == .readWithoutRound: return .read(.record(key: key), .local(atLeast: .empty))
         case .read:
-            if bug == .readWithoutRound {
-                send(response: read(node, key), to: ticket)
-            } else {
-                node.process?.replica.read(
-                    for: ticket, until: deadline, onFollower: node.random.happens(300_000))
-            }
+            let onFollower = node.random.happens(300_000)
+            return .read(.record(key: key), .linearizable(atLeast: .empty, requestsReadIndex: onFollower))
         case .put(let value):
-            let bytes = Self.bytes(of: value)
-            node.process?.replica.put(
-                key: key.span, value: bytes.span, contentType: Self.contentType.span,
-                precondition: precondition, idempotencyKey: idempotencyKey, for: ticket, until: deadline)
-        case .delete:
-            node.process?.replica.delete(
-                key: key.span, precondition: precondition, idempotencyKey: idempotencyKey, for: ticket,
-                until: deadline)
+            return .put(
+                PutOperation(
+                    key: key, value: ByteSlice(Self.bytes(of: value)),
+                    contentType: ByteSlice(Self.contentType),
+                    precondition: precondition, idempotencyKey: idempotencyKey))
+        case .delete: return .delete(key: key, precondition, idempotencyKey)
         }
     }
 
@@ -205,47 +218,22 @@ extension SimulatedCluster {
         return value.flatMap { self.bytes(of: $0) == bytes ? $0 : nil }
     }
 
-    func read(_ node: SimulatedNode, _ key: [UInt8]) -> SimulatedResponse {
-        let revision = node.process?.replica.store.revision ?? .empty
-        guard let record = node.process?.replica.store.record(key.span) else {
-            return .read(nil, at: revision)
-        }
-        // A value that no call has written becomes a number that no call uses.
-        let found = ObservedRecord(
-            value: Self.value(of: record.value) ?? UInt64(UInt32.max), revision: record.revision,
-            createdRevision: record.createdRevision, version: record.version)
-        return .read(found, at: revision)
-    }
-
-    /// The replica allows the read.
-    func answerRead(_ node: SimulatedNode, _ ticket: Ticket) throws(Violation) {
-        if let workloadAttempt = WorkloadAttempt.number(ticket) {
-            return answer(workloadAttempt: workloadAttempt, node, ticket)
-        }
-        guard ticket.rawValue < UInt64(attempts.count) else { return }
-        let call = history.calls[attempts[Int(ticket.rawValue)].call]
-        guard call.action == .read else { throw Violation("node \(node.id) runs a write as a read") }
-        send(response: read(node, Self.keys[call.key]), to: ticket)
-    }
-
     /// Reads a key directly from the store, at the end of the run.
     func finalRead(_ node: SimulatedNode, key: Int) {
+        guard let store = node.process?.replica.store else { return }
         logicalTime += 2
-        var call = RecordedCall(
-            key: key, action: .read, invoked: logicalTime - 1, returned: logicalTime, outcome: .refused)
-        if case .read(let found, let revision) = read(node, Self.keys[key]) {
-            call.outcome = .read(found, at: revision)
-        }
-        history.calls.append(call)
+        let name = Self.keys[key]
+        let found = store.record(name.span).map(ObservedRecord.init)
+        history.calls.append(
+            RecordedCall(
+                key: key, action: .read, invoked: logicalTime - 1, returned: logicalTime,
+                outcome: .read(found, at: store.revision)))
     }
 
-    /// Sends a response to the client that the ticket belongs to.
-    func send(response: SimulatedResponse, to ticket: Ticket) {
-        if let workloadAttempt = WorkloadAttempt.number(ticket) { return send(response, to: workloadAttempt) }
-        guard ticket.rawValue < UInt64(attempts.count), !isClientMessageLost else { return }
+    func send(_ response: SimulatedResponse, toAttempt number: Int) {
+        guard !isClientMessageLost else { return }
         queue.add(
-            .clientResponse(attempt: Int(ticket.rawValue), response),
-            at: after(random.longTailed(profile.messageTime)))
+            .clientResponse(attempt: number, response), at: after(random.longTailed(profile.messageTime)))
     }
 
     // Responses --------------------------------------------------------------------------------------------
@@ -257,7 +245,7 @@ extension SimulatedCluster {
         guard client.call == attempts[number].call else { return }
         switch response {
         case .lost: unknown(client)
-        case .keepAlive, .accounts, .page:
+        case .keepAlive, .accounts, .page, .unexpected:
             pendingViolation = Violation("reply: a response to another request")
         case .unreachable: retry(client, at: anyNode(&client.random))
         case .read(let found, let revision):
@@ -288,12 +276,10 @@ extension SimulatedCluster {
         }
     }
 
-    private func failed(_ client: KeyClient, _ failure: RequestFailure) {
+    private func failed(_ client: KeyClient, _ failure: ServiceFailure) {
         switch failure {
-        case .notLeader(let leader): retry(client, at: Int(leader.rawValue) - 1)
-        case .noLeader, .overloaded, .diskFull, .storeFull, .idempotencyFull, .snapshotFailed,
-            .formatNotActive:
-            retry(client, at: anyNode(&client.random))
+        case .notLeader(let leader, _, _): retry(client, at: Int(leader.rawValue) - 1)
+        case .noLeader, .storeFull, .refused: retry(client, at: anyNode(&client.random))
         case .timedOut(.unknown):
             if bug == .claimApplied { return claimApplied(client) }
             if bug == .claimNotApplied { return finish(client, .refused) }

@@ -4,22 +4,33 @@ internal import RastKeyValue
 internal import RastReplica
 
 extension SimulatedCluster {
+    /// Rule 31: a node answers a read with `max-staleness` by itself only if it has heard a leader within that
+    /// time, or as leader a majority.
+    func checkContact(of node: SimulatedNode, within age: Interval) throws(Violation) {
+        guard let process = node.process else { return }
+        let clock = node.clock(at: now)
+        let heard = nodes.filter { process.heardAt[$0.index].map { clock - $0 <= age } ?? false }.map(\.id)
+        let hasContact =
+            process.leads
+            ? process.replica.raft.membership.isQuorum { $0 == node.id || heard.contains($0) }
+            : !heard.isEmpty
+        guard hasContact else {
+            throw Violation("staleness: node \(node.id) has heard only \(heard) within \(age), and answers")
+        }
+    }
+
     /// A local read must return the key as the log defines it at the returned revision.
     func check(
         localRead found: ObservedRecord?, at revision: Revision, _ request: WorkloadRequest
     ) throws(Violation) {
-        guard case .localRead(let key, let least) = request else {
+        guard case .localRead(let key, let least, _) = request else {
             throw Violation("workload: a response to another request")
         }
         model.advance(through: table)
         guard revision >= least, let record = model.record(of: Self.keys[key], at: revision) else {
             throw Violation("local read: revision \(revision) is returned, and \(least) was requested")
         }
-        let due = record.map {
-            ObservedRecord(
-                value: Self.value(of: $0.value) ?? UInt64(UInt32.max), revision: $0.revision,
-                createdRevision: $0.createdRevision, version: $0.version)
-        }
+        let due = record.map(ObservedRecord.init)
         guard found == due else {
             throw Violation(
                 "local read: k\(key) is \(found.map { "\($0)" } ?? "absent") at revision \(revision), and "

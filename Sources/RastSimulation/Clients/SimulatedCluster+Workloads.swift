@@ -1,8 +1,12 @@
 // Workload clients: their requests for leases, transactions, lists and local reads, and checks of the
 // replies.
 internal import RaftCore
+internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
+internal import RastWire
 
 extension SimulatedCluster {
     static let accountsCount = 4
@@ -32,7 +36,8 @@ extension SimulatedCluster {
             if draw < 30 { return .putWithTTL(ttlMilliseconds: client.random.draw(1_000...3_000)) }
             // Reads the node's current revision, or the highest one that any client has received.
             return .localRead(
-                key: client.random.index(Self.keys.count), atLeast: draw < 60 ? highestReceived : .empty)
+                key: client.random.index(Self.keys.count), atLeast: draw < 60 ? highestReceived : .empty,
+                age: draw % 2 == 0 ? nil : .milliseconds(client.random.draw(20...600)))
         case .accounts:
             guard client.accounts[0] != nil else { return .openAccounts }
             if draw < 30 { return .readAccounts }
@@ -74,74 +79,51 @@ extension SimulatedCluster {
         let client = workloadClients[workloadAttempts[number].client]
         guard client.workloadAttempt == number, let request = client.request else { return }
         workloadAttempts[number].arrival = node.clock(at: now)
-        let ticket = Ticket(WorkloadAttempt.ticketBase + UInt64(number))
-        let deadline = node.clock(at: now) + .milliseconds(node.random.draw(300...3_000))
-        let before = node.process?.replica.raft.log.lastIndex
-        submit(request, of: client, to: node, ticket, deadline)
-        if let last = node.process?.replica.raft.log.last, last.index != before {
-            workloadAttempts[number].proposed = EntryID(term: last.term, index: before?.next ?? last.index)
-        }
+        let operation = operation(request, of: client, arrival: workloadAttempts[number].arrival)
+        try execute(operation, for: Requester.workloadClient.ticket(number), on: node)
         try endIterationSoon(node)
     }
 
-    private func submit(
-        _ request: WorkloadRequest, of client: WorkloadClient, to node: SimulatedNode, _ ticket: Ticket,
-        _ deadline: Instant
-    ) {
-        guard let process = node.process else { return }
+    private func operation(
+        _ request: WorkloadRequest, of client: WorkloadClient, arrival: Instant
+    ) -> ServiceOperation {
+        let (key, lease) = (client.idempotencyKey, client.lease ?? 1)
+        func write(_ name: [UInt8], _ lifetime: Lifetime) -> ServiceOperation {
+            .put(
+                PutOperation(
+                    key: ByteSlice(name), value: ByteSlice(client.key), lifetime: lifetime,
+                    idempotencyKey: key))
+        }
+        let onFollower = client.requestNumber % 2 == 0
         switch request {
-        case .grant(let id, let ttl):
-            process.replica.grant(
-                id, ttlMilliseconds: ttl, idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
-        case .putWithLease:
-            process.replica.put(
-                key: client.key.span, value: client.key.span, contentType: Span(), precondition: .none,
-                lifetime: .lease(client.lease ?? 1), idempotencyKey: client.idempotencyKey, for: ticket,
-                until: deadline
-            )
+        case .grant(let id, let ttl): return .grant(LeaseRequest(id: id, ttlMilliseconds: ttl), key)
+        case .putWithLease: return write(client.key, .lease(lease))
+        // Every other client uses the command of format 2, with the prefix of all leased keys.
         case .revoke:
-            // Every other client uses the command of format 2, with the prefix of all leased keys.
-            process.replica.revoke(
-                client.lease ?? 1, within: client.index % 2 == 1 ? [[UInt8(ascii: "~")]] : nil,
-                idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
-        case .keepAlive: process.replica.read(for: ticket, until: deadline)
-        case .readAccounts:
-            process.replica.transact(
-                Self.accountsQuery, idempotencyKey: client.idempotencyKey, for: ticket, until: deadline,
-                onFollower: client.requestNumber % 2 == 0)
-        case .localRead(_, let least): process.replica.read(atLeast: least, for: ticket, until: deadline)
-        case .putWithTTL(let ttl):
-            process.replica.put(
-                key: client.ttlKey.span, value: client.key.span, contentType: Span(), precondition: .none,
-                lifetime: .ttl(milliseconds: ttl), idempotencyKey: client.idempotencyKey, for: ticket,
-                until: deadline)
-        case .page:
-            process.replica.read(
-                for: ticket, until: deadline, onFollower: node.random.happens(500_000))
-        case .putListKey(let number):
-            process.replica.put(
-                key: ListTraversal.key(number).span, value: client.key.span, contentType: Span(),
-                precondition: .none, idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
-        case .deleteListRange(let tens):
-            process.replica.delete(
-                Self.range(ofTens: tens), idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
-        case .add(let from, let to, let money):
-            process.replica.transact(
-                addition(from, to, money), idempotencyKey: client.idempotencyKey, for: ticket, until: deadline
-            )
-        case .audit(let past): process.replica.transact(audit(at: past), for: ticket, until: deadline)
-        case .compact(let first): process.replica.compact(before: first, for: ticket, until: deadline)
+            return .revoke(lease: lease, within: client.index % 2 == 1 ? [Array("~".utf8)] : nil, key)
+        case .keepAlive:
+            return .read(
+                .keepAlive(lease: lease, since: arrival),
+                .linearizable(atLeast: .empty, requestsReadIndex: false))
+        case .readAccounts: return .query(Self.accountsQuery, requestsReadIndex: onFollower)
+        case .localRead(let number, let least, let age):
+            return .read(
+                .record(key: ByteSlice(Self.keys[number])),
+                age.map { .bounded(atLeast: least, age: $0) } ?? .local(atLeast: least))
+        case .putWithTTL(let ttl): return write(client.ttlKey, .ttl(milliseconds: ttl))
+        case .page: return .read(.store, .linearizable(atLeast: .empty, requestsReadIndex: onFollower))
+        case .putListKey(let number): return write(ListTraversal.key(number), .unbounded)
+        case .deleteListRange(let tens): return .deleteRange(Self.range(ofTens: tens), key)
+        case .add(let from, let to, let money): return .transact(addition(from, to, money), key)
+        case .audit(let past): return .transact(audit(at: past), nil)
+        case .compact(let first): return .compact(before: first)
         case .openAccounts:
             let missing = Self.accountKeys.map { Comparison(key: $0, .exists(false)) }
             let money = Self.accountKeys.map { put($0, Self.moneyAtFirst) }
-            process.replica.transact(
+            return .transact(
                 Transaction(
-                    comparisons: missing, then: money, otherwise: [.list(prefix: Self.bank, limit: 9)]),
-                idempotencyKey: client.idempotencyKey, for: ticket, until: deadline)
-        case .transfer(let from, let to, let money):
-            process.replica.transact(
-                transfer(from, to, money, client), idempotencyKey: client.idempotencyKey, for: ticket,
-                until: deadline)
+                    comparisons: missing, then: money, otherwise: [.list(prefix: Self.bank, limit: 9)]), key)
+        case .transfer(let from, let to, let money): return .transact(transfer(from, to, money, client), key)
         }
     }
 
@@ -169,32 +151,23 @@ extension SimulatedCluster {
         return Transaction(comparisons: asSeen, then: steps, otherwise: [list])
     }
 
-    /// The replica allows the read of a workload client.
-    func answer(workloadAttempt number: Int, _ node: SimulatedNode, _ ticket: Ticket) {
+    /// The service has replied to a workload client.
+    func answer(workloadAttempt number: Int, with result: ServiceResult, _ node: SimulatedNode) {
         let client = workloadClients[workloadAttempts[number].client]
         guard client.workloadAttempt == number, let request = client.request, let process = node.process
         else { return }
-        if case .readAccounts = request {
-            send(.accounts(accounts(process.replica.store), process.replica.store.revision), to: number)
-            return
-        }
-        if case .localRead(let key, _) = request { return send(read(node, Self.keys[key]), to: number) }
-        if case .page = request {
-            send(.page(client.traversal?.answer(from: process.replica.store) ?? []), to: number)
-            return
-        }
-        let (lease, arrival) = (client.lease ?? 1, workloadAttempts[number].arrival)
-        switch process.replica.keepAlive(
-            lease, since: arrival, for: ticket, until: arrival + .milliseconds(3_000))
-        {
-        case .alive:
+        switch (request, result) {
+        case (.readAccounts, .store(let store, _)):
+            send(.accounts(accounts(store), store.revision), to: number)
+        case (.page, .store(let store, _)):
+            send(.page(client.traversal?.answer(from: store) ?? []), to: number)
+        case (.keepAlive, .leases):
             model.leases.note(
-                keepAliveOf: lease, since: arrival, applied: process.replica.applied,
-                in: process.replica.raft.term)
+                keepAliveOf: client.lease ?? 1, since: workloadAttempts[number].arrival,
+                applied: process.replica.applied, in: process.replica.raft.term)
             send(.keepAlive(true), to: number)
-        case .absent: send(.keepAlive(false), to: number)
-        case .held: return
-        case .failed(let failure): send(.failed(failure), to: number)
+        case (.keepAlive, .leaseNotFound): send(.keepAlive(false), to: number)
+        default: send(SimulatedResponse(result), to: number)
         }
     }
 
@@ -231,9 +204,11 @@ extension SimulatedCluster {
                 abandon(client)
             }
         case .unreachable: retry(client, at: client.random.index(nodes.count))
-        case .failed(.notLeader(let leader)): retry(client, at: Int(leader.rawValue) - 1)
-        case .failed(.formatNotActive(.pastRevisions)): scheduleNextRequest(client)
+        case .failed(.notLeader(let leader, _, _)): retry(client, at: Int(leader.rawValue) - 1)
+        case .failed(.refused(let refusal)) where refusal.code == .formatNotActive:
+            scheduleNextRequest(client)
         case .failed: retry(client, at: client.random.index(nodes.count))
+        case .unexpected: throw Violation("workload: \(request) gets the result of another request")
         case .replied(let reply, let revision): try complete(client, request, reply, revision)
         case .accounts(let accounts, let revision):
             try checkOrder(of: revision, seenBy: client, isChange: false)

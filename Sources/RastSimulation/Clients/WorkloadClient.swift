@@ -79,8 +79,8 @@ enum WorkloadRequest {
     case deleteListRange(tens: Int)
     /// Reads the next page of the list.
     case page
-    /// Reads a key from this node's own state, at this revision or later.
-    case localRead(key: Int, atLeast: Revision)
+    /// Reads a key from this node's own state, at this revision or later, and at most so old.
+    case localRead(key: Int, atLeast: Revision, age: Interval?)
     /// Puts a key with a TTL.
     case putWithTTL(ttlMilliseconds: UInt64)
 }
@@ -91,15 +91,5 @@ struct WorkloadAttempt {
     let node: Int
     /// When it reached the node, by the node's clock.
     var arrival = Instant(nanoseconds: 0)
-    /// The log entry of the request, if the node was the leader.
-    var proposed: EntryID?
     var isDone = false
-
-    /// Tickets of these attempts begin here. Lower tickets belong to calls of the history.
-    static let ticketBase: UInt64 = 1 << 50
-
-    /// The number of the attempt that has this ticket; nil if the ticket belongs to a call of the history.
-    static func number(_ ticket: Ticket) -> Int? {
-        ticket.rawValue < ticketBase ? nil : Int(ticket.rawValue - ticketBase)
-    }
 }

@@ -15,7 +15,7 @@ enum SimulationEvent {
     case lost(from: Int, generation: Int, to: Int, PeerChannel)
     /// The current disk operation is complete.
     case disk(Int, generation: Int)
-    case load(Int, generation: Int, after: LogIndex, through: LogIndex, peer: NodeID)
+    case load(Int, generation: Int, [Extent], after: LogIndex, peer: NodeID)
     /// The worker's next operation is complete.
     case work(Int, generation: Int)
     case loadChunk(ChunkRead, generation: Int)

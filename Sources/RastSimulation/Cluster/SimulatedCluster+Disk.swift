@@ -2,12 +2,18 @@
 internal import RaftCore
 internal import RastJournal
 internal import RastReplica
+internal import RastService
 internal import RastWire
 
 extension SimulatedCluster {
     /// Starts the next operation if the disk is idle.
     func startDisk(_ node: SimulatedNode) {
-        guard !node.isDiskBusy, let operation = node.operations.first, node.isUp else { return }
+        guard let process = node.process else { return }
+        if !process.service.operations.isEmpty {
+            node.operations += process.service.operations
+            process.service.operations.removeAll(keepingCapacity: true)
+        }
+        guard !node.isDiskBusy, let operation = node.operations.first else { return }
         node.isDiskBusy = true
         var time = node.random.longTailed(profile.diskTime)
         if case .rename = operation.action { time /= 4 }
@@ -46,10 +52,10 @@ extension SimulatedCluster {
         trace.operation(operation.action)
         trace.end()
         updateClock(of: node)
-        var completions: [JournalCompletion] = []
-        node.process?.journal.completed(
-            operation.id, failure: failure, into: &completions, operations: &node.operations)
-        for completion in completions { try take(completion, node) }
+        guard let process = node.process else { return }
+        process.service.completed(operation.id, failure: failure)
+        for completion in process.service.completions { try observe(completion, node) }
+        process.service.takeCompletions()
         startDisk(node)
         try endIterationSoon(node)
     }
@@ -147,31 +153,22 @@ extension SimulatedCluster {
         }
     }
 
-    private func take(_ completion: JournalCompletion, _ node: SimulatedNode) throws(Violation) {
+    /// Records the progress of the journal before the replica learns of it.
+    private func observe(_ completion: JournalCompletion, _ node: SimulatedNode) throws(Violation) {
         switch completion {
-        case .started:
-            try started(node)
-            node.process?.replica.started()
-        case .persisted(let write): node.process?.replica.persisted(write)
+        case .started: try started(node)
         case .stored(let hardState):
-            if node.isRegainingVote, hardState.count >= node.regainedVoteCount {
-                // The disk now records that the node has its vote back.
-                node.isRegainingVote = false
-                if node.health == .lostData { node.health = .healthy }
-            }
-            node.process?.replica.stored(hardState)
-        case .storedIdentity: node.process?.replica.storedIdentity()
-        case .received(let next): node.process?.replica.received(upTo: next)
-        case .notReceived: node.process?.replica.notReceived()
-        case .compacted(let index): node.process?.replica.compacted(through: index)
-        case .storedCorruption, .notRemoved, .stopped: return
+            guard node.isRegainingVote, hardState.count >= node.regainedVoteCount else { return }
+            // The disk now records that the node has its vote back.
+            node.isRegainingVote = false
+            if node.health == .lostData { node.health = .healthy }
         case .clearedCorruption:
             try checkRepaired(node)
             if node.health == .corrupted { node.health = .healthy }
-            node.process?.replica.clearedCorruption()
-        case .failed:
-            node.hasDiskFailed = true
-            node.process?.replica.diskFailed()
+        case .failed: node.hasDiskFailed = true
+        case .persisted, .storedIdentity, .received, .notReceived, .compacted, .storedCorruption, .notRemoved,
+            .stopped:
+            return
         }
     }
 }

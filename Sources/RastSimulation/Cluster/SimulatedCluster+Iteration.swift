@@ -1,8 +1,10 @@
 // One iteration of a node's event loop: the same steps, in the same order, as in the server.
 internal import RaftCore
+internal import RastIO
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
 internal import RastWire
 
 extension SimulatedCluster {
@@ -14,14 +16,15 @@ extension SimulatedCluster {
         try endIteration(node)
     }
 
-    /// As the server's loop: after 2 ms in a read round, 10 ms while clients or appends wait, or 50 ms.
+    /// Sets the timer for the moment that the service asks for.
     private func tickLater(_ node: SimulatedNode) {
-        guard after(2 * Self.millisecond) < node.nextTick else { return }
-        let isInRound = node.process?.hasReadRoundDeadline == true
-        let rest = (isInRound ? 2 : node.process?.isWaiting == true ? 10 : 50) * Self.millisecond
-        guard after(rest) < node.nextTick else { return }
-        node.nextTick = after(rest)
-        queue.add(.tick(node.index), at: node.nextTick)
+        guard after(Self.millisecond) < node.nextTick, let process = node.process else { return }
+        let (due, clock) = (process.service.wakeAt, node.clock(at: now))
+        let rest = (max(due, clock) - clock).nanoseconds * 1_000 / node.clockRate
+        let moment = after(max(rest, Self.millisecond))
+        guard moment < node.nextTick else { return }
+        node.nextTick = moment
+        queue.add(.tick(node.index), at: moment)
     }
 
     func tickSoon(_ node: SimulatedNode, within time: UInt64) {
@@ -32,7 +35,7 @@ extension SimulatedCluster {
     /// Updates the member's clock. Each iteration begins with this.
     func updateClock(of node: SimulatedNode) {
         noteLeader(node)
-        node.process?.replica.tick(node.clock(at: now))
+        node.process?.service.beginIteration(at: node.clock(at: now))
         noteLeader(node)
         checkClusterTime(node)
     }
@@ -56,34 +59,37 @@ extension SimulatedCluster {
     func endIteration(_ node: SimulatedNode) throws(Violation) {
         node.isIterationDue = false
         if let pendingViolation { throw pendingViolation }
-        node.process?.updateDiskSpace()
-        try scrub(node)
-        node.process?.replica.iterationEnded()
-        var effects: [Effect] = []
-        swap(&effects, &node.effects)
-        node.process?.replica.takeEffects(into: &effects)
-        // Record new entries first: checks of messages compare with them.
-        for effect in effects {
-            if case .persist(_, let slices, let first, _) = effect {
-                try recordNewEntries(node, slices, first)
-            }
-            if case .report(.membership(let members, _)) = effect {
-                try checkFormat(of: members, on: node)
-                try checkMembers(committedBy: node)
-            }
-            if case .installSnapshot(let id, let discardsLog, _) = effect {
-                try installed(id, on: node, discardsLog: discardsLog)
-            }
-        }
+        guard let process = node.process else { return }
+        process.service.decide()
+        for effect in process.service.effects { try observe(effect, node) }
         try check(node)
-        for effect in effects { try carryOut(effect, node) }
-        effects.removeAll(keepingCapacity: true)
-        swap(&effects, &node.effects)
-        node.process?.discardUnusedIncoming(into: &node.operations)
-        guard let commit = node.process?.replica.raft.commit else { return }
-        node.process?.journal.iterationEnded(now: node.clock(at: now), commit: commit, into: &node.operations)
+        let hasty = bug == nil ? [] : process.service.effects
+        process.service.carryOutEffects()
+        for effect in hasty { bug?.anticipate(effect, in: &process.replica) }
+        for task in exchange(&process.service.tasks, with: []) { try carryOut(task, node) }
+        try takeReplies(node)
         startDisk(node)
         tickLater(node)
+    }
+
+    /// Records a decision of the replica before it is carried out: checks of messages compare with it.
+    private func observe(_ effect: Effect, _ node: SimulatedNode) throws(Violation) {
+        switch effect {
+        case .persist(_, let slices, let first, _): try recordNewEntries(node, slices, first)
+        case .report(.membership(let members, _)):
+            try checkFormat(of: members, on: node)
+            try checkMembers(committedBy: node)
+        case .report(.admitted): node.wasReadmitted = true
+        case .installSnapshot(let id, let discardsLog, _):
+            try installed(id, on: node, discardsLog: discardsLog)
+        case .clearCorruption: node.knowsCorruption = false
+        case .rejoined(let hardState): node.regainedVoteCount = hardState.count
+        case .changedMembers(let ticket, let result):
+            try answered(SlotToken(rawValue: ticket.rawValue), try? result.get())
+        case .setDataAside:
+            throw Violation("leader completeness: the leader lacks committed entries of node \(node.id)")
+        default: return
+        }
     }
 
     /// Records the entries that the member gave to its journal.
@@ -100,67 +106,27 @@ extension SimulatedCluster {
         }
     }
 
-    private func carryOut(_ effect: Effect, _ node: SimulatedNode) throws(Violation) {
-        switch effect {
-        case .replied(let ticket, let reply, let revision):
-            try checkReply(reply, revision, to: ticket, by: node)
-            send(response: .replied(reply, revision), to: ticket)
-        case .readable(let ticket): try answerRead(node, ticket)
-        case .changedMembers(let ticket, let result): try answered(ticket, try? result.get())
-        case .failed(let ticket, _) where ticket.rawValue >= SimulatedOperator.firstTicket:
-            try answered(ticket, nil)
-        case .failed(let ticket, let failure):
-            if failure == .timedOut(.notApplied) { try checkNotApplied(ticket, by: node) }
-            send(response: .failed(failure), to: ticket)
-        case .send(let peerRequest): try send(peerRequest, from: node)
-        case .answer(let exchange, let body): try answer(Int(exchange.rawValue), body, from: node)
-        case .refuse(let exchange, let refusal): refuse(Int(exchange.rawValue), refusal, from: node)
-        case .persist(let write, let slices, let first, let last):
-            node.process?.journal.append(slices, first: first, last: last, write: write)
-            if bug == .acknowledgeBeforeSync { node.process?.replica.persisted(write) }
-        case .storeVote(let hardState):
-            node.process?.journal.store(hardState, into: &node.operations)
-            if bug == .voteBeforeSync { node.process?.replica.stored(hardState) }
-        case .storeIdentity(let cluster):
-            node.process?.journal.store(identity: cluster, into: &node.operations)
-        case .storeFormat(let format): node.process?.journal.store(format: format, into: &node.operations)
-        case .storeDataLoss: node.process?.journal.storeDataLoss(into: &node.operations)
-        case .clearCorruption:
-            node.knowsCorruption = false
-            node.process?.journal.clearCorruption(into: &node.operations)
-        case .load(let after, let through, let peer):
+    /// Does what the server's host does, with the simulated disk and network.
+    private func carryOut(_ task: ServiceTask, _ node: SimulatedNode) throws(Violation) {
+        switch task {
+        case .send(let request): try send(request, from: node)
+        case .readEntries(let extents, let after, let peer):
             finishRead(
-                .load(node.index, generation: node.generation, after: after, through: through, peer: peer),
-                on: node)
-        case .takeSnapshot(let metadata, let store): take(metadata, of: store, on: node)
-        case .compact(let id):
-            node.process?.journal.compact(to: id, keepingBytes: Self.tailBytes, into: &node.operations)
-        case .loadChunk(let id, let offset, let count, let peer):
-            let chunk = ChunkRead(
-                node: node.index, snapshot: id, offset: offset, count: count, peer: peer)
+                .load(node.index, generation: node.generation, extents, after: after, peer: peer), on: node)
+        case .readChunk(let id, let offset, let count, let peer):
+            let chunk = ChunkRead(node: node.index, snapshot: id, offset: offset, count: count, peer: peer)
             finishRead(.loadChunk(chunk, generation: node.generation), on: node)
-        case .receiveChunk(let bytes, let offset, let isLast):
-            let isTaken = node.process?.journal.receive(
-                [ByteSlice(bytes)], offset: offset, isLast: isLast, into: &node.operations)
-            if isTaken != true { node.process?.replica.notReceived() }
+        case .writeSnapshot(let metadata, let store, _): take(metadata, of: store, on: node)
         case .openSnapshot: finishRead(.open(node.index, generation: node.generation), on: node)
-        case .installSnapshot(let id, let discardsLog, let write):
-            node.process?.journal.install(
-                id, discardsLog: discardsLog, write: write, keepingBytes: Self.tailBytes,
-                into: &node.operations)
-        case .rejoined(let hardState):
-            node.regainedVoteCount = hardState.count
-            node.process?.journal.rejoined()
-            node.process?.journal.store(hardState, into: &node.operations)
-        case .setDataAside:
-            throw Violation("leader completeness: the leader lacks committed entries of node \(node.id)")
-        case .learnURL, .release, .snapshotted: break
-        case .report(let operatorEvent): note(operatorEvent, node)
+        case .scrub(let event): try take(event, node)
+        case .report(let event): note(event, node)
+        case .forward, .cancelForwarding: return
+        case .learnURL, .release, .measureDisk, .removeKeptFiles, .completeMetrics, .log: return
         }
     }
 
     /// Schedules the end of a read from the node's disk.
-    private func finishRead(_ event: SimulationEvent, on node: SimulatedNode) {
+    func finishRead(_ event: SimulationEvent, on node: SimulatedNode) {
         queue.add(event, at: after(node.random.longTailed(profile.diskTime)))
     }
 
@@ -207,7 +173,7 @@ extension SimulatedCluster {
 
     /// Reads entries from the log for a peer that lacks them.
     func load(
-        _ node: SimulatedNode, _ generation: Int, _ after: LogIndex, _ through: LogIndex, _ peer: NodeID,
+        _ node: SimulatedNode, _ generation: Int, _ extents: [Extent], _ after: LogIndex, _ peer: NodeID,
         _ event: SimulationEvent
     ) throws(Violation) {
         guard isAwake(node, generation: generation, else: event), let process = node.process else { return }
@@ -219,26 +185,15 @@ extension SimulatedCluster {
         trace.end()
         do throws(LoadError) {
             var blocks: [EntryBlock] = []
-            for extent in process.journal.extents(after: after, through: through, bytesMax: 1 << 15) {
-                blocks.append(try Journal.load(extent, from: node.disk))
-            }
-            node.process?.replica.loaded(blocks, for: peer)
+            for extent in extents { blocks.append(try Journal.load(extent, from: node.disk)) }
+            process.service.take(.entries(blocks, for: peer))
         } catch {
-            switch error {
-            case .corrupted(let corruption):
-                guard node.health == .corrupted else {
-                    throw Violation(
-                        "disk: node \(node.id) reads corrupted data without a fault: \(corruption)")
-                }
-                if process.replica.repairsOwnLog(readFor: peer) {
-                    process.scrubber.report(ScrubFinding(corruption))
-                    process.replica.notLoaded(for: peer)
-                    break
-                }
-                node.process?.journal.store(corruption: corruption, into: &node.operations)
-                node.process?.replica.foundCorruption(at: max(corruption.index, after.next))
-            case .disk(let failure): throw Violation("disk: \(failure.message)")
+            guard case .corrupted(let corruption) = error else { throw Violation("disk: \(error)") }
+            // A snapshot may have replaced the file meanwhile.
+            guard node.health == .corrupted || corruption.index <= process.service.journal.base else {
+                throw Violation("disk: node \(node.id) reads corrupted data without a fault: \(corruption)")
             }
+            process.service.take(.unreadable(error, after: after, for: peer))
         }
         try endIterationSoon(node)
     }

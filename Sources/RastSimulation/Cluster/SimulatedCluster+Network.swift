@@ -1,6 +1,9 @@
 // The network between members: carries encoded messages, and loses, delays, duplicates or corrupts them.
 internal import RaftCore
+internal import RastAPI
+internal import RastIO
 internal import RastReplica
+internal import RastService
 internal import RastWire
 
 /// A request that was sent, and the process that waits for its response.
@@ -153,8 +156,10 @@ extension SimulatedCluster {
             return try endIterationSoon(node)
         }
         exchanges[delivery.exchange].arrived = node.process?.replica.raft.now
-        node.process?.replica.receivedRequest(
-            delivery.route, body: delivery.body.span, exchange: Exchange(UInt64(delivery.exchange)))
+        node.process?.heardAt[row.from] = node.clock(at: now)
+        let request = ServiceOperation.peer(
+            PeerCall(delivery.route), body: ByteSlice(delivery.body), number: 0, nil)
+        try execute(request, for: Requester.peer.ticket(delivery.exchange), on: node)
         try endIterationSoon(node)
     }
 
@@ -194,7 +199,7 @@ extension SimulatedCluster {
             at: arrival(node.index, row.from, row.channel))
     }
 
-    func refuse(_ exchange: Int, _ refusal: PeerRefusal, from node: SimulatedNode) {
+    func refuse(_ exchange: Int, from node: SimulatedNode) {
         let row = exchanges[exchange]
         exchanges[exchange].isAnswered = true
         guard !isLost(node.index, row.from) else { return }
@@ -210,10 +215,11 @@ extension SimulatedCluster {
         let node = nodes[row.from]
         guard isAwake(node, generation: generation, else: event) else { return }
         updateClock(of: node)
+        node.process?.heardAt[row.to] = node.clock(at: now)
         if body.isEmpty {
             node.process?.replica.announcementNotUnderstood(by: nodes[row.to].id)
         } else {
-            node.process?.replica.receivedResponse(from: nodes[row.to].id, route: row.route, body: body.span)
+            node.process?.service.receivedResponse(from: nodes[row.to].id, route: row.route, body: body.span)
         }
         // A changed bit in the cluster's id makes the message one of another cluster.
         if row.route != .hello, let envelope = try? Envelope.answer(row.route, body.span),
@@ -232,7 +238,13 @@ extension SimulatedCluster {
     ) throws(Violation) {
         guard isAwake(node, generation: generation, else: event) else { return }
         updateClock(of: node)
-        node.process?.replica.connectionLost(nodes[to].id, channel)
+        node.process?.service.lostRequests(to: nodes[to].id, on: channel)
         try endIterationSoon(node)
+    }
+}
+
+extension PeerCall {
+    fileprivate init(_ route: PeerRoute) {
+        self = Self.allCases.first { PeerRoute($0) == route } ?? .propose
     }
 }

@@ -3,6 +3,7 @@ internal import RaftCore
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
 internal import RastSnapshot
 internal import RastWire
 
@@ -33,7 +34,6 @@ extension SimulatedCluster {
         node.generation += 1
         node.isPaused = false
         node.heldEvents = []
-        node.effects = []
         node.operations = []
         node.isDiskBusy = false
         node.isIterationDue = false
@@ -124,8 +124,14 @@ extension SimulatedCluster {
         node.checkedIndex = 0
         let replica = Replica(
             settings: replicaSettings(node), recovered: origin(node, read), seed: node.random.next())
+        var settings = ServiceSettings()
+        (settings.logTailBytes, settings.loadBytesMax) = (16 << 10, 32 << 10)
         node.process = SimulatedNode.MemberProcess(
-            replica, read.journal, Scrubber(scrubSettings, replacing: read.recovered.unneededCorruption))
+            Service(
+                settings, replica, read.journal,
+                Scrubber(scrubSettings, replacing: read.recovered.unneededCorruption),
+                addresses: SimulatedAddresses(), now: node.clock(at: now)))
+        describePeers(to: node)
         trace.begin(now)
         trace.node(node.index)
         trace.text("starts, incarnation ", read.recovered.incarnation.rawValue)
@@ -135,7 +141,6 @@ extension SimulatedCluster {
         if read.recovered.hasLostData { trace.text(" without its data") }
         trace.end()
         try checkFormat(of: replica.raft.membership, on: node)
-        node.process?.journal.start(format: replica.logFormat, into: &node.operations)
         startDisk(node)
         tickSoon(node, within: 10 * Self.millisecond)
     }
@@ -169,7 +174,8 @@ extension SimulatedCluster {
         // Only one start in eight takes frequent snapshots: they make a run slower.
         let isOften = node.random.happens(125_000)
         settings.snapshotEntries = isOften ? node.random.draw(8...100) : node.random.draw(200...800)
-        settings.snapshotBytes = 1 << Int(node.random.draw(isOften ? 11...18 : 16...18))
+        // A batch takes a page of 4 KiB.
+        settings.snapshotBytes = 1 << Int(node.random.draw(isOften ? 15...22 : 20...22))
         // Soon, to get a snapshot whose configuration has only this node.
         if !isGrown { settings.snapshotEntries = node.random.draw(2...30) }
         settings.chunkBytes = 1 << Int(node.random.draw(11...15))
@@ -178,6 +184,7 @@ extension SimulatedCluster {
         settings.appendDelay = .milliseconds(10)
         settings.snapshotBytesPerSecond = 8 << 20
         settings.checkpointInterval = Self.checkpointInterval
+        if hasFaults, let storeBytesMax { settings.storeBytesMax = storeBytesMax }
         settings.store = limits ?? Self.drawLimits(&node.random)
         return settings
     }
@@ -278,6 +285,14 @@ extension SimulatedCluster {
 }
 
 extension InjectedBug {
+    /// Reports a write to the replica before the disk has it.
+    func anticipate(_ effect: Effect, in replica: inout Replica) {
+        if self == .acknowledgeBeforeSync, case .persist(let write, _, _, _) = effect {
+            replica.persisted(write)
+        }
+        if self == .voteBeforeSync, case .storeVote(let hardState) = effect { replica.stored(hardState) }
+    }
+
     func spoil(
         _ origin: inout Replica.RecoveredState, of health: SimulatedNode.DataHealth, in cluster: ClusterID?
     ) {

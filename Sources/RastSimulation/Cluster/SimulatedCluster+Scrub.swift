@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastJournal
 internal import RastReplica
+internal import RastService
 internal import RastSnapshot
 
 /// The bits that faults have flipped on one node.
@@ -20,25 +21,19 @@ extension SimulatedCluster {
         return settings
     }
 
-    func scrub(_ node: SimulatedNode) throws(Violation) {
-        for event in node.process?.scrub(at: node.clock(at: now), into: &node.operations) ?? [] {
-            switch event {
-            case .read(let read):
-                queue.add(
-                    .scrub(node.index, generation: node.generation, read),
-                    at: after(node.random.longTailed(profile.diskTime)))
-            case .replaceSnapshot: node.process?.replica.replaceSnapshot()
-            case .replaceLog(let index): node.process?.replica.replaceLog(through: index)
-            case .found(let finding):
-                guard node.flipped.all.contains(finding.file) else {
-                    throw Violation("scrub: node \(node.id) finds without a fault that \(finding)")
-                }
-                line(node, "finds that \(finding)")
-            case .repaired(let file):
-                counts.count(.fileRepaired)
-                line(node, "has replaced \(file)")
-            case .passCompleted: try checkScrubbed(node)
+    func take(_ event: ScrubEvent, _ node: SimulatedNode) throws(Violation) {
+        switch event {
+        case .read(let read): finishRead(.scrub(node.index, generation: node.generation, read), on: node)
+        case .found(let finding):
+            guard node.flipped.all.contains(finding.file) else {
+                throw Violation("scrub: node \(node.id) finds without a fault that \(finding)")
             }
+            line(node, "finds that \(finding)")
+        case .repaired(let file):
+            counts.count(.fileRepaired)
+            line(node, "has replaced \(file)")
+        case .passCompleted: try checkScrubbed(node)
+        case .replaceSnapshot, .replaceLog: return
         }
     }
 
@@ -47,7 +42,7 @@ extension SimulatedCluster {
     ) throws(Violation) {
         guard isAwake(node, generation: generation, else: event) else { return }
         updateClock(of: node)
-        node.process?.scrubber.completed(read.carryOut(on: node.disk))
+        node.process?.service.take(.scrubbed(read.carryOut(on: node.disk)))
         try endIterationSoon(node)
     }
 
@@ -56,7 +51,8 @@ extension SimulatedCluster {
     private func checkScrubbed(_ node: SimulatedNode) throws(Violation) {
         node.flipped.last?.passes += 1
         guard let (file, generation, passes) = node.flipped.last, generation == node.generation, passes >= 2,
-            let process = node.process, !process.scrubber.isRepairing, node.operations.isEmpty,
+            let process = node.process, !process.service.scrubber.isRepairing, node.operations.isEmpty,
+            process.service.operations.isEmpty,
             node.snapshotTask == nil
         else { return }
         let disk = node.disk.afterWorstLoss

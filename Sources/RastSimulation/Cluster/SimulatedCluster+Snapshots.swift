@@ -3,6 +3,7 @@ internal import RaftCore
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
 internal import RastSnapshot
 internal import RastWire
 
@@ -45,7 +46,7 @@ extension SimulatedCluster {
             node.snapshotTask = nil
             interrupt(action, node, isPower: false)
             updateClock(of: node)
-            node.process?.replica.snapshotFailed(snapshotTask.id)
+            node.process?.service.take(.snapshotFailed(snapshotTask.id, reason: "a fault"))
             return try endIterationSoon(node)
         }
         trace.begin(now)
@@ -62,7 +63,7 @@ extension SimulatedCluster {
         node.snapshotTask = nil
         updateClock(of: node)
         if let (sum, bytes) = node.verifiedDraft {
-            node.process?.replica.snapshotTaken(snapshotTask.id, sum: sum, bytes: bytes)
+            node.process?.service.take(.snapshotTaken(snapshotTask.id, sum: sum, bytes: bytes))
         }
         try endIterationSoon(node)
     }
@@ -82,7 +83,7 @@ extension SimulatedCluster {
             }
             node.snapshotTask = nil
             updateClock(of: node)
-            node.process?.replica.snapshotFailed(snapshotTask.id)
+            node.process?.service.take(.snapshotFailed(snapshotTask.id, reason: "a fault"))
         }
         try endIterationSoon(node)
         return false
@@ -103,8 +104,8 @@ extension SimulatedCluster {
         guard isAwake(node, generation: generation, else: event) else { return }
         updateClock(of: node)
         let bytes = try? node.disk.read(.snapshot(chunk.snapshot), offset: chunk.offset, count: chunk.count)
-        node.process?.replica.loadedChunk(
-            bytes ?? nil, of: chunk.snapshot, offset: chunk.offset, for: chunk.peer)
+        node.process?.service.take(
+            .snapshotChunk(bytes ?? nil, of: chunk.snapshot, offset: chunk.offset, for: chunk.peer))
         try endIterationSoon(node)
     }
 
@@ -113,8 +114,10 @@ extension SimulatedCluster {
         guard isAwake(node, generation: generation, else: event) else { return }
         updateClock(of: node)
         let decoded = try? SnapshotReader.decode(.incoming, from: node.disk)
-        node.process?.replica.opened(
-            decoded.map { OpenedSnapshot(head: $0.head, store: $0.store, sum: $0.sum, bytes: $0.bytes) })
+        let opened = decoded.map {
+            OpenedSnapshot(head: $0.head, store: $0.store, sum: $0.sum, bytes: $0.bytes)
+        }
+        node.process?.service.take(.opened(opened, reason: "a fault"))
         try endIterationSoon(node)
     }
 
@@ -132,8 +135,6 @@ extension SimulatedCluster {
         try checkState(node, at: index)
     }
 
-    static let tailBytes: UInt64 = 16 << 10
-
     /// Traces and checks events about snapshots, membership and state hashes.
     func noteProgress(_ operatorEvent: OperatorEvent, _ node: SimulatedNode) {
         switch operatorEvent {
@@ -147,9 +148,7 @@ extension SimulatedCluster {
         case .installedSnapshot(let id, _): trace.text("has installed the snapshot at ", id)
         case .invalidSnapshot(let id): trace.text("cannot use the snapshot at ", id)
         case .admits(let peer, _): trace.text("admits ", peer.rawValue)
-        case .admitted:
-            trace.text("was admitted as learner")
-            node.wasReadmitted = true
+        case .admitted: trace.text("was admitted as learner")
         case .rejoined:
             trace.text("has its vote back")
             node.isRegainingVote = true

@@ -178,8 +178,8 @@ public final class SimulatedCluster {
         case .lost(let from, let generation, let to, let channel):
             try lost(nodes[from], generation, to, channel, event)
         case .disk(let index, let generation): try diskOperationEnded(nodes[index], generation, event)
-        case .load(let index, let generation, let after, let through, let peer):
-            try load(nodes[index], generation, after, through, peer, event)
+        case .load(let index, let generation, let extents, let after, let peer):
+            try load(nodes[index], generation, extents, after, peer, event)
         case .work(let index, let generation): try work(nodes[index], generation, event)
         case .loadChunk(let chunk, let generation): try loadChunk(chunk, generation, event)
         case .open(let index, let generation): try open(nodes[index], generation, event)

@@ -1,8 +1,10 @@
 // A simulated node: its disk, its clock, and the process that runs on them.
 internal import RaftCore
+internal import RastIO
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
 internal import RastSnapshot
 internal import RastWire
 
@@ -24,7 +26,6 @@ final class SimulatedNode {
     var pausesInRound = false
     /// Events that arrived while the node was paused.
     var heldEvents: [SimulationEvent] = []
-    var effects: [Effect] = []
     var isIterationDue = false
     /// The time of the next tick.
     var nextTick = UInt64.max
@@ -122,17 +123,22 @@ final class SimulatedNode {
             && (committedAtRollback == 0 || durable.log.count >= committedAtRollback)
     }
 
-    /// The member and its journal, which end with a crash. A class, because reading a property of a struct
-    /// here would copy all of it.
+    /// The service, which ends with a crash. A class, because reading a property of a struct here would copy
+    /// all of it.
     final class MemberProcess {
-        var replica: Replica
-        var journal: Journal
-        var scrubber: Scrubber
+        var service: Service
+        /// The entry of each write that waits for its reply.
+        var proposals: [SlotToken: EntryID] = [:]
+        /// By node: when its last message arrived, by this node's clock.
+        var heardAt = [Instant?](repeating: nil, count: 9)
+
+        var replica: Replica {
+            _read { yield service.replica }
+            _modify { yield &service.replica }
+        }
 
         /// A stored property: reading it copies nothing else.
         var leads: Bool { replica.raft.leadership != nil }
-        var isWaiting: Bool { read(&replica) { $0.hasWaiting || $0.appendDeadline != nil } }
-        var hasReadRoundDeadline: Bool { read(&replica) { $0.raft.readRoundDeadline != nil } }
         var remainingTimes: (UInt64) -> Interval? { read(&replica) { $0.remainingTimes } }
         /// Its progress, and whether it has applied the first entry of its term.
         var leaderProgress: (term: Term, moment: LeaseHistory.LeaderProgress, hasBegun: Bool) {
@@ -148,26 +154,6 @@ final class SimulatedNode {
         func peerURL(of id: NodeID) -> String? { read(&replica) { $0.contacts[id]?.peerURL } }
 
         func checkInvariants() { read(&replica) { $0.checkInvariants() } }
-        func updateDiskSpace() {
-            replica.logOverheadGrew(by: journal.takeOverheadBytes() / Self.overheadDivisor)
-            replica.diskSpaceLeft(read(&journal) { $0.remainingCapacity })
-        }
-        /// Simulated snapshot intervals are as small as a few pages, so padding counts less.
-        private static let overheadDivisor = 64
-
-        func scrub(at now: Instant, into operations: inout [DiskOperation]) -> [ScrubEvent] {
-            guard scrubber.isDue(at: now), read(&replica, { $0.mayScrub }) else { return [] }
-            let (stored, version) = read(&replica) { ($0.snapshot, $0.storedSnapshotCount) }
-            let snapshot = stored.map {
-                ScrubbedSnapshot(id: $0.id, sum: $0.sum, bytes: $0.bytes, version: version)
-            }
-            return scrubber.advance(now: now, &journal, snapshot: snapshot, into: &operations)
-        }
-
-        func discardUnusedIncoming(into operations: inout [DiskOperation]) {
-            guard read(&journal, { $0.hasIncoming }), replica.releasesIncomingSnapshot() else { return }
-            journal.discardIncoming(into: &operations)
-        }
 
         /// Passes the value `inout`: a computed property on a class's stored struct would first copy the
         /// struct.
@@ -176,11 +162,7 @@ final class SimulatedNode {
             part(&owner)
         }
 
-        init(_ replica: Replica, _ journal: Journal, _ scrubber: Scrubber) {
-            self.scrubber = scrubber
-            self.replica = replica
-            self.journal = journal
-        }
+        init(_ service: consuming Service) { self.service = service }
     }
 
     init(index: Int, random: Random) {

@@ -1,6 +1,8 @@
 // An operator who adds, removes, replaces and moves members at random, beside all other faults.
 internal import RaftCore
+internal import RastIO
 internal import RastReplica
+internal import RastService
 internal import RastWire
 
 /// The operator's requests, and the committed members that they have led to.
@@ -15,9 +17,6 @@ struct SimulatedOperator {
     var requests: [SentRequest] = []
     /// The newest configuration that any node has committed.
     var committed: ClusterConfiguration?
-
-    /// Tickets of the operator begin here, above those of all clients.
-    static let firstTicket: UInt64 = 1 << 60
 }
 
 /// How the operator runs a node.
@@ -93,11 +92,10 @@ extension SimulatedCluster {
             case .replace, .demote, .remove, .join: break
             }
             if trace.isEnabled { line(node, "is asked to \(request)") }
-            let ticket = Ticket(SimulatedOperator.firstTicket + UInt64(admin.requests.count))
+            let ticket = Requester.admin.ticket(admin.requests.count)
             admin.requests.append(.init(request: request, node: node.index, generation: node.generation))
             updateClock(of: node)
-            node.process?.replica.changeMembers(
-                request, for: ticket, until: node.clock(at: now) + .milliseconds(2_000))
+            try execute(.changeMembers(request, isForced: false), for: ticket, on: node)
             try endIterationSoon(node)
         }
     }
@@ -154,8 +152,9 @@ extension SimulatedCluster {
     // Checks ------------------------------------------------------------------------------------------------
 
     /// A request has ended. Without an outcome, it has failed or was refused.
-    func answered(_ ticket: Ticket, _ outcome: MemberOutcome?) throws(Violation) {
-        let number = Int(ticket.rawValue - SimulatedOperator.firstTicket)
+    func answered(_ ticket: SlotToken, _ outcome: MemberOutcome?) throws(Violation) {
+        guard Requester(rawValue: ticket.slot) == .admin else { return }
+        let number = Int(ticket.generation)
         let sent = admin.requests[number]
         guard !sent.isAnswered else { throw Violation("members: \(sent.request) is answered twice") }
         admin.requests[number].isAnswered = true

@@ -1,0 +1,46 @@
+// The settings that each deterministic part of a node gets from its configuration.
+internal import RaftCore
+internal import RastReplica
+internal import RastService
+
+extension NodeConfiguration {
+    var replicaSettings: Replica.Options {
+        var settings = Replica.Options(
+            node: node, peers: peers.map(\.id),
+            url: Array(advertise.description.utf8))
+        settings.peerURL = peerURL.description
+        settings.namedURLs = peers.map { ($0.id, $0.url.description) }
+        settings.isJoining = join != nil
+        settings.joinedMembers = joinedMembers
+        settings.heldFormat = heldFormat
+        settings.heartbeat = heartbeat
+        settings.electionTimeout = electionTimeout
+        settings.readRoundTimeout = .milliseconds(2)
+        settings.appendDelay = .milliseconds(10)
+        settings.snapshotBytes = snapshotBytes ?? settings.snapshotBytes
+        settings.snapshotEntries = snapshotEntries.map(UInt64.init) ?? settings.snapshotEntries
+        settings.growsSnapshotBytes = snapshotBytes == nil
+        settings.growsSnapshotEntries = snapshotEntries == nil
+        settings.store = store
+        settings.storeBytesMax = storeBytesMax ?? .max
+        settings.replyBytes = replyBytes
+        settings.cacheBytesMax = logCacheBytes
+        settings.proposalBytesMax = logCacheBytes
+        return settings
+    }
+
+    var serviceSettings: ServiceSettings {
+        var settings = ServiceSettings()
+        settings.frontendCount = 1 + ioThreadCount
+        settings.logTailBytes = UInt64(logTailBytes)
+        settings.diskReserveBytes = UInt64(diskReserveBytes)
+        settings.version = version
+        settings.dataPath = data
+        if !security.allowsInsecurePeers {
+            let isUnguarded = security.authenticatesClients && !security.authenticatesPeers
+            let isAlone = peers.count == 1 && join == nil
+            settings.peerProof = isUnguarded && isAlone ? .unattainable : .certificateOfMember
+        }
+        return settings
+    }
+}

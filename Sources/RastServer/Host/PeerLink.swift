@@ -1,0 +1,368 @@
+// One connection to one peer (rule 16): requests are pipelined, and answered in order.
+internal import DequeModule
+internal import RaftCore
+internal import RastAPI
+internal import RastHTTP
+internal import RastIO
+internal import RastJSON
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastReplica
+internal import RastWire
+
+/// A connection to a peer while there is one, the requests that wait for it, and those in flight.
+struct PeerLink: ~Copyable {
+    /// The kinds of requests that have a connection of their own, so that none waits behind another kind.
+    enum Purpose: Hashable {
+        /// Requests of the replica.
+        case replica(PeerChannel)
+        /// Requests of clients that the leader is to execute: they wait for disks and quorums.
+        case forwarding
+
+        /// In the order of ``number``.
+        static let all = PeerChannel.allCases.map { Purpose.replica($0) } + [.forwarding]
+
+        var number: Int {
+            switch self {
+            case .replica(let channel): Int(channel.rawValue)
+            case .forwarding: PeerChannel.allCases.count
+            }
+        }
+    }
+
+    enum LinkState {
+        /// There is no connection. The next request makes one, but not before this moment (back-off).
+        case disconnected(until: UInt64)
+        /// The peer's host name is being looked up.
+        case resolving
+        case dialing(since: UInt64)
+        /// Another thread has the socket for the handshake.
+        case securing
+        case open
+    }
+
+    struct Flight {
+        enum FlightOwner {
+            case replica(PeerRoute)
+            /// The frontend's ticket of a forwarded request.
+            case client(SlotToken)
+            /// A client that no longer waits. The response still arrives in order, and is discarded.
+            case none
+        }
+        var owner: FlightOwner
+        let sentAt: UInt64
+        /// When the response is due: at once, or when the client's time is over.
+        let dueAt: UInt64
+        /// The parts of the body until it is written. Its proof depends on the connection.
+        var body: [ByteSlice]
+        /// The number of bytes that were queued on the connection before it. `.max` until it is written.
+        var start = Int.max
+
+        var unwrittenBytes: Int { body.reduce(0) { $0 + $1.count } }
+    }
+
+    private(set) var peer: NodeID
+    let purpose: Purpose
+    private(set) var url: BaseURL
+    private(set) var state = LinkState.disconnected(until: 0)
+    private(set) var socket = Descriptor.none
+    private(set) var security = LinkSecurity()
+    /// The address of this connection, and those to be tried next if it cannot be made.
+    private(set) var address: SocketAddress?
+    private var untried: [SocketAddress] = []
+    /// Whether a response has shown which node is there.
+    var isIdentified = false
+    /// Rises with each connection: events of earlier ones are ignored.
+    private(set) var attempt: UInt32 = 0
+    /// Whether the poller reports events of this connection.
+    var isPolled = false
+    private(set) var inbound = ReceiveBuffer()
+    private var outbound = SendBuffer()
+    /// All bytes that were queued on this connection, sent or not.
+    private var queued = 0
+    private var responses = PeerResponseReader()
+    /// Requests without a response, oldest first. The first `written` of them are in `outbound` or sent.
+    private var flights: Deque<Flight> = []
+    private var written = 0
+    private var unwrittenBytes = 0
+    var mayRead = false
+    var isEnding = false
+    /// Whether there may be something to send at the end of the iteration.
+    var isTouched = false
+    /// When the replica learns that requests were lost. Without this pause, a peer that refuses everything
+    /// would be asked as fast as the machine can.
+    var lossDueAt: UInt64?
+    /// When a timer checks whether the peer is silent.
+    var silenceTimerAt: UInt64?
+    private var timing = Timing()
+
+    /// Back-off and round trips, in nanoseconds.
+    private struct Timing {
+        var backOff = PeerLink.backOffMin
+        var roundTrip: UInt64?
+        var lastResponseAt: UInt64?
+        /// When the last bytes came, of whatever response.
+        var lastBytesAt: UInt64 = 0
+    }
+
+    private static let backOffMin: UInt64 = 50_000_000
+    private static let backOffMax: UInt64 = 1_000_000_000
+    /// The most bytes that may wait for a connection or a slow peer. Beyond it the replica's requests are
+    /// lost, and clients get an error.
+    private static let unsentBytesMax = 8 << 20
+    private static let flightsMax = 256
+    /// Requests are written until this many bytes are ready to be sent together.
+    private static let togetherBytesMax = 64 << 10
+
+    init(peer: NodeID, purpose: Purpose, url: BaseURL) {
+        self.peer = peer
+        self.purpose = purpose
+        self.url = url
+    }
+
+    /// Whether one more request may be queued.
+    var hasCapacity: Bool {
+        switch state {
+        // A vote request that is a moment late still counts; a heartbeat does not.
+        case .disconnected:
+            (purpose == .replica(.votes) || purpose == .replica(.announcements)) && flights.count < 4
+        case .resolving, .dialing, .securing, .open:
+            outbound.count + unwrittenBytes < Self.unsentBytesMax && flights.count < Self.flightsMax
+        }
+    }
+
+    var isOpen: Bool { if case .open = state { true } else { false } }
+    var isIdle: Bool { flights.isEmpty }
+    /// The latest round trip in nanoseconds.
+    var roundTrip: UInt64? { timing.roundTrip }
+    var lastResponseAt: UInt64? { timing.lastResponseAt }
+
+    // Requests --------------------------------------------------------------------------------------------
+
+    mutating func enqueue(_ request: PeerRequest, at now: UInt64) {
+        let body = [ByteSlice(request.head)] + request.body
+        flights.append(Flight(owner: .replica(request.route), sentAt: now, dueAt: now, body: body))
+        unwrittenBytes += request.count
+    }
+
+    /// Queues a client's request. The response is for `client`, and due at `dueAt`.
+    mutating func enqueue(
+        _ header: [UInt8], _ request: [UInt8], for client: SlotToken, dueAt: UInt64,
+        at now: UInt64
+    ) {
+        flights.append(
+            Flight(
+                owner: .client(client), sentAt: now, dueAt: dueAt,
+                body: [ByteSlice(header), ByteSlice(request)]))
+        unwrittenBytes += header.count + request.count
+    }
+
+    /// Writes as many requests as are sent together: one that is not written can be withdrawn.
+    private mutating func writeRequests() {
+        while written < flights.count, outbound.count < Self.togetherBytesMax {
+            let flight = flights[written]
+            flights[written].body = []
+            flights[written].start = queued
+            written += 1
+            unwrittenBytes -= flight.unwrittenBytes
+            let before = outbound.count
+            if case .replica(let route) = flight.owner {
+                appendHead(route.path, route.contentType, of: flight)
+            } else {
+                appendHead("/raft/propose", "application/x-ndjson", of: flight)
+            }
+            for slice in flight.body { outbound.append(slice.bytes, slice.range) }
+            queued += outbound.count - before
+        }
+    }
+
+    /// The client waits no more. Answers whether the request may have left this node; nil if it is not in
+    /// flight.
+    ///
+    /// A request that is written goes out completely, or the peer would not understand the next one. Its
+    /// response is discarded: the connection's next request has the same ticket.
+    mutating func forget(_ client: SlotToken) -> Bool? {
+        let place = flights.firstIndex {
+            if case .client(let token) = $0.owner { token == client } else { false }
+        }
+        guard let place else { return nil }
+        if place < written {
+            flights[place].owner = .none
+            return true
+        }
+        unwrittenBytes -= flights[place].unwrittenBytes
+        flights.remove(at: place)
+        return false
+    }
+
+    private mutating func appendHead(
+        _ path: StaticString, _ contentType: StaticString, of flight: Flight
+    ) {
+        outbound.bytes.append(literal: "POST ")
+        outbound.bytes.append(literal: path)
+        outbound.bytes.append(literal: " HTTP/1.1\r\nHost: ")
+        outbound.bytes.append(contentsOf: url.place.description.utf8)
+        if let session = security.session {
+            outbound.bytes.append(literal: "\r\nRast-Proof: ")
+            outbound.bytes += session.nextProof(
+                .request(path: Array(path.description.utf8)), body: flight.body.map { $0.bytes[$0.range] })
+        }
+        outbound.bytes.append(literal: "\r\nContent-Type: ")
+        outbound.bytes.append(literal: contentType)
+        outbound.bytes.append(literal: "\r\nContent-Length: ")
+        outbound.bytes.append(decimal: UInt64(flight.unwrittenBytes))
+        outbound.bytes.append(literal: "\r\n\r\n")
+    }
+
+    /// The clients whose requests are in flight, and whether a byte of each was sent.
+    var clientsInFlight: [(ticket: SlotToken, wasSent: Bool)] {
+        let sent = queued - outbound.count
+        return flights.compactMap { flight in
+            guard case .client(let ticket) = flight.owner else { return nil }
+            return (ticket, flight.start < sent)
+        }
+    }
+
+    // Connecting ------------------------------------------------------------------------------------------
+
+    /// Makes a disconnected link lead to another peer or address, without the back-off of the previous one.
+    mutating func retarget(to peer: NodeID, at url: BaseURL) {
+        self.peer = peer
+        self.url = url
+        state = .disconnected(until: 0)
+        timing = Timing()
+    }
+
+    mutating func beginResolving() { state = .resolving }
+
+    /// The connection is to be made to one of these addresses.
+    mutating func setAddresses(_ addresses: [SocketAddress]) { untried = addresses }
+
+    /// The address to be tried next; nil: all were tried.
+    mutating func takeAddress() -> SocketAddress? {
+        address = untried.isEmpty ? nil : untried.removeFirst()
+        return address
+    }
+
+    mutating func beginDialing(_ socket: consuming Descriptor, at now: UInt64) {
+        attempt &+= 1
+        self.socket = consume socket
+        isPolled = false
+        isIdentified = false
+        state = .dialing(since: now)
+    }
+
+    /// Gives the socket away for the handshake. It stays registered with the pollers.
+    mutating func beginSecuring() -> Descriptor {
+        state = .securing
+        return exchange(&socket, with: .none)
+    }
+
+    mutating func endSecuring(_ socket: consuming Descriptor, _ security: LinkSecurity) {
+        self.socket = consume socket
+        self.security = security
+    }
+
+    mutating func opened() {
+        state = .open
+        timing.backOff = Self.backOffMin
+        mayRead = true
+        isEnding = false
+    }
+
+    /// The connection is lost, or could not be made. Answers whether requests were in flight or waiting.
+    mutating func disconnect(at now: UInt64, jitter: UInt64) -> Bool {
+        let hadRequests = !flights.isEmpty
+        socket = .none
+        security = LinkSecurity()
+        isPolled = false
+        outbound = SendBuffer()
+        queued = 0
+        inbound = ReceiveBuffer()
+        responses = PeerResponseReader()
+        flights.removeAll()
+        written = 0
+        unwrittenBytes = 0
+        mayRead = false
+        // One half is fixed and one random, so that nodes that lost each other do not retry in step.
+        state = .disconnected(until: now + timing.backOff / 2 + jitter % (timing.backOff / 2))
+        timing.backOff = min(timing.backOff * 2, Self.backOffMax)
+        return hadRequests
+    }
+
+    func connectFailure() -> SystemError? { socket.connectFailure() }
+
+    // Responses -------------------------------------------------------------------------------------------
+
+    /// When the oldest request without a response was sent, or the connection begun.
+    var waitsSince: UInt64? {
+        switch state {
+        case .disconnected, .resolving, .securing: nil
+        case .dialing(let since): since
+        case .open: flights.first?.sentAt
+        }
+    }
+
+    /// Whether nothing has come for this long, though the oldest response was due.
+    func isSilent(for patience: UInt64, at now: UInt64) -> Bool {
+        guard let oldest = flights.first else { return false }
+        return max(oldest.dueAt, timing.lastBytesAt) + patience <= now
+    }
+
+    mutating func flush() -> FlushResult {
+        while true {
+            writeRequests()
+            let flush = outbound.flush(to: socket, tls: security.tls)
+            if flush != .sent || written == flights.count { return flush }
+        }
+    }
+
+    mutating func receive(_ pool: inout BufferPool, at now: UInt64) -> ReceiveResult {
+        var receipt = inbound.receive(from: socket, tls: security.tls, pool: &pool)
+        let bytesMax = purpose == .forwarding ? Self.forwardedBytesMax : Self.responseBytesMax
+        if receipt == .full, inbound.count < bytesMax {
+            inbound.reserve(min(max(2 * inbound.count, Self.responseBytesMax), bytesMax), pool: &pool)
+            receipt = inbound.receive(from: socket, tls: security.tls, pool: &pool)
+        }
+        if case .received = receipt { timing.lastBytesAt = now }
+        return receipt
+    }
+    private static let responseBytesMax = 64 << 10
+    /// The response to a forwarded request may be a transaction's, or a lease with all its keys, and further
+    /// ones follow it. The buffer is that large only while such a response arrives.
+    private static let forwardedBytesMax =
+        max(Transaction.answerBytesMax, ResponseWriter.leaseBytesMax) + responseBytesMax
+
+    /// The next complete response: its head, and the range of its body from the first unread byte on. Nil: it
+    /// is not complete.
+    mutating func nextResponse(
+        _ limits: borrowing HeadLimits
+    ) throws(MessageError) -> (head: ResponseHead, body: Range<Int>)? {
+        // A reference of its own, since the link changes while the parser reads.
+        let bytes = inbound.bytes
+        return try responses.next(in: bytes.span.extracting(inbound.unread), limits)
+    }
+
+    /// Whether the first unread response comes from the peer. Call it once for each response.
+    func hasValidProof(_ head: ResponseHead, _ body: Range<Int>) -> Bool {
+        guard let session = security.session else { return true }
+        let bytes = inbound.bytes
+        return session.verify(
+            .response(status: head.status), head.fields, in: bytes.span.extracting(inbound.unread),
+            body: bytes[inbound.unread].dropFirst(body.lowerBound).prefix(body.count))
+    }
+
+    /// Takes the request that the next response belongs to; nil: there is none.
+    mutating func takeFlight(at now: UInt64) -> Flight? {
+        timing.lastResponseAt = now
+        guard written > 0, let flight = flights.popFirst() else { return nil }
+        written -= 1
+        timing.roundTrip = now - flight.sentAt
+        return flight
+    }
+
+    /// The first `count` unread bytes were a response.
+    mutating func consume(_ count: Int) { inbound.consume(count) }
+
+    mutating func releaseBuffer(to pool: inout BufferPool) { inbound.release(to: &pool) }
+}

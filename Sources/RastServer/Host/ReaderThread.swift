@@ -1,0 +1,86 @@
+// The reader thread: entries and snapshots are read back from disk while the loop and writes go on.
+internal import RaftCore
+internal import RastJournal
+internal import RastNetwork
+internal import RastService
+internal import RastWire
+
+final class ReaderThread: Sendable {
+    private enum ReadTask: Sendable {
+        case entries([Extent], after: LogIndex, for: NodeID)
+        case snapshot(EntryID, offset: UInt64, count: Int, for: NodeID)
+        case scrub(ScrubRead)
+        case measure
+        case removeKept
+    }
+    private let tasks = Mailbox<ReadTask>(capacity: 256)
+
+    init(
+        of directory: DataDirectory, results: Mailbox<BackgroundResult>, wake: LoopWaker
+    ) throws(SystemError) {
+        let tasks = tasks
+        try Thread(named: "reader") {
+            var taken: [ReadTask] = []
+            while tasks.take(into: &taken) {
+                for task in taken {
+                    results.put(Self.carryOut(task, in: directory))
+                    wake.notify()
+                }
+                taken.removeAll(keepingCapacity: true)
+            }
+        }.detach()
+    }
+
+    deinit { tasks.close() }
+
+    func read(_ extents: [Extent], after: LogIndex, for peer: NodeID) {
+        tasks.put(.entries(extents, after: after, for: peer))
+    }
+
+    func readSnapshot(_ id: EntryID, offset: UInt64, count: Int, for peer: NodeID) {
+        tasks.put(.snapshot(id, offset: offset, count: count, for: peer))
+    }
+
+    /// Reads a part of a file from the disk itself. The scrubber has one read in flight, so no limit applies.
+    func scrub(_ read: ScrubRead) {
+        var batch = [ReadTask.scrub(read)]
+        tasks.put(all: &batch)
+    }
+
+    /// Measures what the directory takes.
+    func measure() { tasks.put(.measure) }
+
+    /// Removes the oldest corrupted file that is kept, and measures again.
+    func removeKept() { tasks.put(.removeKept) }
+
+    private static func carryOut(_ task: ReadTask, in directory: DataDirectory) -> BackgroundResult {
+        switch task {
+        case .measure: return .usage(measure(directory))
+        case .scrub(let read): return .scrubbed(read.carryOut(on: UncachedStorage(directory)))
+        case .removeKept:
+            _ = directory.removeKept()
+            return .usage(measure(directory))
+        case .snapshot(let id, let offset, let count, let peer):
+            let bytes = try? directory.read(.snapshot(id), offset: offset, count: count)
+            return .snapshotChunk(bytes ?? nil, of: id, offset: offset, for: peer)
+        case .entries(let extents, let after, let peer):
+            do throws(LoadError) {
+                var blocks: [EntryBlock] = []
+                for extent in extents { blocks.append(try Journal.load(extent, from: directory)) }
+                return .entries(blocks, for: peer)
+            } catch {
+                return .unreadable(error, after: after, for: peer)
+            }
+        }
+    }
+
+    private static func measure(_ directory: DataDirectory) -> DiskUsage {
+        var usage = directory.usage()
+        // A new snapshot has its name a moment before the old one is removed.
+        let snapshots = ((try? directory.snapshotFiles()) ?? []).filter { !$0.file.isDraft }
+        let newest = (try? Journal.snapshots(in: directory))?.first.map(File.snapshot)
+        usage.draftBytes += snapshots.reduce(0) { $0 + ($1.file == newest ? 0 : $1.bytes) }
+        usage.openDescriptors = ProcessNumbers.openDescriptors()
+        return usage
+    }
+}

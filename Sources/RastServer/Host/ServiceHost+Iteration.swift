@@ -1,0 +1,163 @@
+// One iteration of the host: results go to the service, and its tasks to the threads and the peers.
+internal import Logging
+internal import RaftCore
+internal import RastAPI
+internal import RastIO
+internal import RastJournal
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastReplica
+internal import RastService
+internal import RastWire
+
+extension ServiceHost {
+    /// Opens the log.
+    mutating func start() {
+        followContacts()
+        disk.carryOut(&service.operations)
+    }
+
+    mutating func beginIteration(at now: UInt64) {
+        self.now = now
+        peers.now = now
+        let suspended = suspendedNanoseconds()
+        service.beginIteration(at: Instant(nanoseconds: now))
+        if suspended > suspendedTime + Self.suspensionMin { service.replica.resumedFromSuspension() }
+        suspendedTime = max(suspendedTime, suspended)
+        reclaimer.check(&service.replica, hasCopies: !service.pins.isEmpty, now: now)
+        monitorMembers()
+        // Without a leader, the reachable members decide whether a request waits for the election.
+        let hasLeader = service.state.isLeader || service.state.otherLeader != nil
+        if !hasLeader || now >= describedAt + Self.descriptionInterval { describePeers() }
+    }
+    /// Smaller differences come from reading two clocks.
+    private static let suspensionMin: UInt64 = 10_000_000
+    private static let descriptionInterval: UInt64 = 50_000_000
+
+    /// Passes on the results of the disk thread and the other threads.
+    mutating func takeResults() {
+        disk.takeOutcomes(into: &buffers.outcomes)
+        for outcome in buffers.outcomes {
+            if outcome.syncNanoseconds > 0 { meters.diskSyncs.observe(nanoseconds: outcome.syncNanoseconds) }
+            service.completed(outcome.id, failure: outcome.failure)
+        }
+        buffers.outcomes.removeAll(keepingCapacity: true)
+        service.takeCompletions()
+        results.takeNow(into: &buffers.results)
+        for result in buffers.results { service.take(result) }
+        buffers.results.removeAll(keepingCapacity: true)
+        var found: [(place: SlotToken, addresses: [SocketAddress])] = []
+        lookups.takeNow(into: &found)
+        for (place, addresses) in found { peers.resolved(place, addresses) }
+    }
+
+    /// Executes requests of an I/O thread, and removes them. After `end`, it leaves all but a few for later.
+    mutating func execute(_ requests: inout [ServiceRequest], until end: UInt64) {
+        var count = 0
+        while count < requests.count {
+            service.execute(requests.span[count])
+            count += 1
+            if count % Self.requestsPerClockCheck == 0, monotonicNanoseconds() >= end { break }
+        }
+        requests.removeFirst(count)
+    }
+    private static let requestsPerClockCheck = 16
+
+    /// Carries out the service's decisions. Its replies are complete afterwards.
+    mutating func finishIteration() {
+        reportLostRequests()
+        service.diskWaits(after: disk.isWaitingForSpace ? disk.refusal : nil)
+        service.decide()
+        // Messages and replies of this iteration may concern a new member.
+        if service.replica.contacts.version != peers.contactsVersion { followContacts() }
+        service.carryOutEffects()
+        disk.carryOut(&service.operations)
+        swap(&buffers.tasks, &service.tasks)
+        for task in buffers.tasks { carryOut(task) }
+        buffers.tasks.removeAll(keepingCapacity: true)
+    }
+
+    private mutating func followContacts() {
+        peers.update(to: service.replica.contacts)
+        listPeers()
+    }
+
+    /// Sends requests to peers. They follow the responses to clients.
+    mutating func flushPeers() {
+        peers.flush()
+        reportLostRequests()
+    }
+
+    private mutating func carryOut(_ task: ServiceTask) {
+        switch task {
+        case .send(let request): peers.send(request)
+        case .forward(let request): forward(request)
+        case .cancelForwarding(let leader, let ticket): cancelForwarding(to: leader, for: ticket)
+        case .learnURL(let node, let url):
+            peers.learnURL(of: node, url)
+            listPeers()
+        case .readEntries(let extents, let after, let peer): reader.read(extents, after: after, for: peer)
+        case .readChunk(let id, let offset, let count, let peer):
+            reader.readSnapshot(id, offset: offset, count: count, for: peer)
+        case .writeSnapshot(let metadata, let store, let headroom):
+            worker.take(metadata, of: store, headroom: headroom)
+        case .openSnapshot: worker.open()
+        case .release(let store): worker.release(store)
+        case .scrub(let event): take(event)
+        case .measureDisk: reader.measure()
+        case .removeKeptFiles: reader.removeKept()
+        case .completeMetrics(let metrics, let ticket): service.reply(.metrics(complete(metrics)), to: ticket)
+        case .report(let event): report(event)
+        case .log(let message): log.log(message)
+        }
+    }
+
+    private mutating func take(_ event: ScrubEvent) {
+        switch event {
+        case .read(let read): reader.scrub(read)
+        case .found(let finding):
+            meters.scrub.foundFiles += 1
+            log.error("\(configuration.data)/\(finding): this node replaces it from memory. Check the disk")
+        case .repaired(let file):
+            meters.scrub.repairedFiles += 1
+            log.notice("\(configuration.data)/\(file) is replaced: a start needs none of its bad bytes")
+        case .passCompleted: meters.scrub.lastPassSeconds = wallClockSeconds()
+        case .replaceSnapshot, .replaceLog: return
+        }
+    }
+
+    private func complete(_ metrics: consuming Metrics) -> Metrics {
+        (metrics.diskSyncs, metrics.loops, metrics.scrub) = (meters.diskSyncs, meters.loops, meters.scrub)
+        metrics.peers = peers.otherPlaces.map {
+            .init(id: peers.members[$0].id.rawValue, roundTrips: peers.members[$0].roundTrips)
+        }
+        let descriptors = metrics.process.openDescriptors
+        metrics.process = ProcessNumbers.now(startedAt: meters.startedAtSeconds)
+        metrics.process.openDescriptors = descriptors
+        return metrics
+    }
+
+    private func report(_ event: OperatorEvent) {
+        var urls: [String] = []
+        // Each change is logged. Only the events that the replica repeats are limited.
+        var kind = LimitedMessages.unlimited
+        if case .waitingFor(let nodes) = event {
+            // In a usual start, the peers answer within a second.
+            if now < service.meters.startedAt.nanoseconds + 1_000_000_000 { return }
+            urls = nodes.map { waitingPlace(of: $0) }
+            kind = LimitedMessages("waiting for \(nodes)")
+        } else if case .members(.expected) = event {
+            kind = LimitedMessages("expected by a cluster")
+        } else if case .refusedPeer(let node, _) = event {
+            kind = LimitedMessages("refused messages of \(node.map(\.description) ?? "unknown nodes")")
+        }
+        log.log(event.level, event.message(urls: urls), limitedAs: kind)
+    }
+
+    /// The URL of a node that the first start waits for, and why it does not answer.
+    private func waitingPlace(of id: NodeID) -> String {
+        guard let place = peers.members.firstIndex(where: { $0.id == id }) else { return "\(id)" }
+        let location = peers.locations[place]
+        return "\(peers.peerURL(at: place))" + (location.failure.map { " (\($0))" } ?? "")
+    }
+}

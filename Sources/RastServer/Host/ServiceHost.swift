@@ -1,0 +1,98 @@
+// Runs the service: gives it the threads, the connections to peers, the clock and the log that it needs.
+internal import Logging
+internal import RaftCore
+internal import RastAPI
+internal import RastIO
+internal import RastJournal
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastReplica
+internal import RastService
+internal import RastWire
+
+/// Carries out the operations and tasks of a ``Service``, and passes their results back.
+///
+/// All of it is one struct, since access to a class's fields is checked at run time for exclusivity.
+struct ServiceHost: ~Copyable {
+    var service: Service
+    private(set) var configuration: NodeConfiguration
+    let log: Logger
+    let disk: DiskThread
+    let reader: ReaderThread
+    let worker: SnapshotThread
+    /// Results of the other threads.
+    let results: Mailbox<BackgroundResult>
+    /// The addresses of host names, by the place in ``PeerLinks/members``.
+    let lookups: Mailbox<(place: SlotToken, addresses: [SocketAddress])>
+    var peers: PeerLinks
+    /// When the service last got the state of the connections.
+    var describedAt: UInt64 = 0
+    var meters = HostMeters()
+    var health: MemberHealth
+    /// Nanoseconds of the monotonic clock at the beginning of the iteration.
+    var now: UInt64
+    /// The time for which the machine has been suspended, as far as the replica knows it.
+    var suspendedTime = suspendedNanoseconds()
+    var reclaimer = MemoryReclaimer()
+    /// Arrays that keep their memory from iteration to iteration.
+    var buffers = (outcomes: [DiskOutcome](), results: [BackgroundResult](), tasks: [ServiceTask]())
+
+    /// Starts the threads.
+    init(
+        _ configuration: NodeConfiguration, in directory: DataDirectory, _ recovered: RecoveredNode,
+        _ disk: DiskThread, _ credentials: CredentialWatcher, _ wake: LoopWaker, _ log: Logger
+    ) throws(SystemError) {
+        let results = Mailbox<BackgroundResult>()
+        let lookups = Mailbox<(place: SlotToken, addresses: [SocketAddress])>()
+        try disk.start(on: directory)
+        let reader = try ReaderThread(of: directory, results: results, wake: wake)
+        let worker = try SnapshotThread(on: directory, beside: disk, results: results, wake: wake)
+        let resolver = Resolver { token, addresses in
+            lookups.put((SlotToken(rawValue: token), addresses))
+            wake.notify()
+        }
+        peers = PeerLinks(
+            configuration, resolver, LinkHandshakes(configuration.security, credentials, wake: wake), log)
+        var replica = Replica(
+            settings: configuration.replicaSettings, recovered: recovered.origin,
+            seed: .random(in: 0 ... .max))
+        replica.progress.stopwatch = { monotonicNanoseconds() }
+        let now = monotonicNanoseconds()
+        service = Service(
+            configuration.serviceSettings, replica, recovered.journal,
+            Scrubber(
+                .init(interval: configuration.scrubInterval), replacing: recovered.log.unneededCorruption),
+            addresses: NodeAddressRules(configuration: configuration), usage: directory.usage(),
+            now: Instant(nanoseconds: now))
+        health = MemberHealth(configuration)
+        self.now = now
+        self.configuration = configuration
+        self.log = log
+        self.disk = disk
+        self.reader = reader
+        self.worker = worker
+        self.results = results
+        self.lookups = lookups
+    }
+
+    /// Takes over the settings that can change while the node runs.
+    mutating func reload(from changed: NodeConfiguration) {
+        configuration.reload(from: changed)
+        service.settings = configuration.serviceSettings
+    }
+
+    /// Whether there is something to do though no event comes.
+    var hasWork: Bool { service.hasWork || !peers.lostRequests.isEmpty }
+
+    /// When the next iteration is due though nothing happens.
+    var wakeAt: UInt64 { min(service.wakeAt.nanoseconds, peers.timers.next ?? .max) }
+}
+
+/// The measurements for /metrics that need a clock (Interface §7).
+struct HostMeters {
+    let startedAtSeconds = wallClockSeconds()
+    var diskSyncs = Histogram()
+    /// Iterations of the event loop.
+    var loops = Histogram()
+    var scrub = ScrubMetrics()
+}

@@ -1,0 +1,91 @@
+// The queues between the core's thread and one I/O thread.
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastService
+
+/// Carries batches in both directions. Each side fills a queue, and then rings the other's doorbell once.
+///
+/// The queues need no limit: a connection has one request under way, and the core's thread accepts them.
+struct FrontendChannel: Sendable {
+    let toFrontend = Locked(ServiceOutput())
+    let toCore = Locked(FrontendOutput())
+    let frontendBell: Doorbell
+    /// The same for all channels.
+    let coreBell: Doorbell
+}
+
+/// Everything that an I/O thread gets from the core's thread. It is taken as a whole, so the state is never
+/// older than a reply.
+struct ServiceOutput: Sendable {
+    var replies: [ServiceReply] = []
+    var connections: [Moved<Connection>] = []
+    var state = ServiceState()
+    /// The events up to the revision of ``state``; nil unless the frontend needs them.
+    var history: EventHistory?
+    /// The state has diverged since the last take, though it may be repaired by now.
+    var divergence: ServiceFailure?
+    var phase = ServicePhase()
+
+    /// Moves the queues to `taken`, whose own must be empty, and copies the rest.
+    mutating func move(to taken: inout ServiceOutput) {
+        swap(&replies, &taken.replies)
+        swap(&connections, &taken.connections)
+        taken.divergence = divergence.take()
+        (taken.state, taken.history, taken.phase) = (state, history, phase)
+    }
+}
+
+/// Everything that the core's thread gets from an I/O thread.
+struct FrontendOutput: Sendable {
+    var requests: [ServiceRequest] = []
+    /// Connections on which a peer has sent a request.
+    var connections: [Moved<Connection>] = []
+    var needsHistory = false
+    /// Nil until the frontend stops.
+    var drain: DrainProgress?
+    /// The thread has ended for this reason.
+    var failure: SystemError?
+}
+
+/// The work that a frontend has left while the node stops.
+struct DrainProgress: Sendable {
+    let isBusy: Bool
+    let hasRequestsInFlight: Bool
+    let hasWaits: Bool
+    /// The number of connections that it has ever taken. If more were sent, the report is out of date.
+    let connectionsTaken: Int
+}
+
+/// How far the node's shutdown is, as frontends know it.
+struct ServicePhase: Equatable, Sendable {
+    /// `/readyz` answers 503 already, and each response closes its connection, so that clients go elsewhere.
+    var isLeaving = false
+    /// No new watch or long poll begins, and each response closes its connection.
+    var isStopping = false
+    /// Long polls and locks end once they know of no change through this revision.
+    var lastPolledRevision: Revision?
+    /// Streams of events end once they have everything through this revision.
+    var lastStreamedRevision: Revision?
+    /// No further reply comes.
+    var isOver = false
+}
+
+/// A value on its way to another thread. The sender must keep no reference to any mutable part of it.
+final class Moved<Value: ~Copyable>: @unchecked Sendable {
+    private var value: Value?
+
+    init(_ value: consuming Value) { self.value = consume value }
+
+    /// The value, for the first caller.
+    func take() -> Value? { value.take() }
+}
+
+extension Array {
+    /// Appends a batch and empties it. Usually the two arrays only exchange their memory.
+    mutating func append(moving batch: inout [Element]) {
+        if batch.isEmpty { return }
+        if isEmpty { return swap(&self, &batch) }
+        append(contentsOf: batch)
+        batch.removeAll(keepingCapacity: true)
+    }
+}

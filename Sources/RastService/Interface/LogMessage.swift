@@ -1,0 +1,36 @@
+// Messages of deterministic modules for the operator's log.
+
+/// A line for the log. The host adds the time, and limits repetitions.
+public struct LogMessage: Sendable {
+    public enum Severity: Sendable { case info, notice, warning, error, critical }
+
+    public let severity: Severity
+    public let text: String
+    /// Nil if only messages with the same text are limited together.
+    public let kind: LimitedMessages?
+
+    public init(_ severity: Severity, _ text: String, limitedAs kind: LimitedMessages? = nil) {
+        self.severity = severity
+        self.text = text
+        self.kind = kind
+    }
+}
+
+/// Similar messages that are limited together though their texts differ.
+public struct LimitedMessages: Hashable, Sendable, CustomStringConvertible {
+    public let description: String
+    /// How many of them the log has in a minute before it leaves further ones out.
+    public let countMax: Int
+
+    public init(_ description: String, countMax: Int = 1) {
+        self.description = description
+        self.countMax = countMax
+    }
+
+    /// For messages about a change, each of which must be logged.
+    public static let unlimited = LimitedMessages("", countMax: .max)
+    public static let longIterations = LimitedMessages("long iterations")
+    public static let failedHandshakes = LimitedMessages("failed handshakes", countMax: 5)
+    public static let refusedPeers = LimitedMessages("refused peers", countMax: 3)
+    public static let slowRequests = LimitedMessages("slow requests", countMax: 100)
+}

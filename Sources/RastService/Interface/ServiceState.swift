@@ -1,0 +1,36 @@
+// The state that the service publishes to frontends in each iteration.
+public import RaftCore
+public import RastAPI
+public import RastKeyValue
+internal import RastWire
+
+/// The state of the service as frontends know it: a copy from its last iteration.
+///
+/// It decides how a request is handled, never whether it may be executed: the service checks that itself.
+public struct ServiceState: Sendable {
+    public internal(set) var isLeader = false
+    /// This node is no longer a member, so no leader will contact it.
+    public internal(set) var isRemoved = false
+    /// The leader, if it is another node and was heard within the election timeout.
+    public internal(set) var otherLeader: NodeID?
+    /// That leader cannot change the members.
+    public internal(set) var followsFirstRelease = false
+    /// Writes are refused for lack of disk space, here or on a majority of the members.
+    public internal(set) var lacksDiskSpace = false
+    /// The newest format that requests may use.
+    public internal(set) var format = FormatVersion.first
+    /// A part of the cluster's id, or 0 while it has none, and the current term.
+    public internal(set) var cluster: UInt64 = 0
+    public internal(set) var term: UInt64 = 0
+    public internal(set) var revision = Revision.empty
+    /// The history has the events after this revision.
+    public internal(set) var historyFloor = Revision.empty
+    /// For the remaining lives of keys.
+    public internal(set) var clusterTime = ClusterTime.zero
+    /// This node's state differs from the majority's, so no watch and no long poll goes on; nil: it does not.
+    public internal(set) var divergence: NoLeader?
+    /// The number of log batches that this node has synced. Lists are throttled while it rises.
+    public internal(set) var logBatches: UInt64 = 0
+
+    public init() {}
+}

@@ -1,0 +1,212 @@
+// The memory that old copies of the store keep alive, and which of them end when it is too much.
+
+public import RastKeyValue
+
+/// Counts the records that the store has replaced or removed while responses or a snapshot still have them.
+///
+/// A copy of the store costs nothing at first, and grows with the writes that follow. Their events tell which
+/// copies have the replaced records. A record that several copies share counts once, and one that the history
+/// has anyway does not count. Where events do not tell, the ledger assumes the worst.
+public struct PinLedger {
+    private struct PinnedCopy {
+        var pin: StorePin
+        let revision: Revision
+        var isSnapshot = false
+        /// The memory that the store has released since, and the part of it that this copy has.
+        var released = 0
+        var retained = 0
+        /// The part of ``retained`` that no newer copy has.
+        var exclusive = 0
+        /// The part of ``released`` that has left the history. It limits the sum with all newer copies.
+        var beyondHistory = 0
+        /// The part of ``retained`` that is nodes of the tree.
+        var nodeBytes = 0
+        /// The memory that it would keep alive if it were the only copy.
+        var cost = 0
+        /// ``cost`` is for records from before the copy, which other copies need not have.
+        var isPast = false
+    }
+
+    /// Oldest first.
+    private var copies: [PinnedCopy] = []
+    private var snapshot: StorePin?
+    /// The store at the last update.
+    private var seen = (revision: Revision.empty, index: UInt64(0), bytes: 0)
+
+    /// The memory that responses keep alive.
+    public private(set) var bytes = 0
+    /// The same without the largest copy, for which the memory plan has a second store.
+    public private(set) var budgetedBytes = 0
+
+    /// Beside a snapshot, copies whose clients read promptly may hold this much more. A snapshot ends soon,
+    /// and with little memory it would otherwise cut off every backup of a store that is being overwritten.
+    private static let promptBytes = 64 << 20
+    /// The most nanoseconds that such a response has waited for its client.
+    private static let promptWaitMax: UInt64 = 5_000_000_000
+    /// A write copies a leaf of the tree, and seldom more.
+    private static let leafBytes = 1_088
+    /// An entry without events may have replaced a lease.
+    private static let leaseBytes = 256
+
+    public init() {}
+
+    public var isEmpty: Bool { copies.isEmpty }
+
+    /// Begins to count a copy of the store as it is now.
+    public mutating func pin(_ store: borrowing Store) -> StorePin {
+        let pin = StorePin(bytesMax: Self.size(of: store))
+        copies.append(PinnedCopy(pin: pin, revision: store.revision))
+        return pin
+    }
+
+    /// A snapshot is never revoked, and takes the memory of the second store first.
+    public mutating func beginSnapshot(of store: borrowing Store) {
+        snapshot = pin(store)
+        copies[copies.count - 1].isSnapshot = true
+    }
+
+    public mutating func endSnapshot() { snapshot = nil }
+
+    private static func size(of store: borrowing Store) -> Int {
+        store.memoryBytes - store.storedReplyMemoryBytes
+    }
+
+    // Counting --------------------------------------------------------------------------------------------
+
+    /// Counts the writes since the last call. Returns whether responses hold memory, or did until now.
+    public mutating func update(to store: borrowing Store) -> Bool {
+        defer { seen = (store.revision, store.appliedIndex, Self.size(of: store)) }
+        if copies.isEmpty { return false }
+        let before = bytes
+        removeEnded()
+        if !copies.isEmpty, store.appliedIndex != seen.index { countReleases(in: store) }
+        let oldest = max(store.history.floor, store.history.previousFloor ?? store.history.floor)
+        for index in copies.indices {
+            let (copy, size) = (copies[index], copies[index].pin.bytesMax)
+            copies[index].isPast = copy.pin.pastRevision.map { $0 < oldest } ?? false
+            let beyondHistory = max(0, copy.released - store.history.replacedBytes)
+            copies[index].beyondHistory = beyondHistory
+            copies[index].cost = copies[index].isPast ? size : min(size, copy.retained, beyondHistory)
+        }
+        addUp()
+        return before > 0 || bytes > 0
+    }
+
+    private mutating func removeEnded() {
+        var kept = 0
+        for index in copies.indices {
+            if !isKnownUniquelyReferenced(&copies[index].pin), !copies[index].pin.isRevoked {
+                copies.swapAt(kept, index)
+                kept += 1
+            } else if kept > 0 {
+                let sum = copies[kept - 1].exclusive + copies[index].exclusive
+                copies[kept - 1].exclusive = min(sum, copies[kept - 1].retained)
+            }
+        }
+        copies.removeLast(copies.count - kept)
+    }
+
+    private mutating func countReleases(in store: borrowing Store) {
+        // By the oldest copy that has them. The last place is for records that no copy has.
+        var releases = [Int](repeating: 0, count: copies.count + 1)
+        var events = 0
+        if store.revision >= seen.revision, store.history.holds(after: .end(of: seen.revision)) {
+            var growth = 0
+            store.history.forEach(after: .end(of: seen.revision)) { event in
+                events += 1
+                if event.kind == .put { growth += event.record.storedBytes }
+                guard let previous = event.previous else { return true }
+                growth -= previous.storedBytes
+                releases[oldestCopy(with: previous.revision)] += previous.storedBytes
+                return true
+            }
+            // The store's size tells of records that events do not name.
+            releases[0] += max(0, seen.bytes + growth - Self.size(of: store))
+            let entries = Int(clamping: store.appliedIndex - min(store.appliedIndex, seen.index))
+            if store.leaseCount > 0 { releases[0] += max(0, entries - events) * Self.leaseBytes }
+        } else {
+            releases[0] = max(seen.bytes, copies.map(\.pin.bytesMax).max() ?? 0)
+        }
+        let total = releases.reduce(0, +)
+        let nodesMax = (1 + store.count / 31) * Self.leafBytes
+        var retained = 0
+        for index in copies.indices {
+            retained += releases[index]
+            // Writes of new keys replace no record, but they too copy each node once.
+            let nodes = min(events * Self.leafBytes, max(0, nodesMax - copies[index].nodeBytes))
+            copies[index].nodeBytes += nodes
+            copies[index].released += total + nodes
+            copies[index].retained += retained + nodes
+            if index == copies.count - 1 { copies[index].exclusive += retained + nodes }
+        }
+    }
+
+    private func oldestCopy(with revision: Revision) -> Int {
+        var (low, high) = (0, copies.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if copies[middle].revision >= revision { high = middle } else { low = middle + 1 }
+        }
+        return low
+    }
+
+    /// The memory that some of the copies hold together, and the most that one of them holds.
+    private func held(by isIncluded: (Int) -> Bool) -> (sum: Int, largest: Int) {
+        var (sum, past, largest, unclaimed) = (0, 0, 0, 0)
+        // Each record counts for the newest included copy that can have it.
+        for index in copies.indices.reversed() {
+            unclaimed += copies[index].exclusive
+            guard isIncluded(index) else { continue }
+            let cost = copies[index].cost
+            largest = max(largest, cost)
+            if copies[index].isPast {
+                past += cost
+            } else {
+                let own = min(cost, unclaimed, max(0, copies[index].beyondHistory - sum))
+                unclaimed -= own
+                sum += own
+            }
+        }
+        return (max(sum + past, largest), largest)
+    }
+
+    private mutating func addUp() {
+        let (sum, largest) = held { !copies[$0].isSnapshot }
+        (bytes, budgetedBytes) = (sum, sum - largest)
+    }
+
+    // Revoking --------------------------------------------------------------------------------------------
+
+    /// Revokes the pins that have waited longest for their clients, until the others are within the limits.
+    ///
+    /// - Parameters:
+    ///   - budgetedMax: the limit of ``budgetedBytes``.
+    ///   - spareBytes: the further memory for the largest copy and a snapshot together.
+    ///   - now: nanoseconds of the monotonic clock.
+    /// - Returns: the number of revoked pins.
+    public mutating func revoke(beyond budgetedMax: Int, spareBytes: Int, at now: UInt64) -> Int {
+        func fits(_ isKept: (Int) -> Bool) -> Bool {
+            let (sum, largest) = held { !copies[$0].isSnapshot && isKept($0) }
+            let hasSlow = copies.indices.contains {
+                isKept($0) && copies[$0].cost > 0 && copies[$0].pin.waitedTime(at: now) > Self.promptWaitMax
+            }
+            let totalMax = spareBytes + budgetedMax + (hasSlow ? 0 : Self.promptBytes)
+            return sum - largest <= budgetedMax && held(by: isKept).sum <= totalMax
+        }
+        if bytes == 0 || fits({ _ in true }) { return 0 }
+        let candidates = copies.indices.filter { !copies[$0].isSnapshot && copies[$0].cost > 0 }
+            .map { (index: $0, waited: copies[$0].pin.waitedTime(at: now)) }
+            .sorted { $0.waited == $1.waited ? $0.index > $1.index : $0.waited > $1.waited }
+        var ranks = [Int](repeating: .max, count: copies.count)
+        for (rank, candidate) in candidates.enumerated() { ranks[candidate.index] = rank }
+        var (low, high) = (1, candidates.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if fits({ ranks[$0] >= middle }) { high = middle } else { low = middle + 1 }
+        }
+        for candidate in candidates.prefix(low) { copies[candidate.index].pin.revoke() }
+        removeEnded()
+        addUp()
+        return low
+    }
+}

@@ -1,0 +1,122 @@
+// One iteration of the service: time passes, and the replica's effects are carried out.
+public import RaftCore
+internal import RastAPI
+internal import RastIO
+internal import RastJournal
+internal import RastKeyValue
+internal import RastReplica
+internal import RastWire
+
+extension Service {
+    public mutating func beginIteration(at now: Instant) {
+        self.now = now
+        measureDisk()
+        replica.tick(now)
+        expireTransfer()
+        publish()
+    }
+
+    /// Has the replica decide, and carries its effects out. The replies are complete afterwards.
+    public mutating func finishIteration() {
+        decide()
+        carryOutEffects()
+    }
+
+    /// The first half of ``finishIteration()``. The simulator checks ``effects`` between the two.
+    public mutating func decide() {
+        reportDiskSpace()
+        scrub()
+        replica.iterationEnded()
+        replica.takeEffects(into: &effects)
+    }
+
+    public mutating func carryOutEffects() {
+        for effect in effects { carryOut(effect) }
+        effects.removeAll(keepingCapacity: true)
+        if journal.hasIncoming, replica.releasesIncomingSnapshot() {
+            journal.discardIncoming(into: &operations)
+        }
+        meters.noteApplied(&replica.progress.nanoseconds)
+        meters.noteCommitted(through: replica.raft.commit, at: now)
+        journal.iterationEnded(now: now, commit: replica.raft.commit, into: &operations)
+        publish()
+    }
+
+    /// A full disk keeps no part of the log for peers.
+    private var logTailBytes: UInt64 { journal.isFull ? 0 : settings.logTailBytes }
+
+    private mutating func carryOut(_ effect: Effect) {
+        switch effect {
+        case .replied(let ticket, let reply, let revision):
+            replied(reply, revision: revision, to: SlotToken(rawValue: ticket.rawValue))
+        case .readable(let ticket): readable(ticket)
+        case .failed(let ticket, let failure): failed(ticket, failure)
+        case .changedMembers(let ticket, let result): changedMembers(ticket, result)
+        case .send(let request): tasks.append(.send(request))
+        case .answer(let exchange, let body): respond(to: exchange, body)
+        case .refuse(let exchange, let refusal): refuse(exchange, refusal)
+        case .persist(let write, let lines, let first, let last):
+            journal.append(lines, first: first, last: last, write: write)
+            if replica.raft.role == .leader { meters.noteProposed(through: last.index, at: now) }
+        case .storeVote(let hardState): journal.store(hardState, into: &operations)
+        case .storeIdentity(let cluster): journal.store(identity: cluster, into: &operations)
+        case .storeFormat(let format): journal.store(format: format, into: &operations)
+        case .storeDataLoss: journal.storeDataLoss(into: &operations)
+        case .clearCorruption: journal.clearCorruption(into: &operations)
+        case .load(let after, let through, let peer):
+            let extents = journal.extents(after: after, through: through, bytesMax: settings.loadBytesMax)
+            tasks.append(.readEntries(extents, after: after, for: peer))
+        case .takeSnapshot(let metadata, let store):
+            pins.beginSnapshot(of: store)
+            tasks.append(.writeSnapshot(metadata, store, headroom: journal.headroom))
+        case .snapshotted(let ticket, let snapshot):
+            // Operators request snapshots to free disk space.
+            journal.releaseReusable()
+            reply(
+                .snapshotStored(index: snapshot.id.index.rawValue, bytes: snapshot.bytes),
+                to: SlotToken(rawValue: ticket.rawValue))
+        case .compact(let id):
+            journal.compact(to: id, keepingBytes: logTailBytes, into: &operations)
+        case .loadChunk(let id, let offset, let count, let peer):
+            tasks.append(.readChunk(id, offset: offset, count: count, for: peer))
+        case .receiveChunk(let bytes, let offset, let isLast):
+            let isTaken = journal.receive(
+                [ByteSlice(bytes)], offset: offset, isLast: isLast, into: &operations)
+            if !isTaken { replica.notReceived() }
+        case .openSnapshot: tasks.append(.openSnapshot)
+        case .installSnapshot(let id, let discardsLog, let write):
+            journal.install(
+                id, discardsLog: discardsLog, write: write, keepingBytes: logTailBytes,
+                into: &operations)
+        case .release(let store): tasks.append(.release(store))
+        case .rejoined(let hardState):
+            journal.rejoined()
+            journal.store(hardState, into: &operations)
+        case .learnURL(let node, let url): tasks.append(.learnURL(node, url))
+        case .setDataAside: end = .withoutData
+        case .report(let event): take(event)
+        }
+    }
+
+    private mutating func take(_ event: OperatorEvent) {
+        if case .became(_, _, let leader) = event { meters.noteLeader(leader) }
+        if case .transferred(let isDone) = event { transferred(isDone) }
+        tasks.append(.report(event))
+    }
+
+    /// Has the scrubber take its next step (rule 33).
+    private mutating func scrub() {
+        guard scrubber.isDue(at: now), replica.mayScrub else { return }
+        let version = replica.storedSnapshotCount
+        let snapshot = replica.snapshot.map {
+            ScrubbedSnapshot(id: $0.id, sum: $0.sum, bytes: $0.bytes, version: version)
+        }
+        for event in scrubber.advance(now: now, &journal, snapshot: snapshot, into: &operations) {
+            switch event {
+            case .replaceSnapshot: replica.replaceSnapshot()
+            case .replaceLog(let index): replica.replaceLog(through: index)
+            case .read, .found, .repaired, .passCompleted: tasks.append(.scrub(event))
+            }
+        }
+    }
+}

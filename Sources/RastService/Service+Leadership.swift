@@ -1,0 +1,112 @@
+// Transfers of leadership: at a client's request (Interface §8), and before a shutdown (cli.md).
+public import RaftCore
+internal import RastAPI
+internal import RastIO
+internal import RastJournal
+internal import RastKeyValue
+internal import RastReplica
+
+/// A transfer of leadership that a client has requested.
+struct RequestedTransfer {
+    let ticket: SlotToken
+    let deadline: Instant
+}
+
+extension Service {
+    // At a client's request -------------------------------------------------------------------------------
+
+    mutating func transferLeadership(to member: NodeID?, for ticket: SlotToken, until deadline: Instant) {
+        let view = replica.view
+        guard view.role == .leader else {
+            fail(ticket, view.leader.map { .notLeader($0) } ?? .noLeader(view.unavailability))
+            return
+        }
+        if member == node {
+            reply(.members(status.members), to: ticket)
+            return
+        }
+        if let refusal = refusal(ofTransferTo: member, view) {
+            reply(.failed(.refused(refusal)), to: ticket)
+            return
+        }
+        transfer = RequestedTransfer(ticket: ticket, deadline: deadline)
+        replica.transferLeadership(to: member)
+    }
+
+    private func refusal(ofTransferTo id: NodeID?, _ view: Replica.View) -> Refusal? {
+        if let id {
+            guard let member = view.members.first(where: { $0.id == id }) else {
+                return Refusal(404, .memberNotFound, "There is no member \(id).")
+            }
+            if !member.isVoter { return Refusal(409, .notCaughtUp, "Member \(id) is a learner.") }
+        } else if !view.members.contains(where: { $0.isVoter && $0.id != node }) {
+            return Refusal(409, .notCaughtUp, "There is no other voter that could lead.")
+        }
+        if transfer != nil {
+            return Refusal(409, .changeInProgress, "Leadership is being transferred already.")
+        }
+        return nil
+    }
+
+    mutating func transferred(_ isDone: Bool) {
+        guard let ticket = transfer?.ticket else { return }
+        transfer = nil
+        if isDone {
+            reply(.members(status.members), to: ticket)
+        } else {
+            let detail = """
+                The other member did not take over: it is not reached, or lacks entries. This node leads on.
+                """
+            reply(.failed(.refused(Refusal(409, .notCaughtUp, detail))), to: ticket)
+        }
+    }
+
+    mutating func expireTransfer() {
+        guard let transfer, transfer.deadline <= now else { return }
+        self.transfer = nil
+        fail(transfer.ticket, .timedOut(.unknown))
+    }
+
+    // Before a shutdown -----------------------------------------------------------------------------------
+
+    /// Takes no further request of a client.
+    public mutating func close() { replica.close() }
+
+    /// Whether a client's transfer is under way.
+    public var isTransferring: Bool { transfer != nil }
+
+    public var hasWaitingRequests: Bool { replica.hasWaiting || replica.hasOpenProposals }
+
+    /// Whether there is a member to which leadership should be transferred.
+    public var leadsOthers: Bool {
+        replica.raft.role == .leader && replica.raft.membership.voters != [node]
+    }
+
+    /// Transfers leadership to the best voter. Answers which one; nil if there is none, or this node does not
+    /// lead.
+    public mutating func transferLeadership(after asked: [NodeID]) -> NodeID? {
+        guard let successor = successor(after: asked) else { return nil }
+        replica.transferLeadership(to: successor)
+        return successor
+    }
+
+    /// Among the voters that were heard within an election timeout: the one that was asked least often, then
+    /// the one with the longest log, then the one that was heard last, since a process that hangs was not.
+    private func successor(after asked: [NodeID]) -> NodeID? {
+        guard let leadership = replica.raft.leadership else { return nil }
+        let voters = replica.raft.membership.voters
+        let (present, timeout) = (replica.raft.now, replica.settings.electionTimeout)
+        func rank(_ peer: PeerProgress) -> (Int, LogIndex, Instant) {
+            (-asked.count { $0 == peer.id }, peer.match, peer.lastHeard)
+        }
+        let heard = leadership.peers.filter { voters.contains($0.id) && present - $0.lastHeard <= timeout }
+        return heard.max { rank($0) < rank($1) }?.id
+    }
+
+    /// Writes the journal's last batch. ``end`` is set when it is durable.
+    public mutating func stopJournal() {
+        journal.stop(
+            commit: replica.raft.commit, into: &completions, operations: &operations)
+        takeCompletions()
+    }
+}

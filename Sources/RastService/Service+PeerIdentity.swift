@@ -1,0 +1,62 @@
+// Checks that the sender of a peer's message may speak for the member that the message names (Interface §9).
+internal import RaftCore
+public import RastAPI
+internal import RastJSON
+internal import RastReplica
+internal import RastWire
+
+extension Service {
+    /// Why a message is refused; nil if it is accepted.
+    ///
+    /// `certificate` is the sender's only proof, already verified against the CA. It is nil if the sender has
+    /// proved the secret, or if this node requires no proof.
+    mutating func refusal(
+        ofSender certificate: (any VerifiedCertificate)?, _ call: PeerCall, _ body: ByteSlice
+    ) -> Refusal? {
+        var announced: String?
+        if call == .join || call == .announce {
+            let bytes = Array(body.bytes[body.range])
+            let join = try? JoinRequest(bytes.span)
+            if let join, let refusal = addresses.refusal(ofNewMemberAt: join.urls) { return refusal }
+            announced = join?.urls.peer ?? (try? NodeReport(bytes.span))?.urls.peer
+        }
+        if settings.peerProof == .none { return nil }
+        guard let certificate else { return settings.peerProof == .unattainable ? .peerProofRequired : nil }
+        // A node that joins or moves is not known at its address yet, so it proves that address.
+        if let host = announced.flatMap(addresses.parse)?.host {
+            if certificate.matches(host: host) { return nil }
+            return .forbidden("The certificate is not for \(host), which the node advertises.")
+        }
+        let sender = Self.sender(of: body)
+        let hosts = peers.filter { sender == nil || $0.id == sender }.map(\.host)
+        // A message without a sender is malformed. Only members learn that.
+        if hosts.contains(where: certificate.matches(host:)) { return nil }
+        let claimed = sender.map { "node \($0)" } ?? "a member"
+        let refusal = Refusal.forbidden(
+            """
+            The certificate is for \(certificate.hosts.joined(separator: ", ")), which is not the host of \
+            \(claimed) in --peers.
+            """)
+        tasks.append(
+            .log(LogMessage(.warning, "refused a peer: \(refusal.detail)", limitedAs: .refusedPeers)))
+        return refusal
+    }
+
+    /// The id at the start of a message. Messages have one exact form, so their decoders find the same id.
+    private static func sender(of body: ByteSlice) -> NodeID? {
+        let bytes = body.bytes[body.range]
+        let starts = [(0, "{\"node\":"), ("{\"cluster\":\"".count + 32, "\",\"from\":")]
+        for (offset, name) in starts where bytes.dropFirst(offset).starts(with: name.utf8) {
+            let digits = bytes.dropFirst(offset + name.utf8.count).prefix(20).prefix {
+                $0 != UInt8(ascii: ",")
+            }
+            return UInt64(String(decoding: digits, as: UTF8.self)).map { NodeID($0) }
+        }
+        return nil
+    }
+}
+
+extension Refusal {
+    public static let peerProofRequired = Refusal.forbidden(
+        "This node controls access, and accepts peers only with --peer-tls-cert or --peer-secret-file.")
+}

@@ -1,0 +1,137 @@
+// Messages of peers go to the replica, and clients' requests to the leader (Interface §9).
+public import RaftCore
+public import RastAPI
+public import RastIO
+internal import RastKeyValue
+public import RastReplica
+public import RastWire
+
+extension Service {
+    // This node's requests --------------------------------------------------------------------------------
+
+    /// A peer has answered a ``ServiceTask/send(_:)`` with status 200.
+    public mutating func receivedResponse(from peer: NodeID, route: PeerRoute, body: Span<UInt8>) {
+        replica.receivedResponse(from: peer, route: route, body: body)
+    }
+
+    /// Requests on this connection get no response.
+    public mutating func lostRequests(to peer: NodeID, on channel: PeerChannel) {
+        replica.connectionLost(peer, channel)
+    }
+
+    // Forwarding ------------------------------------------------------------------------------------------
+
+    /// Has a client's request sent to the leader, once (rule 18).
+    mutating func forward(_ request: [UInt8], to leader: NodeID, timeout: Interval, for ticket: SlotToken) {
+        guard let cluster = replica.view.cluster else { return notForwarded(ticket, wasSent: false) }
+        var header: [UInt8] = []
+        ForwardingHeader(
+            cluster: cluster, from: node, incarnation: replica.raft.incarnation, to: leader,
+            term: replica.raft.term
+        ).encode(into: &header)
+        tasks.append(
+            .forward(
+                ForwardedRequest(
+                    ticket: ticket, leader: leader, header: header, request: request, timeout: timeout)))
+    }
+
+    /// The leader has executed a forwarded request. `bytes` are its response to the client.
+    public mutating func forwarded(_ bytes: ByteSlice, for ticket: SlotToken) {
+        guard let response = ForwardedResponse(bytes) else { return notForwarded(ticket, wasSent: true) }
+        forwardedRevision = max(forwardedRevision, response.revision ?? .empty)
+        reply(.leaderResponse(response), to: ticket)
+    }
+
+    /// A forwarded request gets no response. `wasSent`: the leader may have executed it.
+    public mutating func notForwarded(_ ticket: SlotToken, wasSent: Bool) {
+        reply(.notForwarded(wasSent: wasSent, noLeader(.unreachable)), to: ticket)
+    }
+
+    // Peers' requests -------------------------------------------------------------------------------------
+
+    mutating func takePeerRequest(_ call: PeerCall, _ body: ByteSlice, _ exchange: Exchange) {
+        let bytes = body.bytes
+        if let route = PeerRoute(call) {
+            replica.receivedRequest(route, body: bytes.span.extracting(body.range), exchange: exchange)
+            return
+        }
+        // `/raft/propose`: the frontend executes the request in it as if this node's own client had sent it.
+        do throws(WireError) {
+            let (forwarding, start) = try ForwardingHeader.read(bytes.span.extracting(body.range))
+            if let refusal = refusal(of: forwarding) {
+                refuse(exchange, refusal)
+                return
+            }
+            let request = ByteSlice(bytes, body.range.lowerBound + start..<body.range.upperBound)
+            reply(.forwardedRequest(request, number: exchange.number), to: exchange.connection)
+        } catch {
+            refuse(exchange, .malformed(error.description))
+        }
+    }
+
+    private func refusal(of forwarding: ForwardingHeader) -> PeerRefusal? {
+        guard let cluster = replica.view.cluster else {
+            return .notReady("this node does not take part in consensus yet")
+        }
+        if forwarding.cluster != cluster {
+            return .wrongCluster(
+                "this node belongs to cluster \(cluster), the message is for cluster \(forwarding.cluster)")
+        }
+        if forwarding.to != node {
+            return .wrongCluster(
+                "this is node \(node), the message is for node \(forwarding.to)")
+        }
+        if forwarding.from == node || !replica.raft.membership.contains(forwarding.from) {
+            return .wrongCluster("node \(forwarding.from) is not a peer of node \(node)")
+        }
+        return nil
+    }
+
+    mutating func respond(to exchange: Exchange, _ body: [UInt8]) {
+        reply(.peerResponse(body, number: exchange.number), to: exchange.connection)
+    }
+
+    mutating func refuse(_ exchange: Exchange, _ refusal: PeerRefusal) {
+        let refusal: Refusal =
+            switch refusal {
+            case .malformed(let detail): .badRequest(detail)
+            case .wrongCluster(let detail): .wrongCluster(detail)
+            case .notReady(let detail): .notReady(detail)
+            }
+        reply(.peerRefusal(refusal, number: exchange.number), to: exchange.connection)
+    }
+}
+
+extension Exchange {
+    /// A peer's request is known by the token of its connection and its number there: the slot has 24 bits,
+    /// the number 8, the generation 32.
+    init(_ connection: SlotToken, number: UInt8) {
+        self.init(
+            UInt64(connection.generation) << 32 | UInt64(number) << 24 | UInt64(connection.slot & 0xFF_FFFF))
+    }
+
+    var connection: SlotToken {
+        SlotToken(slot: UInt32(rawValue & 0xFF_FFFF), generation: UInt32(rawValue >> 32))
+    }
+
+    var number: UInt8 { UInt8(truncatingIfNeeded: rawValue >> 24) }
+}
+
+extension PeerRoute {
+    /// The replica's route of a call. A forwarded request (`propose`) has none.
+    public init?(_ call: PeerCall) {
+        switch call {
+        case .hello: self = .hello
+        case .append: self = .append
+        case .vote: self = .vote
+        case .preVote: self = .preVote
+        case .heartbeat: self = .heartbeat
+        case .timeoutNow: self = .timeoutNow
+        case .readIndex: self = .readIndex
+        case .snapshot: self = .snapshot
+        case .announce: self = .announce
+        case .join: self = .join
+        case .propose: return nil
+        }
+    }
+}

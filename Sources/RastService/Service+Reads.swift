@@ -1,0 +1,279 @@
+// Reads of frontends: each waits until the state has its guarantee, and is answered from the store then.
+public import RaftCore
+internal import RastAPI
+public import RastIO
+internal import RastKeyValue
+internal import RastReplica
+internal import RastWire
+
+/// A read that waits for a round of heartbeats, a revision or an entry.
+struct WaitingRead: Sendable {
+    /// The connection that waits.
+    let ticket: SlotToken
+    let deadline: Instant
+    let query: ReadQuery
+    let revisionMin: Revision
+    let isLocal: Bool
+    /// A local read for which the state was too old.
+    var wasStale = false
+}
+
+extension Service {
+    mutating func read(
+        _ query: ReadQuery, _ guarantee: ReadGuarantee, for ticket: SlotToken, until deadline: Instant
+    ) {
+        if replica.stateIntegrity != .trusted, query.isWatch {
+            fail(ticket, .noLeader(replica.view.unavailability))
+            return
+        }
+        switch guarantee {
+        case .confirmed(let isLocal): readAgain(query, isLocal: isLocal, for: ticket)
+        case .afterOwnWrites:
+            let guarantee = hasOwnWrites() ? ReadGuarantee.local(atLeast: Revision(0)) : .current
+            read(query, guarantee, for: ticket, until: deadline)
+        case .bounded(let revision, let age) where !replica.isFresh(within: age):
+            let read = WaitingRead(
+                ticket: ticket, deadline: deadline, query: query, revisionMin: revision, isLocal: true,
+                wasStale: true)
+            replica.read(
+                for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline, onFollower: true)
+        case .local(let revision), .bounded(let revision, _):
+            if replica.stateIntegrity == .trusted, revision <= replica.store.revision {
+                answer(query, isLocal: true, for: ticket)
+                return
+            }
+            let read = WaitingRead(
+                ticket: ticket, deadline: deadline, query: query, revisionMin: revision, isLocal: true)
+            replica.read(
+                atLeast: revision, for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline)
+        case .linearizable(let revision, let requestsReadIndex):
+            let read = WaitingRead(
+                ticket: ticket, deadline: deadline, query: query, revisionMin: revision, isLocal: false)
+            replica.read(
+                for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline,
+                onFollower: requestsReadIndex)
+        }
+    }
+
+    /// Starts a transaction that cannot write. Its frontend evaluates it on the store.
+    mutating func query(
+        _ transaction: Transaction, onFollower: Bool, for ticket: SlotToken, until deadline: Instant
+    ) {
+        let read = WaitingRead(
+            ticket: ticket, deadline: deadline, query: .store, revisionMin: Revision(0), isLocal: false)
+        replica.transact(
+            transaction, for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline,
+            onFollower: onFollower)
+    }
+
+    /// Replies with a result whose response may keep the present records for long.
+    mutating func reply(pinning result: ServiceResult, to ticket: SlotToken) {
+        reply(.pinned(result, pins.pin(replica.store)), to: ticket)
+    }
+
+    /// Whether a local read will do for ``ReadGuarantee/afterOwnWrites``. A node that is catching up asks the
+    /// leader, and one without data must not report an empty store.
+    private mutating func hasOwnWrites() -> Bool {
+        guard replica.applied > .zero, replica.store.revision >= forwardedRevision else { return false }
+        if state.isLeader { return replica.raft.log.term(at: replica.applied) == replica.raft.term }
+        return state.otherLeader == nil || replica.isFresh(within: replica.settings.electionTimeout)
+    }
+
+    /// Whether no request waits for the replica, and the store has all forwarded writes that were answered.
+    public var hasAppliedOwnWrites: Bool {
+        !hasWaitingRequests && replica.store.revision >= forwardedRevision
+    }
+
+    /// Has a follower apply everything that its leader has acknowledged, by a read without a client.
+    ///
+    /// - Returns: the token for ``isWaiting(_:)``; nil if there is no other leader.
+    public mutating func catchUp(until deadline: Instant) -> SlotToken? {
+        guard state.otherLeader != nil else { return nil }
+        let read = WaitingRead(
+            ticket: .withoutConnection, deadline: deadline, query: .events(after: nil),
+            revisionMin: Revision(0), isLocal: false)
+        let token = waitingReads.insert(read)
+        replica.read(for: Ticket(waitingRead: token), until: deadline, onFollower: true)
+        return token
+    }
+
+    public func isWaiting(_ read: SlotToken) -> Bool { waitingReads.contains(read) }
+
+    /// Reads once more for a response that was postponed. The state is newer than the one with the guarantee.
+    private mutating func readAgain(_ query: ReadQuery, isLocal: Bool, for ticket: SlotToken) {
+        if replica.stateIntegrity != .trusted {
+            fail(ticket, .noLeader(replica.view.unavailability))
+        } else if query.needsLeaseTimes, let failure = unavailability {
+            // Only the leader knows how long leases live.
+            fail(ticket, failure)
+        } else {
+            answer(query, isLocal: isLocal, for: ticket)
+        }
+    }
+
+    /// The state has the read's guarantee now.
+    mutating func readable(_ ticket: Ticket) {
+        guard let token = ticket.waitingRead, waitingReads.contains(token) else { return }
+        let slot = Int(token.slot)
+        let (revision, deadline) = (waitingReads[slot].revisionMin, waitingReads[slot].deadline)
+        if revision > replica.store.revision {
+            replica.read(atLeast: revision, for: ticket, until: deadline)
+            return
+        }
+        if case .keepAlive(let lease, let arrival) = waitingReads[slot].query {
+            let outcome = replica.keepAlive(lease, since: arrival, for: ticket, until: deadline)
+            // `.readable` comes again once it is decided whether the lease has ended.
+            if case .held = outcome { return }
+            guard let read = waitingReads.remove(token) else { return }
+            answer(outcome, of: lease, for: read.ticket)
+            return
+        }
+        guard let read = waitingReads.remove(token) else { return }
+        answer(read.query, isLocal: read.isLocal, for: read.ticket)
+    }
+
+    mutating func failed(_ ticket: Ticket, _ failure: RequestFailure) {
+        guard let token = ticket.waitingRead else {
+            fail(SlotToken(rawValue: ticket.rawValue), failure)
+            return
+        }
+        if repeatsCheck(token, ticket, after: failure) { return }
+        guard let read = waitingReads.remove(token) else { return }
+        if read.wasStale { return reply(.failed(.refused(.tooStale)), to: read.ticket) }
+        fail(read.ticket, failure)
+    }
+
+    /// Without a leader, it is not known whether the event exists that a watch resumes after. The watch waits
+    /// until this node has it, and asks for a leader again from time to time. Answers whether it does.
+    private mutating func repeatsCheck(
+        _ token: SlotToken, _ ticket: Ticket, after failure: RequestFailure
+    ) -> Bool {
+        guard waitingReads.contains(token), replica.stateIntegrity == .trusted,
+            case .resumedWatch(let id) = waitingReads[Int(token.slot)].query,
+            waitingReads[Int(token.slot)].deadline > now
+        else { return false }
+        let deadline = waitingReads[Int(token.slot)].deadline
+        switch failure {
+        case .notLeader, .noLeader(.election), .noLeader(.noQuorum):
+            // A node that is shutting down waits for nothing.
+            if replica.view.unavailability == .closing { return false }
+            replica.read(
+                atLeast: id.revision, for: ticket,
+                until: min(deadline, now + replica.settings.electionTimeout))
+        case .timedOut: replica.read(for: ticket, until: deadline, onFollower: true)
+        case .noLeader, .overloaded, .diskFull, .storeFull, .idempotencyFull, .snapshotFailed,
+            .formatNotActive:
+            return false
+        }
+        return true
+    }
+
+    /// Answers from the store as it is now.
+    private mutating func answer(_ query: ReadQuery, isLocal: Bool, for ticket: SlotToken) {
+        let revision = replica.store.revision
+        switch query {
+        case .record(let key):
+            let bytes = key.bytes
+            let record = replica.store.record(bytes.span.extracting(key.range))
+            reply(.record(record, revision: revision, staleness: isLocal ? staleness : nil), to: ticket)
+        case .records:
+            let records = replica.store.records
+            reply(.records(records, revision: revision, staleness: isLocal ? staleness : nil), to: ticket)
+        case .change(let key, let known): answerChange(of: key, after: known ?? revision, for: ticket)
+        case .events(let known):
+            let since = max(known ?? revision, .empty)
+            let isKnown = replica.store.history.holds(after: .end(of: since))
+            reply(isKnown ? .hasEvents(since: since) : .changed, to: ticket)
+        case .watch(let known): answerWatch(after: known ?? .end(of: revision), for: ticket)
+        case .resumedWatch(let known):
+            if known > .end(of: revision) {
+                let oldest = replica.store.history.floor
+                reply(.unknownEvent(known, oldest: oldest, revision: revision), to: ticket)
+            } else {
+                answerWatch(after: known, for: ticket)
+            }
+        case .currentState: reply(pinning: .currentState(replica.store), to: ticket)
+        case .store: reply(pinning: .store(replica.store, staleness: isLocal ? staleness : nil), to: ticket)
+        case .backup:
+            guard let (metadata, store) = replica.frozen else {
+                fail(ticket, .noLeader(replica.view.unavailability))
+                return
+            }
+            reply(pinning: .backup(metadata, store, staleness: isLocal ? staleness : nil), to: ticket)
+        case .lease(let lease), .keepAlive(let lease, _):
+            let remaining = replica.remaining(lease)
+            let result = ServiceResult.leases(replica.store, LeaseTimes { $0 == lease ? remaining : nil })
+            let isLarge = replica.store.lease(lease)?.keyCount ?? 0 >= ServiceResult.largeEntries
+            if isLarge { reply(pinning: result, to: ticket) } else { reply(result, to: ticket) }
+        case .leases: reply(.leases(replica.store, LeaseTimes(replica.remainingTimes)), to: ticket)
+        }
+    }
+
+    private mutating func answerWatch(after id: EventID, for ticket: SlotToken) {
+        let revision = replica.store.revision
+        if let cursor = replica.watchPosition(after: id) {
+            reply(.watch(after: cursor, revision: revision), to: ticket)
+        } else {
+            reply(.compacted(oldest: replica.store.history.floor, revision: revision), to: ticket)
+        }
+    }
+
+    private mutating func answerChange(of key: ByteSlice, after known: Revision, for ticket: SlotToken) {
+        let after = max(known, .empty)
+        let bytes = key.bytes
+        let current = replica.store.record(bytes.span.extracting(key.range))?.revision
+        // Of an absent key, the history tells whether it was deleted since.
+        let isKnown = current != nil || replica.store.history.holds(after: .end(of: after))
+        guard isKnown, (current ?? after) <= after else {
+            reply(.changed, to: ticket)
+            return
+        }
+        reply(
+            .unchanged(since: after, revision: replica.store.revision, exists: current != nil), to: ticket)
+    }
+
+    private mutating func answer(_ outcome: KeepAliveResult, of lease: UInt64, for ticket: SlotToken) {
+        switch outcome {
+        case .alive, .held: answer(.lease(lease), isLocal: false, for: ticket)
+        case .absent: reply(.leaseNotFound(revision: replica.store.revision), to: ticket)
+        case .failed(let failure): fail(ticket, failure)
+        }
+    }
+
+    /// How old a local read may be.
+    private var staleness: Staleness {
+        let isLeader = replica.raft.role == .leader
+        let contact = replica.raft.lastLeaderContact.map { (now - $0).milliseconds }
+        return Staleness(
+            appliedIndex: replica.applied.rawValue, leaderContactMilliseconds: isLeader ? 0 : contact)
+    }
+}
+
+extension ReadQuery {
+    /// Whether it begins a watch, which goes on only while this node's state is the majority's.
+    fileprivate var isWatch: Bool {
+        switch self {
+        case .watch, .resumedWatch, .currentState: true
+        case .record, .records, .change, .events, .store, .backup, .leases, .lease, .keepAlive: false
+        }
+    }
+
+    fileprivate var needsLeaseTimes: Bool {
+        switch self {
+        case .leases, .lease, .keepAlive: true
+        case .record, .records, .change, .events, .store, .backup, .watch, .resumedWatch, .currentState: false
+        }
+    }
+}
+
+extension Ticket {
+    /// Set in tickets of waiting reads. No connection has so high a slot.
+    private static let readBit: UInt64 = 1 << 31
+
+    fileprivate init(waitingRead token: SlotToken) { self.init(token.rawValue | Self.readBit) }
+
+    /// The token in ``Service/waitingReads``; nil: the ticket is a connection's token.
+    fileprivate var waitingRead: SlotToken? {
+        rawValue & Self.readBit == 0 ? nil : SlotToken(rawValue: rawValue & ~Self.readBit)
+    }
+}

@@ -1,0 +1,190 @@
+// Requests of frontends: writes are proposed, and each failure is explained.
+internal import RaftCore
+internal import RastAPI
+public import RastIO
+internal import RastKeyValue
+public import RastReplica
+internal import RastWire
+
+extension Service {
+    /// Executes a batch, and empties it. Local reads and the like have their replies at once.
+    public mutating func execute(_ requests: inout [ServiceRequest]) {
+        // A span lends its elements, while an iterator would copy each.
+        for index in requests.indices { execute(requests.span[index]) }
+        requests.removeAll(keepingCapacity: true)
+        publish()
+    }
+
+    public mutating func execute(_ request: ServiceRequest) {
+        let deadline = request.deadline
+        switch request.operation {
+        case .put(let put): self.put(put, for: Ticket(request.ticket), until: deadline)
+        case .delete(let key, let precondition, let idempotencyKey):
+            let bytes = key.bytes
+            replica.delete(
+                key: bytes.span.extracting(key.range), precondition: precondition,
+                idempotencyKey: idempotencyKey,
+                for: Ticket(request.ticket), until: deadline)
+        case .deleteRange(let range, let idempotencyKey):
+            replica.delete(
+                range, idempotencyKey: idempotencyKey, for: Ticket(request.ticket), until: deadline)
+        case .transact(let transaction, let idempotencyKey):
+            replica.transact(
+                transaction, idempotencyKey: idempotencyKey, for: Ticket(request.ticket), until: deadline)
+        case .grant(let lease, let idempotencyKey):
+            replica.grant(
+                lease.id, ttlMilliseconds: lease.ttlMilliseconds, idempotencyKey: idempotencyKey,
+                for: Ticket(request.ticket),
+                until: deadline)
+        case .revoke(let lease, let prefixes, let idempotencyKey):
+            replica.revoke(
+                lease, within: prefixes, idempotencyKey: idempotencyKey, for: Ticket(request.ticket),
+                until: deadline)
+        case .compact(let revision):
+            replica.compact(before: revision, for: Ticket(request.ticket), until: deadline)
+        case .requireFormat(let format): require(format, for: request.ticket)
+        case .offer(let key, let valueBytes):
+            offer(valueBytes, for: key, request.ticket)
+        case .read(let query, let guarantee):
+            read(query, guarantee, for: request.ticket, until: deadline)
+        case .query(let transaction, let requestsReadIndex):
+            query(transaction, onFollower: requestsReadIndex, for: request.ticket, until: deadline)
+        case .status:
+            measureDisk()
+            reply(.status(status), to: request.ticket)
+        case .readiness: reply(.readiness(readinessChecks), to: request.ticket)
+        case .members: reply(.members(status.members), to: request.ticket)
+        case .metrics:
+            measureDisk()
+            tasks.append(.completeMetrics(metrics, ticket: request.ticket))
+        case .takeSnapshot: replica.takeSnapshot(for: Ticket(request.ticket))
+        case .transferLeadership(let member):
+            transferLeadership(to: member, for: request.ticket, until: deadline)
+        case .forward(let bytes, let leader, let timeout):
+            forward(bytes, to: leader, timeout: timeout, for: request.ticket)
+        case .changeMembers(let change, let isForced):
+            changeMembers(change, isForced: isForced, for: Ticket(request.ticket), until: deadline)
+        case .cancelForwarding(let leader):
+            tasks.append(.cancelForwarding(to: leader, ticket: request.ticket))
+        case .peer(let call, let body, let number, let certificate):
+            if let refusal = refusal(ofSender: certificate, call, body) {
+                return reply(.peerRefusal(refusal, number: number), to: request.ticket)
+            }
+            takePeerRequest(call, body, Exchange(request.ticket, number: number))
+        }
+    }
+
+    private mutating func put(_ put: PutOperation, for ticket: Ticket, until deadline: Instant) {
+        let (key, value, contentType) = (put.key.bytes, put.value.bytes, put.contentType.bytes)
+        replica.put(
+            key: key.span.extracting(put.key.range), value: value.span.extracting(put.value.range),
+            contentType: contentType.span.extracting(put.contentType.range), precondition: put.precondition,
+            lifetime: put.lifetime, idempotencyKey: put.idempotencyKey, for: ticket, until: deadline)
+    }
+
+    /// A write is applied.
+    @inline(__always)
+    mutating func replied(_ result: Reply, revision: Revision, to ticket: SlotToken) {
+        if case .transacted(let transaction) = result, transaction.answerBytes >= ServiceResult.largeBytes {
+            return reply(pinning: .written(result, revision: revision), to: ticket)
+        }
+        reply(.written(result, revision: revision), to: ticket)
+    }
+
+    private mutating func require(_ format: FormatVersion, for ticket: SlotToken) {
+        if replica.refuses(format, Ticket(ticket)) { return }
+        // There is no leader, or a new one. The frontend repeats the request.
+        fail(ticket, unavailability ?? .noLeader(.election))
+    }
+
+    private mutating func offer(_ valueBytes: Int, for key: ByteSlice, _ ticket: SlotToken) {
+        if let failure = refusal(ofValue: valueBytes, for: key) { return fail(ticket, failure) }
+        reply(.accepted, to: ticket)
+    }
+
+    /// Why a value of this size would be refused now; nil if it would be accepted.
+    private func refusal(ofValue count: Int, for key: ByteSlice) -> RequestFailure? {
+        if let failure = unavailability { return failure }
+        let growth = StoreGrowth(
+            keyCount: key.count, contentTypeCount: 0, valueCount: count, idempotencyKey: nil)
+        let bytes = key.bytes
+        return replica.refusal(of: growth, replacing: bytes.span.extracting(key.range))
+    }
+
+    // Failures --------------------------------------------------------------------------------------------
+
+    /// Why this node would not execute a write; nil if it leads.
+    var unavailability: RequestFailure? {
+        let view = replica.view
+        if view.leader == node { return nil }
+        if let leader = view.leader { return .notLeader(leader) }
+        return .noLeader(view.unavailability)
+    }
+
+    public mutating func fail(_ ticket: SlotToken, _ failure: RequestFailure) {
+        reply(.failed(explain(failure)), to: ticket)
+    }
+
+    private func explain(_ failure: RequestFailure) -> ServiceFailure {
+        switch failure {
+        case .notLeader(let leader):
+            let url = peers.first { $0.id == leader && $0.acceptsClients }?.clientURL
+            return .notLeader(leader, url: url, noLeader(.notLeading))
+        case .noLeader(.closing): return .refused(.shuttingDown)
+        case .noLeader(let unavailability):
+            // A restarted member waits for an election. (The cluster's id does not tell it from a first
+            // start, which stores that before all members have answered. A term does.)
+            let isRestart = replica.raft.term > .zero
+            let reason = NoLeaderReason(unavailability)
+            return .noLeader(noLeader(reason == .starting && isRestart ? .election : reason))
+        case .timedOut(let outcome): return .timedOut(outcome)
+        case .overloaded: return .refused(.overloaded)
+        case .diskFull: return .refused(.diskFull)
+        case .storeFull(let bytes, let bytesMax): return .storeFull(bytes: bytes, bytesMax: bytesMax)
+        case .idempotencyFull: return .refused(.keysFull)
+        case .formatNotActive(let format):
+            return .refused(Refusal(409, .formatNotActive, replica.explanation(ofInactive: format)))
+        case .snapshotFailed:
+            let detail = "The snapshot could not be written; this node's log says why."
+            return .refused(Refusal(507, .diskFull, detail))
+        }
+    }
+
+    func noLeader(_ reason: NoLeaderReason) -> NoLeader {
+        var reachable: [UInt64] = []
+        var missing: [UInt64] = []
+        let members = replica.latestMembership
+        for id in members.all where id != node && members.isVoter(id) {
+            if peers.contains(where: { $0.id == id && $0.isReachable }) {
+                reachable.append(id.rawValue)
+            } else {
+                missing.append(id.rawValue)
+            }
+        }
+        return NoLeader(
+            reason: reason, reachable: reachable, missing: missing,
+            lastLeader: replica.view.lastLeader?.rawValue)
+    }
+}
+
+extension Ticket {
+    /// A connection's token is the ticket of its request.
+    init(_ token: SlotToken) { self.init(token.rawValue) }
+}
+
+extension NoLeaderReason {
+    init(_ unavailability: Unavailability) {
+        switch unavailability {
+        case .election, .closing: self = .election
+        case .noQuorum: self = .noQuorum
+        case .starting: self = .starting
+        case .lostData: self = .lostData
+        case .corrupted: self = .corrupted
+        case .divergedState: self = .divergedState
+        case .noStateMajority: self = .statesDiffer
+        case .otherCluster: self = .otherCluster
+        case .diskFailed: self = .diskFailed
+        case .removed: self = .removed
+        }
+    }
+}

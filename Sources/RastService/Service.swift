@@ -1,0 +1,156 @@
+// The service of a node: its replica with the journal, and the requests that wait for them.
+public import RaftCore
+internal import RastAPI
+public import RastIO
+public import RastJournal
+internal import RastKeyValue
+public import RastReplica
+internal import RastWire
+
+/// One member of the cluster, without sockets, files, threads and clocks.
+///
+/// It knows no HTTP clients. Frontends give it ``ServiceRequest``s, and take its ``replies``. The host has these
+/// duties in each iteration:
+///
+/// 1. Call ``beginIteration(at:)``.
+/// 2. Pass on everything that is ready: requests, responses of peers, and results of the disk and of tasks.
+/// 3. Call ``finishIteration()``. So one write to the disk and one append to each peer carry all of it.
+/// 4. Take ``operations`` and ``tasks``, and carry each list out in order.
+public struct Service: ~Copyable {
+    public var settings: ServiceSettings
+    public var replica: Replica
+    public private(set) var state = ServiceState()
+    /// For each frontend, which empties its own.
+    public var replies: [[ServiceReply]]
+    /// For the disk. Each is answered by ``completed(_:failure:)``.
+    public var operations: [DiskOperation] = []
+    public var tasks: [ServiceTask] = []
+    /// The host keeps them current. This node is among them.
+    public var peers: [PeerStatus] = []
+    public var pins = PinLedger()
+    public internal(set) var end: ServiceEnd?
+
+    /// The decisions of the replica between ``decide()`` and ``carryOutEffects()``.
+    public internal(set) var effects: [Effect] = []
+    /// The progress of the journal between ``completed(_:failure:)`` and ``takeCompletions()``.
+    public internal(set) var completions: [JournalCompletion] = []
+    public internal(set) var journal: Journal
+    public internal(set) var scrubber: Scrubber
+    public internal(set) var meters: ServiceMeters
+
+    /// Reads whose state is not current enough yet.
+    var waitingReads = SlotMap<WaitingRead>()
+    var transfer: RequestedTransfer?
+    var diskSpace: DiskSpaceRecord
+    /// The highest revision in leaders' responses to forwarded requests.
+    var forwardedRevision = Revision.empty
+    /// As an existential, it also keeps the compiler's ownership checks from counting all fields at each use.
+    let addresses: any AddressRules
+    /// The beginning of the iteration.
+    var now: Instant
+
+    /// Opens the log: the first ``operations`` wait afterwards.
+    public init(
+        _ settings: ServiceSettings, _ replica: consuming Replica, _ journal: consuming Journal,
+        _ scrubber: Scrubber, addresses: any AddressRules, usage: DiskUsage = DiskUsage(), now: Instant
+    ) {
+        self.settings = settings
+        self.replica = replica
+        self.journal = journal
+        self.scrubber = scrubber
+        self.addresses = addresses
+        self.now = now
+        replies = Array(repeating: [], count: settings.frontendCount)
+        diskSpace = DiskSpaceRecord(usage: usage)
+        meters = ServiceMeters(startedAt: now)
+        self.journal.start(format: self.replica.logFormat, into: &operations)
+    }
+
+    var node: NodeID { replica.settings.node }
+
+    /// Whether there is something to do though no event comes.
+    public var hasWork: Bool {
+        replica.hasEffects || replica.hasUnappliedEntries || replica.hasUpkeep || !operations.isEmpty
+            || !tasks.isEmpty || replies.contains { !$0.isEmpty }
+    }
+
+    /// When the next iteration is due though nothing happens.
+    public var wakeAt: Instant {
+        let idle = min(50_000_000, replica.settings.heartbeat.nanoseconds / 2)
+        var moment = now + Interval(nanoseconds: replica.hasWaiting ? 10_000_000 : idle)
+        if let next = replica.raft.readRoundDeadline { moment = min(moment, next) }
+        if let next = replica.appendDeadline { moment = min(moment, next) }
+        if let next = journal.wakeAt { moment = min(moment, next) }
+        if let transfer { moment = min(moment, transfer.deadline) }
+        return moment
+    }
+
+    public mutating func reply(_ result: ServiceResult, to ticket: SlotToken) {
+        replies[ticket.frontend].append(ServiceReply(ticket: ticket.with(frontend: 0), result: result))
+    }
+
+    mutating func log(_ severity: LogMessage.Severity, _ text: String) {
+        tasks.append(.log(LogMessage(severity, text)))
+    }
+
+    /// Updates ``state``.
+    public mutating func publish() {
+        state.isLeader = replica.raft.role == .leader
+        state.isRemoved = replica.contacts.isRemoved
+        state.otherLeader = state.isLeader || state.isRemoved ? nil : recentLeader
+        state.lacksDiskSpace = replica.lacksDiskSpace
+        state.format = replica.usableFormat
+        state.followsFirstRelease = state.format == .first && followsFirstRelease
+        state.term = replica.raft.term.rawValue
+        if state.cluster == 0 { state.cluster = replica.view.cluster?.high ?? 0 }
+        state.revision = replica.store.revision
+        state.historyFloor = replica.store.history.floor
+        // The entries that were just applied may be stamped by another clock, with a later time.
+        state.clusterTime = max(replica.clusterTime, replica.store.clusterTime)
+        state.divergence = replica.stateIntegrity == .trusted ? nil : noLeader(.divergedState)
+        state.logBatches = meters.logBatches
+    }
+
+    /// The other node that leads, by the rule of ``Replica/View/leader``: making a view takes longer.
+    public var recentLeader: NodeID? {
+        guard let leader = replica.raft.leader, leader != node, let heard = replica.raft.lastLeaderContact,
+            replica.time - heard <= replica.settings.electionTimeout
+        else { return nil }
+        return leader
+    }
+}
+
+/// Why a node is to end.
+public enum ServiceEnd: Sendable {
+    /// The journal has written everything.
+    case stopped
+    /// The data contradict the cluster's. They are kept, and the node starts again without data.
+    case withoutData
+}
+
+/// The settings of a service besides those of its replica and its journal.
+public struct ServiceSettings: Sendable {
+    /// The proof that a peer's message needs besides the checks of its connection.
+    public enum PeerProof: Sendable {
+        case none
+        /// A certificate, if it is the sender's only proof, must be for the host of the member.
+        case certificateOfMember
+        /// As before, and a message without a certificate is refused. A single node with tokens has no reason
+        /// to trust a local process, which may be a proxy.
+        case unattainable
+    }
+
+    public var frontendCount = 1
+    /// The part of the log that stays for peers that are a little behind, though a snapshot covers it.
+    public var logTailBytes: UInt64 = 0
+    /// The least disk space that is kept free for the next snapshot.
+    public var diskReserveBytes: UInt64 = 0
+    /// The most bytes of entries that are read for a peer at a time.
+    public var loadBytesMax = 1 << 20
+    public var peerProof = PeerProof.none
+    /// For `/status` and messages.
+    public var version = ""
+    public var dataPath = ""
+
+    public init() {}
+}

@@ -1,0 +1,85 @@
+// Requests to the service of a node, and its replies: each is checked, and goes to its sender.
+internal import RaftCore
+internal import RastAPI
+internal import RastIO
+internal import RastKeyValue
+internal import RastReplica
+internal import RastService
+internal import RastWire
+
+/// The senders of requests that have no connection. Their tickets have slots that no connection gets.
+enum Requester: UInt32 {
+    case keyClient = 0xFF_FF00
+    case workloadClient, admin, peer, nobody
+
+    func ticket(_ number: Int) -> SlotToken { SlotToken(slot: rawValue, generation: UInt32(number)) }
+}
+
+/// All simulated addresses are valid.
+struct SimulatedAddresses: AddressRules {
+    func parse(_ url: String) -> (url: String, host: String)? { (url, url) }
+    func refusal(ofNewMemberAt urls: MemberURLs) -> Refusal? { nil }
+}
+
+extension SimulatedCluster {
+    func describePeers(to node: SimulatedNode) {
+        node.process?.service.peers = nodes.map { other in
+            var peer = PeerStatus(
+                id: other.id, clientURL: other.url, acceptsClients: true, peerURL: other.url, host: other.url)
+            peer.isReachable = true
+            return peer
+        }
+    }
+
+    /// Executes a request with a timeout of 0.3 to 3 s. Returns its entry, if the node has proposed one.
+    @discardableResult
+    func execute(
+        _ operation: ServiceOperation, for ticket: SlotToken, on node: SimulatedNode
+    ) throws(Violation) -> EntryID? {
+        let deadline = node.clock(at: now) + .milliseconds(node.random.draw(300...3_000))
+        return try execute(ServiceRequest(ticket: ticket, deadline: deadline, operation: operation), on: node)
+    }
+
+    @discardableResult
+    func execute(_ request: ServiceRequest, on node: SimulatedNode) throws(Violation) -> EntryID? {
+        guard let process = node.process else { return nil }
+        if case .peer = request.operation {
+            process.service.execute(request)
+            return nil
+        }
+        let (before, replyCount) = (process.replica.raft.log.lastIndex, process.service.replies[0].count)
+        process.service.execute(request)
+        if case .read(_, .bounded(_, let age)) = request.operation,
+            process.service.replies[0].count > replyCount
+        {
+            try checkContact(of: node, within: age)
+        }
+        let last = process.replica.raft.log.last
+        let entry = last.index == before ? nil : EntryID(term: last.term, index: before.next)
+        process.proposals[request.ticket] = entry
+        if let entry { noteProposal(entry, by: node) }
+        return entry
+    }
+
+    func takeReplies(_ node: SimulatedNode) throws(Violation) {
+        guard let process = node.process, !process.service.replies[0].isEmpty else { return }
+        for reply in exchange(&process.service.replies[0], with: []) {
+            var result = reply.result
+            if case .pinned(let inner, _) = result { result = inner }
+            try check(result, for: reply.ticket, by: node)
+            let number = Int(reply.ticket.generation)
+            switch Requester(rawValue: reply.ticket.slot) {
+            case .keyClient: send(SimulatedResponse(result), toAttempt: number)
+            case .workloadClient: answer(workloadAttempt: number, with: result, node)
+            case .admin: if case .failed = result { try answered(reply.ticket, nil) }
+            case .peer:
+                if case .peerResponse(let body, _) = result {
+                    try answer(number, body, from: node)
+                } else {
+                    refuse(number, from: node)
+                }
+            case .nobody, nil: continue
+            }
+        }
+    }
+}

@@ -88,6 +88,13 @@ let package = Package(
             "RastEtcdAPI", ["RastJSON", "RastHTTP", "RastKeyValue", "RastAPI", "RastAccess"],
             settings: deterministic),
         target(
+            "RastFrontend",
+            [
+                "RastService", "RastAPI", "RastAccess", "RastEtcdAPI", "RastHTTP", "RastJSON", "RastIO",
+                "RastReplica", "RastSnapshot", "RastWire", "RastKeyValue", "RaftCore",
+                .product(name: "DequeModule", package: "swift-collections"),
+            ], settings: deterministic),
+        target(
             "RastSimulation",
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
@@ -104,7 +111,7 @@ let package = Package(
             [
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
-                "RastKeyValue", "RastAccess", "RastEtcdAPI", "RastIO", "RastTLS", "CRastAssets", "CRastLinux",
+                "RastKeyValue", "RastAccess", "RastFrontend", "RastIO", "RastTLS", "CRastAssets", "CRastLinux",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),

@@ -30,7 +30,7 @@ extension Request {
             self.init(.options(route), route)
             bodyBytesMax = limits.valueBytesMax
         } else {
-            self.init(Request.action(route, head.method), route)
+            self.init(RequestAction(route, head.method), route)
             try read(head, in: bytes, limits: limits, scratch: &scratch)
         }
         try checkContent(head)
@@ -48,33 +48,6 @@ extension Request {
                 throw Refusal(404, .noRoute, "etcd's v3 API has no such path; rast's keys are at /kv/{key}.")
             }
             return route
-        }
-    }
-
-    private static func action(_ route: Route, _ method: Method) -> RequestAction {
-        switch route {
-        case .key:
-            method == .put || method == .post ? .put : method == .delete ? .delete : .read
-        case .livez, .healthz: .live
-        case .readyz: .ready(isVerbose: false)
-        case .peer(let call): .peer(call)
-        case .list: method == .delete ? .deleteRange : .list
-        case .transaction: .transaction
-        case .metrics: .metrics
-        case .openapi: .openapi
-        case .dashboard: .dashboard
-        case .token: .token
-        case .members: method == .post ? .changeMembers : .members
-        case .member, .promote, .demote, .replace: .changeMembers
-        case .leader: .transfer
-        case .snapshot: .snapshot
-        case .backup: .backup
-        case .leases: method == .post ? .grant : .leases
-        case .lease: method == .delete ? .revoke : .lease
-        case .keepalive: .keepAlive
-        case .watch: .watch
-        case .etcd, .etcdLogin, .version, .health: .etcd
-        case .status, .server: .status
         }
     }
 
@@ -257,13 +230,7 @@ extension Request {
     private mutating func readIdempotencyKey(
         _ field: Range<Int>, in bytes: Span<UInt8>
     ) throws(Refusal) {
-        switch action {
-        // A change of the members ignores it, since it is harmless to repeat.
-        case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers: break
-        case .read, .list, .live, .ready, .status, .metrics, .openapi, .dashboard, .members, .transfer,
-            .snapshot, .backup, .watch, .leases, .lease, .keepAlive, .token, .options, .peer, .etcd:
-            throw Refusal.badRequest("Idempotency-Key is only for writes.")
-        }
+        guard action.traits.contains(.keyed) else { throw .badRequest("Idempotency-Key is only for writes.") }
         var key = field
         let quote = UInt8(ascii: "\"")
         if key.count >= 2, bytes[key.lowerBound] == quote, bytes[key.upperBound - 1] == quote {

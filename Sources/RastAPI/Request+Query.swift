@@ -47,15 +47,7 @@ private enum QueryParameter: UInt8, CaseIterable {
     func belongs(to action: RequestAction) -> Bool {
         switch self {
         case .timeout where action == .watch: true
-        case .timeout, .redirect:
-            switch action {
-            case .read, .put, .delete, .list, .members, .transfer, .backup, .transaction, .deleteRange,
-                .leases, .lease, .grant, .revoke, .keepAlive, .changeMembers:
-                true
-            case .live, .ready, .status, .metrics, .openapi, .dashboard, .snapshot, .watch, .token, .options,
-                .peer, .etcd:
-                false
-            }
+        case .timeout, .redirect: action.traits.contains(.timed)
         case .force: action == .changeMembers
         case .consistency, .minRevision, .maxStaleness:
             action == .read || action == .list || action == .backup

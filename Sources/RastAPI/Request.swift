@@ -24,49 +24,6 @@ public struct RequestLimits: Sendable {
     }
 }
 
-/// The action that a request asks for.
-public enum RequestAction: Sendable, Equatable {
-    /// GET or HEAD of one key.
-    case read
-    /// A put is also the addition to a counter.
-    case put, delete
-    /// `/txn`: conditions and operations, applied atomically.
-    case transaction
-    /// DELETE of a range of keys.
-    case deleteRange
-    /// GET or HEAD of a list of keys.
-    case list
-    /// `/leases`: lists all leases, or grants a new one.
-    case leases, grant
-    /// `/leases/{id}`: reads a lease, or revokes it.
-    case lease, revoke
-    /// `/leases/{id}/keepalive`
-    case keepAlive
-    /// `/livez` and `/healthz`.
-    case live
-    case ready(isVerbose: Bool)
-    case status, metrics, openapi, dashboard
-    /// `/token`: the name and the rights of the caller's token.
-    case token
-    /// `/cluster/members`
-    case members
-    /// Adds, promotes, demotes, replaces or removes a member. The route says which.
-    case changeMembers
-    /// `/cluster/leader`: transfers leadership to another member.
-    case transfer
-    /// `/cluster/snapshot`: takes a snapshot on this node.
-    case snapshot
-    /// `/watch`: a stream of events.
-    case watch
-    /// `/backup`: the whole store as a file.
-    case backup
-    /// A request of etcd's API. Its body says what it needs.
-    case etcd
-    /// OPTIONS: the methods of a route.
-    case options(Route)
-    case peer(PeerCall)
-}
-
 /// How current the response to a read must be.
 public enum ReadConsistency: Sendable, Equatable {
     case linearizable

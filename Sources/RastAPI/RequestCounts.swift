@@ -17,7 +17,7 @@ public struct RequestCounts: Sendable {
     private var seriesIndexes = [UInt16](
         repeating: 0, count: RequestCounts.routesMax * RequestCounts.methodsMax * RequestCounts.statusesMax)
 
-    private static let routesMax = 32
+    private static let routesMax = Route.numberLimit
     private static let methodsMax = 8
     private static let statusesMax = 32
 
@@ -70,42 +70,6 @@ public struct RequestCounts: Sendable {
         case 202: 28
         case 500: 29
         default: 0
-        }
-    }
-}
-
-extension Route {
-    /// A number below `routesMax`. 0 is for requests without a route.
-    fileprivate var number: Int {
-        switch self {
-        case .key: 1
-        case .list: 2
-        case .transaction: 3
-        case .watch: 4
-        case .leases: 5
-        case .lease: 6
-        case .keepalive: 7
-        case .livez: 8
-        case .healthz: 9
-        case .readyz: 10
-        case .status: 11
-        case .metrics: 12
-        case .openapi: 13
-        case .dashboard: 14
-        case .members: 15
-        case .member: 16
-        case .promote: 17
-        case .demote: 18
-        case .leader: 19
-        case .snapshot: 20
-        case .backup: 21
-        case .peer: 22
-        case .server: 23
-        case .token: 24
-        case .replace: 25
-        case .etcd, .etcdLogin: 26
-        case .version: 27
-        case .health: 28
         }
     }
 }

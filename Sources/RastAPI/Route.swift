@@ -22,39 +22,51 @@ public enum Route: Sendable, Equatable {
     /// `OPTIONS *`.
     case server
 
-    /// The route's name in `openapi.yaml` and in metrics. It never contains a key.
-    public var name: StaticString {
+    /// The methods that a route has besides OPTIONS. `get` includes HEAD.
+    private enum MethodSet {
+        case get, post, delete, getDelete, getPost, getPutDelete, all
+    }
+
+    /// One row for each route. The number orders the metrics; 0 is for requests without a route.
+    @inline(__always)
+    private var definition: (name: StaticString, methods: MethodSet, number: Int) {
         switch self {
-        case .key: "/kv/{key}"
-        case .list: "/kv"
-        case .transaction: "/txn"
-        case .watch: "/watch"
-        case .leases: "/leases"
-        case .lease: "/leases/{id}"
-        case .keepalive: "/leases/{id}/keepalive"
-        case .livez: "/livez"
-        case .healthz: "/healthz"
-        case .readyz: "/readyz"
-        case .status: "/status"
-        case .metrics: "/metrics"
-        case .openapi: "/openapi.yaml"
-        case .dashboard: "/"
-        case .token: "/token"
-        case .members: "/cluster/members"
-        case .member: "/cluster/members/{id}"
-        case .promote: "/cluster/members/{id}/promote"
-        case .demote: "/cluster/members/{id}/demote"
-        case .replace: "/cluster/members/{id}/replace"
-        case .leader: "/cluster/leader"
-        case .snapshot: "/cluster/snapshot"
-        case .backup: "/backup"
-        case .etcd, .etcdLogin: "/v3/{call}"
-        case .version: "/version"
-        case .health: "/health"
-        case .peer: "/raft/{call}"
-        case .server: "*"
+        case .key: ("/kv/{key}", .getPutDelete, 1)
+        case .list: ("/kv", .getDelete, 2)
+        case .transaction: ("/txn", .post, 3)
+        case .watch: ("/watch", .get, 4)
+        case .leases: ("/leases", .getPost, 5)
+        case .lease: ("/leases/{id}", .getDelete, 6)
+        case .keepalive: ("/leases/{id}/keepalive", .post, 7)
+        case .livez: ("/livez", .get, 8)
+        case .healthz: ("/healthz", .get, 9)
+        case .readyz: ("/readyz", .get, 10)
+        case .status: ("/status", .get, 11)
+        case .metrics: ("/metrics", .get, 12)
+        case .openapi: ("/openapi.yaml", .get, 13)
+        case .dashboard: ("/", .get, 14)
+        case .members: ("/cluster/members", .getPost, 15)
+        case .member: ("/cluster/members/{id}", .delete, 16)
+        case .promote: ("/cluster/members/{id}/promote", .post, 17)
+        case .demote: ("/cluster/members/{id}/demote", .post, 18)
+        case .leader: ("/cluster/leader", .post, 19)
+        case .snapshot: ("/cluster/snapshot", .post, 20)
+        case .backup: ("/backup", .get, 21)
+        case .peer: ("/raft/{call}", .post, 22)
+        case .server: ("*", .all, 23)
+        case .token: ("/token", .get, 24)
+        case .replace: ("/cluster/members/{id}/replace", .post, 25)
+        case .etcd, .etcdLogin: ("/v3/{call}", .post, 26)
+        case .version: ("/version", .get, 27)
+        case .health: ("/health", .get, 28)
         }
     }
+
+    /// The route's name in `openapi.yaml` and in metrics. It never contains a key.
+    public var name: StaticString { definition.name }
+    var number: Int { definition.number }
+    /// Above the numbers of all routes.
+    static let numberLimit = 32
 
     /// Whether its errors have etcd's form.
     public var isEtcd: Bool {
@@ -66,39 +78,24 @@ public enum Route: Sendable, Equatable {
 
     /// The value of the Allow field.
     public var allow: StaticString {
-        switch self {
-        case .key: "GET, HEAD, PUT, DELETE, OPTIONS"
-        case .list, .lease: "GET, HEAD, DELETE, OPTIONS"
-        case .leases, .members: "GET, HEAD, POST, OPTIONS"
-        case .transaction, .keepalive, .leader, .snapshot, .peer: "POST, OPTIONS"
-        case .promote, .demote, .replace, .etcd, .etcdLogin: "POST, OPTIONS"
-        case .member: "DELETE, OPTIONS"
-        case .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup,
-            .token, .version, .health:
-            "GET, HEAD, OPTIONS"
-        case .server: "GET, HEAD, PUT, POST, DELETE, OPTIONS"
+        switch definition.methods {
+        case .get: "GET, HEAD, OPTIONS"
+        case .post: "POST, OPTIONS"
+        case .delete: "DELETE, OPTIONS"
+        case .getDelete: "GET, HEAD, DELETE, OPTIONS"
+        case .getPost: "GET, HEAD, POST, OPTIONS"
+        case .getPutDelete: "GET, HEAD, PUT, DELETE, OPTIONS"
+        case .all: "GET, HEAD, PUT, POST, DELETE, OPTIONS"
         }
     }
 
-    /// Whether the route has this method.
+    /// Whether the route has this method. `OPTIONS *` names all methods, but takes no other.
     public func takes(_ method: Method) -> Bool {
-        switch method {
-        case .options: return true
-        case .patch, .other: return false
-        case .get, .head, .put, .post, .delete: break
-        }
-        switch self {
-        case .key: return method != .post
-        case .list, .lease: return method != .post && method != .put
-        case .leases, .members: return method != .put && method != .delete
-        case .transaction, .keepalive, .promote, .demote, .replace, .leader, .snapshot, .peer, .etcd,
-            .etcdLogin:
-            return method == .post
-        case .member: return method == .delete
-        case .watch, .livez, .healthz, .readyz, .status, .metrics, .openapi, .dashboard, .backup, .token,
-            .version, .health:
-            return method == .get || method == .head
-        case .server: return false
+        switch (method, definition.methods) {
+        case (.options, _), (.put, .getPutDelete), (.post, .post), (.post, .getPost): true
+        case (.delete, .delete), (.delete, .getDelete), (.delete, .getPutDelete): true
+        case (.get, let set), (.head, let set): set != .post && set != .delete && set != .all
+        default: false
         }
     }
 }

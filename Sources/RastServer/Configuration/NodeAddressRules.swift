@@ -28,32 +28,3 @@ struct NodeAddressRules: AddressRules {
         }
     }
 }
-
-extension MemberRequest {
-    /// The change that a client's request asks for.
-    init(_ request: Request, body: Span<UInt8>) throws(Refusal) {
-        let id = NodeID(request.member)
-        if request.route == .promote {
-            self = .promote(id)
-        } else if request.route == .demote {
-            self = .demote(id)
-        } else if request.route == .member {
-            self = .remove(id)
-        } else {
-            let new = try MemberBody(body, isReplacement: request.route == .replace)
-            let urls: MemberURLs
-            do throws(UsageError) {
-                urls = MemberURLs(
-                    client: try BaseURL(new.url, for: "url").description,
-                    peer: try BaseURL(new.peerURL ?? new.url, for: "peerUrl").description)
-            } catch {
-                throw .badRequest(error.description)
-            }
-            if request.route == .members, let added = new.id {
-                self = .add(NodeID(added), urls, isVoter: new.isVoter)
-            } else {
-                self = .replace(id, by: new.id.map { NodeID($0) }, urls)
-            }
-        }
-    }
-}

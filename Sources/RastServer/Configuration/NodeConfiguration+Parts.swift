@@ -1,5 +1,7 @@
 // The settings that each deterministic part of a node gets from its configuration.
 internal import RaftCore
+internal import RastFrontend
+internal import RastNetwork
 internal import RastReplica
 internal import RastService
 
@@ -26,6 +28,23 @@ extension NodeConfiguration {
         settings.replyBytes = replyBytes
         settings.cacheBytesMax = logCacheBytes
         settings.proposalBytesMax = logCacheBytes
+        return settings
+    }
+
+    var frontendSettings: FrontendSettings {
+        var settings = FrontendSettings(node: node)
+        (settings.electionTimeout, settings.slowRequest) = (electionTimeout, slowRequest)
+        (settings.valueBytesMax, settings.storeBytesMax) = (valueBytesMax, storeBytesMax ?? .max)
+        (settings.connectionsMax, settings.connectionBytesMax) = (connectionsMax, connectionBytesMax)
+        (settings.headTime, settings.idleTime) = (headTime, idleTime)
+        (settings.mayRedirect, settings.originPolicy) = (mayRedirect, acceptedPlaces)
+        (settings.servesEtcdEverywhere, settings.etcdPort) = (etcd.isOnNormalPort, etcd.listen?.port)
+        settings.access.requiresTLS = security.requiresTLS
+        settings.access.authenticatesClients = security.authenticatesClients
+        settings.access.areMetricsOpen = security.areMetricsOpen
+        settings.access.hasPeerPort = security.peerListen != nil
+        settings.access.allowsInsecurePeers = security.allowsInsecurePeers
+        settings.access.isAudited = security.auditFile != nil
         return settings
     }
 

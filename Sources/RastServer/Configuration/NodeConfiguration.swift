@@ -1,6 +1,7 @@
 // A node's settings and their checks: `rast serve` sets them from its flags (cli.md).
 public import RaftCore
 internal import RastAPI
+internal import RastFrontend
 internal import RastJournal
 public import RastKeyValue
 public import RastNetwork
@@ -78,13 +79,12 @@ public struct NodeConfiguration: Sendable {
         public static let logTailBytes = 64 << 20
         public static let diskReserveBytes = 64 << 20
         public static let scrubInterval = Interval.milliseconds(24 * 3_600_000)
-        public static let connectionsMax = 10_000
-        public static let connectionBytesMax = 256 << 20
-        public static let headTime = Interval.milliseconds(10_000)
-        /// Longer than the 60 s of common load balancers, so that these close idle connections first. A
-        /// request on a connection that the node is just closing would fail.
-        public static let idleTime = Interval.milliseconds(75_000)
-        public static let slowRequest = Interval.milliseconds(1_000)
+        public static let connectionsMax: Int = frontend.connectionsMax
+        public static let connectionBytesMax: Int = frontend.connectionBytesMax
+        public static let headTime: Interval = frontend.headTime
+        public static let idleTime: Interval = frontend.idleTime
+        public static let slowRequest: Interval = frontend.slowRequest
+        private static let frontend = FrontendSettings(node: NodeID(1))
     }
 
     public struct Peer: Hashable, Sendable {

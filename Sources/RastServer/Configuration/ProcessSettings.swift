@@ -8,7 +8,7 @@ public struct ProcessSettings: Sendable {
     public var logLevel = Logger.Level.info
     /// How long a node that was asked to stop still accepts requests, while `/readyz` answers 503.
     public var drainTime = Interval.milliseconds(0)
-    /// The number of threads that serve clients. With 0, the core's thread does. Nil: automatic.
+    /// The number of threads that serve clients. With 0, the main thread does. Nil: automatic.
     public var ioThreads: Int?
 
     public init() {}
@@ -16,7 +16,7 @@ public struct ProcessSettings: Sendable {
     /// The allowed values of ``ioThreads``.
     public static let ioThreadsRange = 0...64
 
-    /// The default number of I/O threads. Two cores are left to the core's thread, the disk and the kernel.
+    /// The default number of I/O threads. Two cores are left to the main thread, the disk and the kernel.
     package static func ioThreads(forCores cores: Int) -> Int { min(max(cores - 2, 0), 8) }
 }
 

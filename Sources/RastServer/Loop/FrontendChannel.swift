@@ -1,20 +1,21 @@
-// The queues between the core's thread and one I/O thread.
+// The queues between the main thread and one I/O thread.
+internal import RastFrontend
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastService
 
 /// Carries batches in both directions. Each side fills a queue, and then rings the other's doorbell once.
 ///
-/// The queues need no limit: a connection has one request under way, and the core's thread accepts them.
+/// The queues need no limit: a connection has one request under way, and the main thread accepts them.
 struct FrontendChannel: Sendable {
     let toFrontend = Locked(ServiceOutput())
-    let toCore = Locked(FrontendOutput())
+    let toService = Locked(FrontendOutput())
     let frontendBell: Doorbell
     /// The same for all channels.
-    let coreBell: Doorbell
+    let serviceBell: Doorbell
 }
 
-/// Everything that an I/O thread gets from the core's thread. It is taken as a whole, so the state is never
+/// Everything that an I/O thread gets from the main thread. It is taken as a whole, so the state is never
 /// older than a reply.
 struct ServiceOutput: Sendable {
     var replies: [ServiceReply] = []
@@ -35,7 +36,7 @@ struct ServiceOutput: Sendable {
     }
 }
 
-/// Everything that the core's thread gets from an I/O thread.
+/// Everything that the main thread gets from an I/O thread.
 struct FrontendOutput: Sendable {
     var requests: [ServiceRequest] = []
     /// Connections on which a peer has sent a request.
@@ -54,20 +55,6 @@ struct DrainProgress: Sendable {
     let hasWaits: Bool
     /// The number of connections that it has ever taken. If more were sent, the report is out of date.
     let connectionsTaken: Int
-}
-
-/// How far the node's shutdown is, as frontends know it.
-struct ServicePhase: Equatable, Sendable {
-    /// `/readyz` answers 503 already, and each response closes its connection, so that clients go elsewhere.
-    var isLeaving = false
-    /// No new watch or long poll begins, and each response closes its connection.
-    var isStopping = false
-    /// Long polls and locks end once they know of no change through this revision.
-    var lastPolledRevision: Revision?
-    /// Streams of events end once they have everything through this revision.
-    var lastStreamedRevision: Revision?
-    /// No further reply comes.
-    var isOver = false
 }
 
 /// A value on its way to another thread. The sender must keep no reference to any mutable part of it.

@@ -1,22 +1,25 @@
 // The event loop of an I/O thread: one frontend with its own poller (decision 18).
 internal import Logging
 internal import RastAPI
+internal import RastFrontend
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastService
 
-/// Serves the clients that the core's thread passes to it, and exchanges batches with that thread.
+/// Serves the clients that the main thread passes to it, and exchanges batches with that thread.
 struct FrontendLoop: ~Copyable {
     private var frontend: Frontend
     private var poller: Poller
     /// For the compression threads.
-    private let wake: LoopWaker
+    private let inbox: ChunkInbox
+    private let log: Logger
+    private var configuration: NodeConfiguration
     private let channel: FrontendChannel
     private var reloads: Reloads
     private var input = ServiceOutput()
     private var readGroups = ReadGroups()
     private var connectionsTaken = 0
-    /// As last reported to the core's thread.
+    /// As last reported to the main thread.
     private var needsHistory = false
     private var meter = LoopMeter()
 
@@ -26,17 +29,21 @@ struct FrontendLoop: ~Copyable {
     static let descriptors = 3
 
     init(
-        _ seat: FrontendSeat, _ channel: FrontendChannel, _ configuration: NodeConfiguration,
+        _ number: Int, _ resources: FrontendResources, _ channel: FrontendChannel,
+        _ configuration: NodeConfiguration,
         _ reloader: ConfigurationReloader, _ log: Logger
     ) throws(SystemError) {
         let wake = try LoopWaker()
         let poller = try Poller()
         try poller.add(wake.descriptor, as: EventSource.wake.token, for: .reading)
         try poller.add(channel.frontendBell.descriptor, as: EventSource.doorbell.token, for: .arrivals)
-        frontend = Frontend(configuration, seat, wake, reloader.security, log)
+        let inbox = ChunkInbox(wake: wake)
+        frontend = resources.makeFrontend(number, configuration, reloader.security, inbox, log)
         reloads = Reloads(reloader)
         self.poller = poller
-        self.wake = wake
+        self.inbox = inbox
+        self.log = log
+        self.configuration = configuration
         self.channel = channel
     }
 
@@ -45,8 +52,8 @@ struct FrontendLoop: ~Copyable {
         do throws(SystemError) {
             while !frontend.phase.isOver { try iterate() }
         } catch {
-            channel.toCore.withLock { $0.failure = error }
-            channel.coreBell.ring()
+            channel.toService.withLock { $0.failure = error }
+            channel.serviceBell.ring()
         }
     }
 
@@ -60,7 +67,7 @@ struct FrontendLoop: ~Copyable {
         frontend.continueAnswered()
         frontend.expireTimers()
         frontend.continueHeld()
-        // The core works on the requests while this thread sends responses.
+        // The service works on the requests while this thread sends responses.
         sendOutput()
         meter.note(.events)
         if frontend.needsHistory, let history = input.history { frontend.readHistory(history) }
@@ -69,15 +76,11 @@ struct FrontendLoop: ~Copyable {
         meter.note(.responses)
         if let history = input.history { frontend.writeEvents(from: history) }
         frontend.serveWatchers()
-        if frontend.isStopping {
-            frontend.endServedWatches()
-            reportDrain()
-        }
+        if frontend.isStopping { reportDrain() }
         if let message = meter.end(with: .watchers, applying: 0) {
-            frontend.log.log(.warning, message, limitedAs: .longIterations)
+            log.log(.warning, message, limitedAs: .longIterations)
         }
-        let duration = meter.duration
-        frontend.seat.share.loops.withLock { $0.observe(nanoseconds: duration) }
+        frontend.identity.noteIteration(nanoseconds: meter.duration)
     }
 
     /// When the next iteration is due though no event comes.
@@ -90,8 +93,8 @@ struct FrontendLoop: ~Copyable {
 
     private mutating func take(_ readiness: PollerEvent) {
         if readiness.token == EventSource.wake.token {
-            wake.clear()
-            frontend.takeChunks()
+            inbox.wake.clear()
+            frontend.take(inbox.take())
         } else if readiness.token != EventSource.doorbell.token {
             frontend.take(readiness)
         }
@@ -103,8 +106,11 @@ struct FrontendLoop: ~Copyable {
         channel.toFrontend.withLock { $0.move(to: &input) }
         let now = monotonicNanoseconds()
         meter.begin(at: now)
-        if let changed = reloads.takeConfiguration() { frontend.reload(from: changed) }
-        if let changed = reloads.takeCredentials() { frontend.reload(changed) }
+        if let changed = reloads.takeConfiguration() {
+            configuration.reload(from: changed)
+            frontend.reload(configuration.frontendSettings)
+        }
+        if let changed = reloads.takeCredentials() { frontend.reload(changed.access) }
         frontend.beginIteration(at: now, input.state)
         frontend.phase = input.phase
         readGroups.expand(&input.replies)
@@ -113,7 +119,7 @@ struct FrontendLoop: ~Copyable {
         if let failure = input.divergence { frontend.endWatches(failure) }
         frontend.reviewAccess()
         connectionsTaken += input.connections.count
-        frontend.adopt(&input.connections, polledBy: poller)
+        frontend.adopt(&input.connections, polledBy: poller, log)
     }
 
     private mutating func sendOutput() {
@@ -121,16 +127,16 @@ struct FrontendLoop: ~Copyable {
         if frontend.requests.isEmpty, peers.isEmpty, frontend.needsHistory == needsHistory { return }
         needsHistory = frontend.needsHistory
         readGroups.combine(&frontend.requests, storeRevision: input.state.revision)
-        let number = frontend.seat.number
+        let number = frontend.identity.number
         for index in frontend.requests.indices {
             frontend.requests[index].ticket = frontend.requests[index].ticket.with(frontend: number)
         }
-        channel.toCore.withLock {
+        channel.toService.withLock {
             $0.requests.append(moving: &frontend.requests)
             $0.connections.append(moving: &peers)
             $0.needsHistory = needsHistory
         }
-        channel.coreBell.ring()
+        channel.serviceBell.ring()
     }
 
     /// (A node that stops looks at it every few milliseconds.)
@@ -138,6 +144,6 @@ struct FrontendLoop: ~Copyable {
         let drain = DrainProgress(
             isBusy: frontend.isBusy, hasRequestsInFlight: frontend.hasRequestsInFlight,
             hasWaits: frontend.hasWaits, connectionsTaken: connectionsTaken)
-        channel.toCore.withLock { $0.drain = drain }
+        channel.toService.withLock { $0.drain = drain }
     }
 }

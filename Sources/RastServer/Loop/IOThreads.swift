@@ -1,12 +1,13 @@
-// The I/O threads as the core's thread sees them: their requests, and everything that it sends them.
+// The I/O threads as the main thread sees them: their requests, and everything that it sends them.
 internal import Logging
 internal import RastAPI
+internal import RastFrontend
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
 internal import RastService
 
-/// Starts and ends the I/O threads, and owns the core's end of each channel.
+/// Starts and ends the I/O threads, and owns the service's end of each channel.
 struct IOThreads: ~Copyable {
     private struct IOThread {
         let channel: FrontendChannel
@@ -23,26 +24,25 @@ struct IOThreads: ~Copyable {
     private var threads: [IOThread] = []
     /// The thread whose requests come first in the next iteration.
     private var turn = 0
-    /// Wakes the core's thread.
+    /// Wakes the main thread.
     let bell: Doorbell
-    /// Connections of peers, for the frontend on the core's thread.
+    /// Connections of peers, for the frontend on the main thread.
     var peers: [Moved<Connection>] = []
 
     /// An iteration executes requests for this time, so that heartbeats go on. (In nanoseconds.)
     private static let executionTime: UInt64 = 5_000_000
 
-    init(_ group: FrontendGroup) { bell = group.shares[0].bell }
+    init(_ resources: FrontendResources) { bell = resources.bells[0] }
 
     deinit { end() }
 
     mutating func start(
-        _ group: FrontendGroup, _ configuration: NodeConfiguration, _ reloader: ConfigurationReloader,
+        _ resources: FrontendResources, _ configuration: NodeConfiguration, _ reloader: ConfigurationReloader,
         _ log: Logger
     ) throws(SystemError) {
-        for number in 1..<group.shares.count {
-            let seat = FrontendSeat(number, in: group)
-            let channel = FrontendChannel(frontendBell: seat.share.bell, coreBell: bell)
-            let moved = Moved(try FrontendLoop(seat, channel, configuration, reloader, log))
+        for number in resources.bells.indices.dropFirst() {
+            let channel = FrontendChannel(frontendBell: resources.bells[number], serviceBell: bell)
+            let moved = Moved(try FrontendLoop(number, resources, channel, configuration, reloader, log))
             let thread = try Thread(named: "io-\(number)") {
                 var loop = moved.take()
                 loop?.run()
@@ -56,7 +56,7 @@ struct IOThreads: ~Copyable {
     /// Whether collected requests wait for their execution.
     var hasRequests: Bool { threads.contains { !$0.requests.isEmpty } }
 
-    /// Returns whether the core's thread may sleep. If so, the next request wakes it.
+    /// Returns whether the main thread may sleep. If so, the next request wakes it.
     func beginSleep() -> Bool { isEmpty || bell.beginSleep() }
 
     /// Takes everything that the threads have sent.
@@ -66,7 +66,7 @@ struct IOThreads: ~Copyable {
         bell.answer()
         for index in threads.indices {
             let channel = threads[index].channel
-            let failure = channel.toCore.withLock {
+            let failure = channel.toService.withLock {
                 threads[index].requests.append(moving: &$0.requests)
                 threads[index].needsHistory = $0.needsHistory
                 peers.append(moving: &$0.connections)
@@ -86,7 +86,7 @@ struct IOThreads: ~Copyable {
         }
     }
 
-    /// Gives each thread its replies, its new connections and the core's state. A new state alone wakes only
+    /// Gives each thread its replies, its new connections and the service's state. A new state alone wakes only
     /// threads with watchers.
     mutating func deliver(from host: inout ServiceHost, _ accepted: inout [[Moved<Connection>]]) {
         for index in threads.indices {
@@ -121,24 +121,27 @@ struct IOThreads: ~Copyable {
     /// Whether a thread has something left to send, or has not reported yet.
     var isBusy: Bool {
         threads.contains { thread in
-            guard let drain = thread.channel.toCore.withLock({ $0.drain }) else { return true }
+            guard let drain = thread.channel.toService.withLock({ $0.drain }) else { return true }
             return drain.isBusy || drain.connectionsTaken < thread.connectionsSent
         }
     }
 
     /// Whether a thread has long polls or locks, or has not reported yet.
     var hasWaits: Bool {
-        threads.contains { thread in thread.channel.toCore.withLock { $0.drain?.hasWaits != false } }
+        threads.contains { thread in thread.channel.toService.withLock { $0.drain?.hasWaits != false } }
     }
 
     var hasRequestsInFlight: Bool {
-        threads.contains { thread in thread.channel.toCore.withLock { $0.drain?.hasRequestsInFlight == true }
+        threads.contains { thread in
+            thread.channel.toService.withLock { $0.drain?.hasRequestsInFlight == true }
         }
     }
 
     /// Waits until the threads have sent the responses to all delivered replies, and have ended.
     func end() {
-        announce(ServicePhase(isStopping: true, isOver: true))
+        var phase = ServicePhase()
+        (phase.isStopping, phase.isOver) = (true, true)
+        announce(phase)
         for thread in threads { if let handle = thread.handle.take() { handle.join() } }
     }
 }

@@ -3,6 +3,7 @@
 internal import Glibc
 internal import Logging
 internal import RaftCore
+internal import RastFrontend
 internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
@@ -135,8 +136,8 @@ extension Node {
                 transferLeadership()
                 return
             }
-            if !entrance.isClosed { closeEntrance() }
-            if now < min(until, entrance.acceptedAt + Self.firstRequestTime) { return }
+            if !source.isClosed { closeSource() }
+            if now < min(until, source.acceptedAt + Self.firstRequestTime) { return }
             if host.service.leadsOthers { log.warning("leadership could not be transferred") }
             if now >= until,
                 host.service.hasWaitingRequests || frontend.hasRequestsInFlight
@@ -152,12 +153,12 @@ extension Node {
 
     /// A proxy repeats a write elsewhere if its connection is refused or gets `503`, but not if it
     /// ends without a response. So the node takes the waiting connections, and then refuses new ones.
-    private mutating func closeEntrance() {
-        _ = frontend.acceptConnections(at: &entrance, polledBy: poller)
-        entrance.listener.stopListening()
-        entrance.isClosed = true
+    private mutating func closeSource() {
+        _ = frontend.acceptConnections(at: &source, polledBy: poller, log)
+        source.listener.stopListening()
+        source.isClosed = true
         // It may not be registered: with TLS, or while descriptors are short.
-        try? poller.remove(entrance.listener.descriptor)
+        try? poller.remove(source.listener.descriptor)
         listensAgainAt = nil
     }
 

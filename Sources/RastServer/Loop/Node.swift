@@ -1,7 +1,8 @@
-// One node: the event loop with its frontend and its core.
+// One node: the event loop with its frontend and its service.
 internal import Logging
 internal import RaftCore
 internal import RastAPI
+internal import RastFrontend
 internal import RastIO
 internal import RastKeyValue
 internal import RastNetwork
@@ -13,7 +14,7 @@ internal import RastService
 struct Node: ~Copyable {
     let log: Logger
     var configuration: NodeConfiguration
-    var entrance: Entrance
+    var source: ConnectionSource
     /// Serves peers, and without I/O threads also clients.
     var frontend: Frontend
     var ioThreads: IOThreads
@@ -23,6 +24,8 @@ struct Node: ~Copyable {
     /// of ready clients.
     var urgent: Poller
     let wake: LoopWaker
+    /// The chunks that other threads have made for ``frontend``.
+    let inbox: ChunkInbox
     let signals: SignalInbox
     let reloader: ConfigurationReloader
     var reloads: Reloads
@@ -40,7 +43,7 @@ struct Node: ~Copyable {
     /// - Parameter onReady: is called once, when clients may come.
     /// - Throws: `SystemError` if a poller fails.
     mutating func run(onReady: () -> Void) throws(SystemError) {
-        try entrance.register(with: poller)
+        try source.register(with: poller)
         try poller.add(wake.descriptor, as: EventSource.wake.token, for: .arrivals)
         try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .arrivals)
         try poller.add(signals.descriptor, as: EventSource.signals.token, for: .reading)
@@ -67,7 +70,7 @@ struct Node: ~Copyable {
 
     /// Waits for events, and handles all of them.
     ///
-    /// The order makes the batches: every request that is ready reaches the core before it decides. So one
+    /// The order makes the batches: every request that is ready reaches the service before it decides. So one
     /// write to the disk and one append to each peer carry them all, and each client gets one `send`.
     private mutating func iterate() throws(SystemError) {
         let count = try poller.wait(until: nextIteration())
@@ -79,10 +82,10 @@ struct Node: ~Copyable {
         host.beginIteration(at: now)
         frontend.beginIteration(at: now, host.service.state)
         if let changed = reloads.takeCredentials() {
-            frontend.reload(changed)
+            frontend.reload(changed.access)
             host.peers.reload(changed)
         }
-        frontend.adopt(&ioThreads.peers, polledBy: poller)
+        frontend.adopt(&ioThreads.peers, polledBy: poller, log)
         frontend.reviewAccess()
         if poller.isFull {
             // The kernel reports ready descriptors in turn, and a heartbeat may be behind thousands of them.
@@ -93,19 +96,15 @@ struct Node: ~Copyable {
         host.expirePeerTimers()
         frontend.expireTimers()
         meter.note(.events)
-        exchange()
+        frontend.exchange(with: &host.service)
         ioThreads.executeRequests(on: &host)
         host.finishIteration()
-        ioThreads.deliver(from: &host, &entrance.accepted)
-        if host.service.pins.update(to: host.service.replica.store) { limitPins() }
+        ioThreads.deliver(from: &host, &source.accepted)
         meter.note(.requests)
-        frontend.take(&host.service.replies[0], host.service.state)
-        frontend.continueHeld()
-        if frontend.needsHistory { frontend.readHistory(host.service.replica.store.history) }
-        frontend.flush()
+        frontend.respond(after: &host.service)
         host.flushPeers()
         meter.note(.responses)
-        serveWatchers()
+        frontend.serveWatchers(from: host.service)
         registerConnections()
         continueShutdown()
         if let message = meter.end(with: .watchers, applying: host.service.meters.applying) {
@@ -133,7 +132,7 @@ struct Node: ~Copyable {
     private mutating func reload(_ changed: NodeConfiguration) {
         configuration.reload(from: changed)
         host.reload(from: changed)
-        frontend.reload(from: changed)
+        frontend.reload(configuration.frontendSettings)
     }
 
     private mutating func take(_ readiness: RastNetwork.PollerEvent) {
@@ -143,47 +142,16 @@ struct Node: ~Copyable {
         case EventSource.linkBits: host.take(readiness, ofLink: Int(slot & ~EventSource.kindMask))
         default:
             if readiness.token == EventSource.listener.token {
-                if !frontend.acceptConnections(at: &entrance, polledBy: poller) { pauseListening() }
+                if !frontend.acceptConnections(at: &source, polledBy: poller, log) { pauseListening() }
             } else if readiness.token == EventSource.wake.token {
                 wake.rearm()
                 host.takeResults()
                 host.takeHandshakes()
-                frontend.takeChunks()
+                frontend.take(inbox.take())
             } else if readiness.token == EventSource.signals.token {
                 while let signal = signals.next() { take(signal: signal) }
             }
         }
-    }
-
-    /// Passes requests to the core and replies back, until no connection has a further request. Only local
-    /// reads and the like have their replies here: the others wait for the end of the iteration or longer.
-    private mutating func exchange() {
-        while !frontend.requests.isEmpty {
-            host.service.execute(&frontend.requests)
-            frontend.take(&host.service.replies[0], host.service.state)
-            frontend.continueAnswered()
-        }
-    }
-
-    /// Cuts off responses whose copies of the store hold too much memory.
-    private mutating func limitPins() {
-        let (group, storeBytes) = (frontend.seat.group, host.service.replica.store.memoryBytes)
-        let storeBytesMax = max(min(configuration.storeBytesMax ?? .max, 1 << 60), storeBytes)
-        let revoked = host.service.pins.revoke(
-            beyond: frontend.shares.pinnedBytesMax(besideBuffers: group.bufferBytes),
-            spareBytes: 2 * storeBytesMax - storeBytes, at: now)
-        group.publish(host.service.pins, revoked: revoked)
-        if revoked == 0 { return }
-        log.log(
-            .warning, "cut off \(revoked) slow responses, because they kept overwritten keys in memory",
-            limitedAs: LimitedMessages("responses that were cut off"))
-    }
-
-    /// Gives the live watchers the events of this iteration.
-    private mutating func serveWatchers() {
-        if frontend.needsHistory { frontend.writeEvents(from: host.service.replica.store.history) }
-        frontend.serveWatchers()
-        if frontend.isStopping { frontend.endServedWatches() }
     }
 
     // Polling ---------------------------------------------------------------------------------------------
@@ -193,7 +161,7 @@ struct Node: ~Copyable {
         host.peers.registerConnections(with: poller, urgent: urgent)
         guard let moment = listensAgainAt, now >= moment else { return }
         do throws(SystemError) {
-            try entrance.register(with: poller)
+            try source.register(with: poller)
             listensAgainAt = nil
         } catch {
             listensAgainAt = now + 100_000_000
@@ -204,7 +172,7 @@ struct Node: ~Copyable {
     /// A client waits that can be neither accepted nor refused: the loop must not spin on it.
     private mutating func pauseListening() {
         do throws(SystemError) {
-            try poller.remove(entrance.listener.descriptor)
+            try poller.remove(source.listener.descriptor)
             listensAgainAt = now + 100_000_000
         } catch {
             log.error("the listener cannot be paused: \(error)")

@@ -1,4 +1,4 @@
-// Reads of keys that an I/O thread passes to the core as one request, and looks up itself (decision 18).
+// Reads of keys that an I/O thread passes to the service as one request, and looks up itself (decision 18).
 internal import RaftCore
 internal import RastAPI
 internal import RastIO
@@ -22,7 +22,7 @@ struct ReadGroups {
     /// The store's revision at the last batch with reads.
     private var revision = Revision.empty
 
-    /// While this thread holds the records, each write copies a path of the tree. That costs the core less
+    /// While this thread holds the records, each write copies a path of the tree. That costs the service less
     /// than this many reads do.
     private static let readsPerWriteMin: UInt64 = 4
 

@@ -1,6 +1,7 @@
 // The certificates, secrets and tokens of a node, read from their files and checked.
 internal import RaftCore
 internal import RastAccess
+internal import RastFrontend
 internal import RastNetwork
 internal import RastTLS
 
@@ -42,6 +43,14 @@ struct NodeCredentials: Sendable {
 
     /// The certificates that this node presents.
     var certificates: [Certificate] { [clientListener, peerListener].compactMap { $0?.certificate } }
+
+    /// The part that frontends need.
+    var access: AccessCredentials {
+        var access = AccessCredentials()
+        (access.tokens, access.secrets, access.verifiesPeers) = (tokens, secrets, peerTrust != nil)
+        access.certificateExpiry = certificates.map { UInt64(clamping: $0.expires) }.min() ?? 0
+        return access
+    }
 
     /// Reads the files of a group. After an error, nothing has changed.
     mutating func read(_ group: FileGroup, _ configuration: NodeConfiguration) throws(UsageError) {

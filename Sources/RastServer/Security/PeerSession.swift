@@ -1,6 +1,7 @@
 // Proves with the shared secret that each message on a connection comes from a peer (decision 15).
 package import RastAccess
-internal import RastHTTP
+internal import RastFrontend
+package import RastHTTP
 internal import RastJSON
 internal import RastTLS
 
@@ -9,14 +10,14 @@ internal import RastTLS
 /// Each request and response has an HMAC of its direction, its number on the connection, and its content. A
 /// recorded message is valid neither on another connection nor a second time on its own. One thread at a
 /// time may use a session.
-package final class PeerSession: @unchecked Sendable {
+package final class PeerSession: PeerProofs, @unchecked Sendable {
     /// The part of a message that says what it is.
     package enum Heading {
         case request(path: [UInt8])
         case response(status: Int)
     }
 
-    let secret: [UInt8]
+    package let secret: [UInt8]
     private let authenticator: HMAC
     /// The number of requests that were signed or verified.
     private(set) var requestCount: UInt64 = 0
@@ -89,9 +90,15 @@ package final class PeerSession: @unchecked Sendable {
         Crypto.isEqual(fields.value(named: "rast-proof", in: head) ?? [], nextProof(heading, body: [body]))
     }
 
+    package func verify(
+        requestTo path: [UInt8], _ fields: Fields, in head: Span<UInt8>, body: ArraySlice<UInt8>
+    ) -> Bool {
+        verify(.request(path: path), fields, in: head, body: body)
+    }
+
     /// Adds the proof to a complete response. Responses are made in any order, so `number` names the request:
-    /// the low bits of its place on the connection (``PeerRequestQueue``).
-    func sign(response: inout [UInt8], to number: UInt8) {
+    /// the low bits of its place on the connection.
+    package func sign(response: inout [UInt8], to number: UInt8) {
         guard let end = response.indices.first(where: { response[$0...].starts(with: "\r\n\r\n".utf8) })
         else {
             return

@@ -1,31 +1,19 @@
 // Accepts connections and completes their TLS handshakes on a thread of its own.
 internal import Logging
 internal import RaftCore
+internal import RastFrontend
 internal import RastIO
 internal import RastNetwork
 internal import RastService
 internal import RastTLS
 internal import Synchronization
 
-/// A connection that is ready for its first request. One thread at a time owns it.
-final class AcceptedConnection: @unchecked Sendable {
-    private(set) var socket: Descriptor
-    let security: ConnectionSecurity
-
-    init(_ socket: consuming Descriptor, _ settings: SecuritySettings) {
-        security = ConnectionSecurity(of: socket, settings)
-        self.socket = socket
-    }
-
-    func takeSocket() -> Descriptor { exchange(&socket, with: .none) }
-}
-
 /// The source of connections of a node with a certificate. A handshake takes up to milliseconds of CPU, so
 /// many of them would delay heartbeats on the event loop.
 final class TLSAcceptor: Sendable {
     /// Readable while connections wait to be taken.
     let waker: LoopWaker
-    private let accepted: Mailbox<AcceptedConnection>
+    private let accepted: Mailbox<SocketTransport>
     /// Ends the thread.
     private let stopper: LoopWaker
     private let thread: Mutex<Thread?>
@@ -52,9 +40,9 @@ final class TLSAcceptor: Sendable {
         thread.withLock { $0.take() }?.join()
     }
 
-    func takeConnections() -> [AcceptedConnection] {
+    func takeConnections() -> [SocketTransport] {
         waker.clear()
-        var connections: [AcceptedConnection] = []
+        var connections: [SocketTransport] = []
         accepted.takeNow(into: &connections)
         return connections
     }
@@ -63,12 +51,12 @@ final class TLSAcceptor: Sendable {
 /// The state of the thread, which alone uses it.
 private final class HandshakeLoop: @unchecked Sendable {
     private struct Handshake {
-        let connection: AcceptedConnection
+        let connection: SocketTransport
         let acceptedAt: UInt64
 
         /// From then on it yields its place if all are taken. So stalled connections keep nobody out, and a
         /// burst of real ones waits in the kernel's queue. A real client sends its first bytes at once.
-        var yieldsAt: UInt64 { acceptedAt + (connection.security.tls == nil ? 50_000_000 : 500_000_000) }
+        var yieldsAt: UInt64 { acceptedAt + (connection.tls == nil ? 50_000_000 : 500_000_000) }
     }
 
     private var listener: Listener
@@ -77,7 +65,7 @@ private final class HandshakeLoop: @unchecked Sendable {
     private let configuration: NodeConfiguration
     private let credentials: CredentialWatcher
     private let log: Logger
-    private let deliver: @Sendable (AcceptedConnection) -> Void
+    private let deliver: @Sendable (SocketTransport) -> Void
     /// While no connection can be accepted, the listener is not polled until the next sweep.
     private var isListening = false
 
@@ -90,7 +78,7 @@ private final class HandshakeLoop: @unchecked Sendable {
     init(
         _ listener: consuming Listener, _ poller: consuming Poller, _ configuration: NodeConfiguration,
         _ credentials: CredentialWatcher, _ log: Logger,
-        deliver: @escaping @Sendable (AcceptedConnection) -> Void
+        deliver: @escaping @Sendable (SocketTransport) -> Void
     ) {
         self.listener = listener
         self.poller = poller
@@ -130,10 +118,10 @@ private final class HandshakeLoop: @unchecked Sendable {
             // A listener that was shut down stays readable, and the loop must not spin on it.
             case .none where round == 0: return try pause()
             case .none: return
-            case .shed: log.warning("\(Frontend.shortageMessage)")
+            case .shed: log.warning("\(ConnectionSource.shortageMessage)")
             case .stuck: return try pause()
             case .connection(let socket):
-                let connection = AcceptedConnection(socket, configuration.security)
+                let connection = SocketTransport(socket, configuration.security)
                 let token = handshakes.insert(
                     Handshake(connection: connection, acceptedAt: monotonicNanoseconds()))
                 try poller.add(connection.socket, as: token, for: .changes)
@@ -176,20 +164,20 @@ private final class HandshakeLoop: @unchecked Sendable {
             _ = handshakes.remove(token)
             // If it stayed registered, its events would only be ignored.
             try? poller.remove(connection.socket)
-            connection.security.verifyCertificate(credentials.current)
+            connection.verifyCertificate(credentials.current)
             deliver(connection)
         case .failed(let reason):
             _ = handshakes.remove(token)
-            guard connection.security.tls?.isRejected == true else { return }
+            guard connection.tls?.isRejected == true else { return }
             log.log(
-                .info, "the TLS handshake with \(connection.security.addressText) has failed: \(reason)",
+                .info, "the TLS handshake with \(connection.caller?.address ?? "") has failed: \(reason)",
                 limitedAs: .failedHandshakes)
         }
     }
 
     /// A connection with plain HTTP is done at its first byte. Its request gets an explanation.
-    private func progress(of connection: AcceptedConnection) -> HandshakeProgress {
-        if let tls = connection.security.tls { return tls.handshake() }
+    private func progress(of connection: SocketTransport) -> HandshakeProgress {
+        if let tls = connection.tls { return tls.handshake() }
         do throws(SystemError) {
             guard let byte = try connection.socket.peekByte() else { return .wantsRead }
             if byte != Self.handshakeRecord { return .done }
@@ -198,10 +186,10 @@ private final class HandshakeLoop: @unchecked Sendable {
         }
         let current = credentials.current
         let (clients, peers) = (current.clientListener, current.peerListener)
-        let context = connection.security.isAtPeerPort ? peers ?? clients : clients ?? peers
-        connection.security.tls = context.flatMap {
+        let context = connection.caller?.isAtPeerPort == true ? peers ?? clients : clients ?? peers
+        connection.tls = context.flatMap {
             TLSSession(accepting: connection.socket.raw, context: $0, peerContext: peers)
         }
-        return connection.security.tls?.handshake() ?? .failed("there is no memory for TLS")
+        return connection.tls?.handshake() ?? .failed("there is no memory for TLS")
     }
 }

@@ -2,6 +2,7 @@
 internal import Glibc
 internal import Logging
 internal import RaftCore
+internal import RastFrontend
 internal import RastHTTP
 internal import RastNetwork
 internal import RastWire
@@ -19,13 +20,15 @@ struct ClusterJoin {
     /// Asks until the node is a member. Meanwhile, it answers probes.
     ///
     /// - Throws: ``StartFailure`` if the cluster refuses the node, and waiting would not change that.
-    func run(at entrance: borrowing Entrance) throws(StartFailure) -> (node: NodeID, members: ReportedMembers)
-    {
+    func run(
+        at source: borrowing ConnectionSource
+    ) throws(StartFailure) -> (node: NodeID, members: ReportedMembers) {
         if let joined = try askAll() { return joined }
         let responder: StartResponder
         do throws(SystemError) {
             responder = try StartResponder(
-                at: try entrance.duplicate(), node: 0, limits: FrontendLimits(configuration).requests, nil)
+                at: try source.duplicate(), node: 0, limits: configuration.frontendSettings.requestLimits, nil
+            )
         } catch {
             throw StartFailure("\(error).")
         }

@@ -3,6 +3,7 @@ internal import Glibc
 internal import Logging
 internal import RaftCore
 internal import RastAPI
+internal import RastFrontend
 internal import RastHTTP
 internal import RastJournal
 internal import RastKeyValue
@@ -74,9 +75,9 @@ extension Node {
         configuration.fitMemory(
             threads: threads + configuration.ioThreadCount + min(1, configuration.ioThreadCount)
                 + (configuration.security.isActive ? securityThreads : 0), log)
-        let entrance: Entrance
+        let source: ConnectionSource
         do throws(SystemError) {
-            entrance = try Entrance(listener, configuration, reloader.security.credentials, log)
+            source = try ConnectionSource(listener, configuration, reloader.security.credentials, log)
         } catch {
             throw StartFailure("\(error).")
         }
@@ -88,12 +89,12 @@ extension Node {
                 let joining = ClusterJoin(
                     configuration: configuration, settings: join, credentials: reloader.security.credentials,
                     log: log, isCancelled: { embedding?.isStopRequested == true })
-                (configuration.node, configuration.joinedMembers) = try joining.run(at: entrance)
+                (configuration.node, configuration.joinedMembers) = try joining.run(at: source)
             }
             configuration.peers = [.init(id: configuration.node, url: configuration.peerURL)]
             log[metadataKey: "node"] = "\(configuration.node)"
         }
-        let recovered = try recover(configuration, in: directory, entrance, log, isEmbedded: embedding != nil)
+        let recovered = try recover(configuration, in: directory, source, log, isEmbedded: embedding != nil)
         directory.closeToOthers()
         let milliseconds = (monotonicNanoseconds() - began) / 1_000_000
         log.info(
@@ -103,7 +104,7 @@ extension Node {
             boot \(recovered.log.incarnation)
             """)
         do throws(SystemError) {
-            return try Node(configuration, in: directory, recovered, entrance, signals, reloader, log)
+            return try Node(configuration, in: directory, recovered, source, signals, reloader, log)
         } catch {
             throw StartFailure("\(error).")
         }
@@ -111,7 +112,8 @@ extension Node {
 
     private init(
         _ configuration: NodeConfiguration, in directory: DataDirectory, _ recovered: RecoveredNode,
-        _ entrance: consuming Entrance, _ signals: consuming SignalInbox, _ reloader: ConfigurationReloader,
+        _ source: consuming ConnectionSource, _ signals: consuming SignalInbox,
+        _ reloader: ConfigurationReloader,
         _ log: Logger
     ) throws(SystemError) {
         let wake = try LoopWaker()
@@ -122,16 +124,18 @@ extension Node {
         defer { if !isStarted { disk.close() } }
         let host = try ServiceHost(
             configuration, in: directory, recovered, disk, reloader.security.credentials, wake, log)
-        let group = try FrontendGroup(ioThreads: configuration.ioThreadCount, disk)
-        var ioThreads = IOThreads(group)
-        try ioThreads.start(group, configuration, reloader, log)
+        let resources = try FrontendResources(ioThreads: configuration.ioThreadCount, disk)
+        var ioThreads = IOThreads(resources)
+        try ioThreads.start(resources, configuration, reloader, log)
         if !ioThreads.isEmpty { log.info("I/O threads that serve clients: \(configuration.ioThreadCount)") }
         log.notice(
-            "listening at \(entrance.listener.addresses.map(\.description).joined(separator: " and "))")
-        for error in entrance.listener.missing { log.info("this machine has no such address: \(error)") }
-        frontend = Frontend(configuration, FrontendSeat(0, in: group), wake, reloader.security, log)
+            "listening at \(source.listener.addresses.map(\.description).joined(separator: " and "))")
+        for error in source.listener.missing { log.info("this machine has no such address: \(error)") }
+        let inbox = ChunkInbox(wake: wake)
+        frontend = resources.makeFrontend(0, configuration, reloader.security, inbox, log)
+        self.inbox = inbox
         reloads = Reloads(reloader)
-        self.entrance = entrance
+        self.source = source
         self.ioThreads = ioThreads
         self.host = host
         self.poller = poller
@@ -147,15 +151,15 @@ extension Node {
 
     /// Reads the data directory. Reports the progress, or the reason for a refusal, to clients and the log.
     private static func recover(
-        _ configuration: NodeConfiguration, in directory: DataDirectory, _ entrance: borrowing Entrance,
+        _ configuration: NodeConfiguration, in directory: DataDirectory, _ source: borrowing ConnectionSource,
         _ log: Logger, isEmbedded: Bool
     ) throws(StartFailure) -> RecoveredNode {
         let progress = StartProgress(of: RecoveredNode.bytesToRead(in: directory))
         let responder: StartResponder
         do throws(SystemError) {
             responder = try StartResponder(
-                at: try entrance.duplicate(), node: configuration.node.rawValue,
-                limits: FrontendLimits(configuration).requests, progress)
+                at: try source.duplicate(), node: configuration.node.rawValue,
+                limits: configuration.frontendSettings.requestLimits, progress)
         } catch {
             throw StartFailure("\(error).")
         }
@@ -210,7 +214,7 @@ extension Node {
         _ configuration: inout NodeConfiguration, mayRaise: Bool, _ log: Logger
     ) {
         let others =
-            ReservedConnections.countMax + 64 + configuration.ioThreadCount * FrontendLoop.descriptors
+            FrontendSettings.reservedConnections + 64 + configuration.ioThreadCount * FrontendLoop.descriptors
         let handshakes = configuration.security.acceptsTLS ? configuration.handshakesMax : 0
         let wanted = configuration.connectionsMax + handshakes + others
         let limit = raiseOpenFilesLimit(to: mayRaise ? wanted : 0)

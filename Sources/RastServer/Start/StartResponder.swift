@@ -38,17 +38,17 @@ final class StartResponder: Sendable {
     private static let lifetime: UInt64 = 2_000_000_000
 
     /// - Parameters:
-    ///   - entrance: a duplicate of the node's source of connections.
+    ///   - source: a duplicate of the node's source of connections.
     ///   - node: this node's id.
     ///   - limits: the limits of requests, with the accepted origins.
     ///   - progress: the progress that is reported; nil while the node waits to join its cluster.
     /// - Throws: `SystemError` if there can be no poller or thread.
     init(
-        at entrance: consuming Entrance, node: UInt64, limits: RequestLimits, _ progress: StartProgress?
+        at source: consuming ConnectionSource, node: UInt64, limits: RequestLimits, _ progress: StartProgress?
     ) throws(SystemError) {
         let poller = try Poller()
-        try entrance.register(with: poller)
-        let owner = StartServerOwner(StartServer(entrance, poller, node: node, limits: limits, progress))
+        try source.register(with: poller)
+        let owner = StartServerOwner(StartServer(source, poller, node: node, limits: limits, progress))
         try Thread(named: "start") { [self] in
             while !isOver.load(ordering: .relaxed), (try? owner.server.serve()) != nil {}
             ended.put(true)
@@ -82,7 +82,7 @@ final class StartResponder: Sendable {
     }
 
     private struct StartServer: ~Copyable {
-        private var entrance: Entrance
+        private var source: ConnectionSource
         private var poller: Poller
         private var connections = SlotMap<StartConnection>()
         private var pool = BufferPool()
@@ -92,10 +92,10 @@ final class StartResponder: Sendable {
         private let progress: StartProgress?
 
         init(
-            _ entrance: consuming Entrance, _ poller: consuming Poller, node: UInt64,
+            _ source: consuming ConnectionSource, _ poller: consuming Poller, node: UInt64,
             limits: RequestLimits, _ progress: StartProgress?
         ) {
-            self.entrance = entrance
+            self.source = source
             self.poller = poller
             self.node = node
             self.limits = limits
@@ -115,14 +115,14 @@ final class StartResponder: Sendable {
         }
 
         private mutating func accept() throws(SystemError) {
-            if let acceptor = entrance.acceptor {
+            if let acceptor = source.acceptor {
                 for accepted in acceptor.takeConnections() {
-                    try add(accepted.takeSocket(), accepted.security.tls)
+                    try add(accepted.takeSocket(), accepted.tls)
                 }
                 return
             }
             while true {
-                guard case .connection(let socket) = entrance.listener.accept() else { return }
+                guard case .connection(let socket) = source.listener.accept() else { return }
                 try add(socket, nil)
             }
         }

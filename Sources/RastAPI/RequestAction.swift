@@ -1,0 +1,109 @@
+// The actions that requests ask for, and how a node treats each.
+internal import RastHTTP
+
+/// The action that a request asks for.
+public enum RequestAction: Sendable, Equatable {
+    /// GET or HEAD of one key.
+    case read
+    /// A put is also the addition to a counter.
+    case put, delete
+    /// `/txn`: conditions and operations, applied atomically.
+    case transaction
+    /// DELETE of a range of keys.
+    case deleteRange
+    /// GET or HEAD of a list of keys.
+    case list
+    /// `/leases`: lists all leases, or grants a new one.
+    case leases, grant
+    /// `/leases/{id}`: reads a lease, or revokes it.
+    case lease, revoke
+    /// `/leases/{id}/keepalive`
+    case keepAlive
+    /// `/livez` and `/healthz`.
+    case live
+    case ready(isVerbose: Bool)
+    case status, metrics, openapi, dashboard
+    /// `/token`: the name and the rights of the caller's token.
+    case token
+    /// `/cluster/members`
+    case members
+    /// Adds, promotes, demotes, replaces or removes a member. The route says which.
+    case changeMembers
+    /// `/cluster/leader`: transfers leadership to another member.
+    case transfer
+    /// `/cluster/snapshot`: takes a snapshot on this node.
+    case snapshot
+    /// `/watch`: a stream of events.
+    case watch
+    /// `/backup`: the whole store as a file.
+    case backup
+    /// A request of etcd's API. Its body says what it needs.
+    case etcd
+    /// OPTIONS: the methods of a route.
+    case options(Route)
+    case peer(PeerCall)
+}
+
+extension RequestAction {
+    init(_ route: Route, _ method: Method) {
+        self =
+            switch route {
+            case .key:
+                method == .put || method == .post ? .put : method == .delete ? .delete : .read
+            case .livez, .healthz: .live
+            case .readyz: .ready(isVerbose: false)
+            case .peer(let call): .peer(call)
+            case .list: method == .delete ? .deleteRange : .list
+            case .transaction: .transaction
+            case .metrics: .metrics
+            case .openapi: .openapi
+            case .dashboard: .dashboard
+            case .token: .token
+            case .members: method == .post ? .changeMembers : .members
+            case .member, .promote, .demote, .replace: .changeMembers
+            case .leader: .transfer
+            case .snapshot: .snapshot
+            case .backup: .backup
+            case .leases: method == .post ? .grant : .leases
+            case .lease: method == .delete ? .revoke : .lease
+            case .keepalive: .keepAlive
+            case .watch: .watch
+            case .etcd, .etcdLogin, .version, .health: .etcd
+            case .status, .server: .status
+            }
+    }
+
+    public var traits: ActionTraits {
+        switch self {
+        case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers:
+            [.forLeader, .held, .timed, .keyed]
+        case .read, .list: [.read, .held, .timed]
+        case .leases, .lease, .keepAlive: [.read, .forLeader, .held, .timed]
+        case .backup: [.read, .timed]
+        case .watch: .read
+        case .transfer: [.forLeader, .timed]
+        case .members: .timed
+        case .etcd: .held
+        case .live, .ready, .status, .metrics, .peer, .options(.peer): .servedBeyondLimit
+        case .openapi, .dashboard, .snapshot, .token, .options: []
+        }
+    }
+}
+
+public struct ActionTraits: OptionSet, Sendable {
+    public let rawValue: UInt8
+    @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
+
+    /// Its outcome cannot be unknown.
+    @inlinable public static var read: Self { Self(rawValue: 1) }
+    /// Only the leader executes it.
+    @inlinable public static var forLeader: Self { Self(rawValue: 2) }
+    /// It waits for a moment while the leader changes.
+    @inlinable public static var held: Self { Self(rawValue: 4) }
+    /// It is served though there are too many connections.
+    @inlinable public static var servedBeyondLimit: Self { Self(rawValue: 8) }
+    /// It has the parameters `timeout` and `redirect`.
+    @inlinable public static var timed: Self { Self(rawValue: 16) }
+    /// It may have an idempotency key. A change of the members ignores it, since it is harmless to repeat.
+    @inlinable public static var keyed: Self { Self(rawValue: 32) }
+}

@@ -1,0 +1,61 @@
+// The proofs that the other end of an accepted connection has given.
+internal import RastAccess
+public import RastHTTP
+public import RastService
+
+/// Connections of a node without security flags have none, and so pay nothing for it.
+public final class Caller {
+    public enum CertificateCheck {
+        case valid(any VerifiedCertificate)
+        case invalid(reason: String)
+
+        var certificate: (any VerifiedCertificate)? {
+            if case .valid(let certificate) = self { certificate } else { nil }
+        }
+    }
+
+    public let address: String
+    let isLoopback: Bool
+    /// Whether it has arrived at `--peer-listen`.
+    public let isAtPeerPort: Bool
+    public var usesTLS = false
+    /// The certificate as `--tls-client-ca` and `--peer-tls-ca` judge it; nil without TLS or the flag.
+    public var clientCertificate: CertificateCheck?
+    public var peerCertificate: CertificateCheck?
+    var session: (any PeerProofs)?
+
+    /// The token of the latest request, and the right that it needs. A stream needs both as long as it lasts.
+    var token: AccessToken?
+    var permission: Permission?
+    /// The version of the credentials that has the token.
+    var tokenGeneration = 0
+    /// The rights for a transaction's body, until the audit log has them.
+    var operations: [Permission] = []
+    /// Whether the audit log still lacks the latest request.
+    var isUnaudited = false
+
+    private(set) lazy var certificateName = clientCertificate?.certificate?.name
+
+    public init(address: String, isLoopback: Bool, isAtPeerPort: Bool) {
+        self.address = address
+        self.isLoopback = isLoopback
+        self.isAtPeerPort = isAtPeerPort
+    }
+
+    /// For a request that a peer has checked and forwarded.
+    convenience init(forwardedWith token: AccessToken) {
+        self.init(address: "", isLoopback: false, isAtPeerPort: false)
+        self.token = token
+    }
+}
+
+/// Proves with the cluster's secret that each message on a peer's connection is genuine (decision 15).
+public protocol PeerProofs: AnyObject {
+    var secret: [UInt8] { get }
+    /// Whether this is the peer's next request. After a failure, the connection must end.
+    func verify(
+        requestTo path: [UInt8], _ fields: Fields, in head: Span<UInt8>, body: ArraySlice<UInt8>
+    ) -> Bool
+    /// Adds the proof to the complete response to the request with this number.
+    func sign(response: inout [UInt8], to number: UInt8)
+}

@@ -1,0 +1,261 @@
+// Requests of etcd's API become requests to the service, and its replies become responses (decision 17).
+internal import RaftCore
+internal import RastAPI
+internal import RastAccess
+internal import RastEtcdAPI
+internal import RastIO
+internal import RastKeyValue
+internal import RastService
+internal import RastWire
+
+/// The steps of calls of etcd's API. Each step leaves its call answered or waiting.
+enum EtcdAPI<Calls: CallTable & ~Copyable> {
+    // Requests --------------------------------------------------------------------------------------------
+
+    /// Begins a complete request, or repeats its current step after a change of the leader.
+    static func begin(_ id: CallID, _ body: ByteSlice, _ calls: inout Calls) {
+        guard calls.settings.servesEtcdEverywhere || calls.isFromPeer(id) || calls.isAtEtcdPort(id) else {
+            return calls.refuse(
+                id, Refusal(404, .noRoute, "This port does not serve etcd's API: see --etcd-api."))
+        }
+        guard let call = calls[id].request.etcdCall else {
+            if calls[id].request.route == .health { return calls.ask(.readiness, for: id) }
+            return respond(id, etcd: EtcdHeader.version, &calls)
+        }
+        do throws(EtcdError) {
+            guard let exchange = try etcdExchange(call, body, id, &calls) else {
+                return calls.refuse(id, .bodyMemoryFull)
+            }
+            guard exchange.needsLeader else { return try submit(exchange, id, &calls) }
+            // A leader of an older format may not know this API.
+            if calls.service.format < .pastRevisions {
+                return calls.ask(.requireFormat(.pastRevisions), for: id)
+            }
+            if let leader = calls.forwardingTarget(id) { return calls.forward(id, to: leader, body) }
+            try submit(exchange, id, &calls)
+        } catch {
+            calls.respond(id) { $0.append(etcd: error.reported(by: call), to: &$1) }
+        }
+    }
+
+    /// The exchange under way. For a new one, this parses the body, and checks its keys against the grants.
+    /// Nil if there is no memory for it.
+    private static func etcdExchange(
+        _ call: EtcdCall, _ body: ByteSlice, _ id: CallID, _ calls: inout Calls
+    ) throws(EtcdError) -> EtcdExchange? {
+        if let exchange = calls[id].etcd { return exchange }
+        let bytes = body.bytes
+        let request = try EtcdRequest(
+            call, body: bytes.span.extracting(body.range),
+            limits: EtcdLimits(valueBytesMax: calls.settings.valueBytesMax))
+        if !calls.isFromPeer(id), let caller = calls.caller(id) {
+            let permissions = request.permissions
+            // A stream checks each of its watches itself.
+            let isSingle = permissions.count == 1 && call != .watch
+            if isSingle { caller.permission = permissions[0] }
+            if !isSingle, calls.settings.access.isAudited { caller.operations = permissions }
+            if call != .watch, let token = caller.token, !permissions.allSatisfy(token.has) {
+                throw .permissionDenied
+            }
+        }
+        let parsedBytes = request.memoryBytes(bodyBytes: body.count)
+        guard calls.holdRequest(parsedBytes: parsedBytes, isLasting: request.isLasting, id) else {
+            return nil
+        }
+        let exchange = EtcdExchange(call, request)
+        calls[id].etcd = exchange
+        return exchange
+    }
+
+    /// Hands the next step to the service.
+    static func submit(_ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls) throws(EtcdError) {
+        switch exchange.request {
+        case .get(let key, let isSerializable):
+            calls.ask(
+                .read(.record(key: ByteSlice(key)), isSerializable ? .afterOwnWrites : .current), for: id)
+        case .query(_, let isSerializable):
+            calls.ask(.read(.store, isSerializable ? .afterOwnWrites : .current), for: id)
+        case .leases, .watch, .observe: calls.ask(.read(.store, .current), for: id)
+        case .nodeStatus where exchange.call != .status || calls.service.otherLeader == nil:
+            calls.ask(.status, for: id)
+        case .nodeStatus, .hash: calls.ask(.read(.store, .afterOwnWrites), for: id)
+        case .write(let transaction): calls.ask(.transact(transaction, nil), for: id)
+        case .compact(let revision): calls.ask(.compact(before: revision), for: id)
+        case .grant(let lease, let ttl):
+            calls.ask(.grant(LeaseRequest(id: lease, ttlMilliseconds: ttl), nil), for: id)
+        case .revoke(let lease):
+            let prefixes = calls.caller(id)?.token?.writablePrefixes
+            calls.ask(.revoke(lease: lease, within: prefixes, nil), for: id)
+        case .timeToLive(let lease, _): calls.readFromLeader(.lease(lease), id)
+        case .keepAlive(let leases):
+            let (count, lines) = exchange.keptAlive
+            guard count < leases.count else { return respond(id, etcd: lines, &calls) }
+            calls.readFromLeader(.keepAlive(lease: leases[count], since: calls.arrival(id)), id)
+        case .enqueue(let candidate): submit(candidate, exchange, id, &calls)
+        case .authenticate(let name, let password):
+            guard calls.access.credentials.tokens != nil else { throw .noAuthentication }
+            guard let token = calls.access.token(named: name, secret: password) else { throw .wrongPassword }
+            calls.caller(id)?.token = token
+            // The secret itself is the token, so that every node knows it.
+            respond(id, etcd: Self.header(calls.service.revision, calls).token(password), &calls)
+        }
+    }
+
+    // Replies ---------------------------------------------------------------------------------------------
+
+    static func header(_ revision: Revision, _ calls: borrowing Calls) -> EtcdHeader {
+        EtcdHeader(
+            cluster: calls.service.cluster, member: calls.settings.node.rawValue, term: calls.service.term,
+            revision: revision)
+    }
+
+    static func respond(_ id: CallID, etcd message: [UInt8], _ calls: inout Calls) {
+        calls.respond(id) { $0.append(etcd: message, to: &$1) }
+    }
+
+    /// Takes the result that a request of this API waits for.
+    static func take(_ result: ServiceResult, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls) {
+        do throws(EtcdError) {
+            switch result {
+            case .record(let record, let revision, _):
+                let header = Self.header(revision, calls)
+                let bytes = record?.valueCount ?? 0
+                guard bytes >= TimeBudget.largeBytes else {
+                    return respond(id, etcd: header.range(record), &calls)
+                }
+                guard calls.hasMemory(for: bytes, id) else { return calls.refuse(id, .bodyMemoryFull) }
+                calls.respondLater(id, bytes: bytes) {
+                    $0.append(etcd: header.range(record), to: &$1)
+                }
+            case .written(let reply, let revision): try take(reply, revision, exchange, id, &calls)
+            case .store(let store, _): try take(store, exchange, id, &calls)
+            case .leases(let store, let times): try take(store, times, store.revision, exchange, id, &calls)
+            case .leaseNotFound(let revision): try take(nil, nil, revision, exchange, id, &calls)
+            case .leaderResponse(let response): try take(receipt: response, exchange, id, &calls)
+            case .status(let status):
+                let header = Self.header(Revision(status.revision), calls)
+                guard exchange.call == .members else {
+                    return respond(
+                        id, etcd: exchange.call == .alarm ? header.alarms(status) : header.status(status),
+                        &calls)
+                }
+                respond(id, etcd: header.members(calls.host.etcdMembers(status.members)), &calls)
+            // The others answer no step of this API, or are late.
+            default: return
+            }
+        } catch {
+            calls.respond(id) { $0.append(etcd: error.reported(by: exchange.call), to: &$1) }
+        }
+    }
+
+    private static func take(
+        _ reply: Reply, _ revision: Revision, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls
+    ) throws(EtcdError) {
+        if case .enqueue(let candidate) = exchange.request {
+            return try take(reply, of: candidate, exchange, id, &calls)
+        }
+        let (header, call) = (Self.header(revision, calls), exchange.call)
+        if case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes {
+            if case .write(let written) = exchange.request {
+                calls[id].pin?.pastRevision = written.pastRevision
+            }
+            return calls.respondInParts(id, .write, bytes: transaction.answerBytes) {
+                $0.parts(of: reply, to: call, header, written: revision)
+            }
+        }
+        calls.acknowledge(id) { $0.append(reply, to: call, header, written: revision, to: &$1) }
+    }
+
+    private static func take(
+        _ store: Store, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls
+    ) throws(EtcdError) {
+        let header = Self.header(store.revision, calls)
+        switch exchange.request {
+        case .query(let transaction, _): evaluate(transaction, exchange.call, in: store, id, &calls)
+        case .observe(let prefix) where !exchange.isStreaming:
+            try EtcdCandidate.checkCount(below: prefix, in: store)
+            fallthrough
+        case .watch, .observe: advanceStream(to: store, exchange, id, &calls)
+        case .enqueue(let candidate): try checkPlace(of: candidate, in: store, exchange, id, &calls)
+        case .hash: respond(id, etcd: header.hash(of: store), &calls)
+        case .nodeStatus: calls.ask(.status, for: id)
+        case .leases:
+            if calls.awaitsOthers(id) { return }
+            calls.respondInParts(id, .read, bytes: 0) {
+                $0.parts(object: header.leases(of: store), revision: nil)
+            }
+        case .get, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .authenticate: return
+        }
+    }
+
+    private static func evaluate(
+        _ query: Transaction, _ call: EtcdCall, in store: Store, _ id: CallID, _ calls: inout Calls
+    ) {
+        if calls.postpones(id) { return }
+        let (header, past) = (Self.header(store.revision, calls), query.pastRevision)
+        calls[id].pin?.pastRevision = past
+        // Parts take little memory, but finding the length occupies a thread that others wait for.
+        let bytesMax = max(
+            calls.settings.connectionBytesMax, FrontendSettings(node: calls.settings.node).connectionBytesMax)
+        calls.evaluate(
+            query, in: past == nil ? store.forNewCluster() : store, answerBytesMax: bytesMax,
+            scansMax: 50_000_000, id
+        ) { $0.parts(of: $1, to: call, header) }
+    }
+
+    /// Takes the state of leases. Without a store, the lease of a keepalive is gone.
+    private static func take(
+        _ store: Store?, _ times: LeaseTimes?, _ revision: Revision, _ exchange: EtcdExchange, _ id: CallID,
+        _ calls: inout Calls
+    ) throws(EtcdError) {
+        let header = Self.header(revision, calls)
+        if case .keepAlive(let leases) = exchange.request {
+            var (count, lines) = exchange.keptAlive
+            exchange.progress = .none
+            lines += header.keptAlive(leases[count], store?.lease(leases[count]))
+            exchange.progress = .keptAlive(count: count + 1, lines: lines)
+            return try submit(exchange, id, &calls)
+        }
+        guard case .timeToLive(let number, let listsKeys) = exchange.request, let store, let times else {
+            return
+        }
+        let (lease, token) = (store.lease(number), calls.caller(id)?.token)
+        let (state, left) = (store.forNewCluster(), times.milliseconds(number))
+        calls.respond(id, withKeys: listsKeys ? lease?.keyCount ?? 0 : 0, isRead: true) { writer in
+            let keys = listsKeys ? state.keys(of: number).filter { token?.maySee($0) ?? true } : []
+            let body = header.timeToLive(number, lease, remainingMilliseconds: left, keys: keys)
+            return writer.parts(object: body, revision: nil)
+        }
+    }
+}
+
+extension EtcdExchange {
+    fileprivate var keptAlive: (count: Int, lines: [UInt8]) {
+        if case .keptAlive(let count, let lines) = progress { (count, lines) } else { (0, []) }
+    }
+}
+
+extension ResponseWriter {
+    fileprivate func parts(
+        of reply: Reply, to call: EtcdCall, _ header: EtcdHeader, written: Revision? = nil
+    ) -> PartedText {
+        do throws(EtcdError) {
+            return parts(object: try header.parts(to: call, reply), revision: written)
+        } catch {
+            var response = PartedText()
+            append(etcd: error.reported(by: call), to: &response.bytes)
+            return response
+        }
+    }
+
+    fileprivate func append(
+        _ reply: Reply, to call: EtcdCall, _ header: EtcdHeader, written: Revision? = nil,
+        to out: inout [UInt8]
+    ) {
+        do throws(EtcdError) {
+            append(etcd: try header.response(to: call, reply), written: written, to: &out)
+        } catch {
+            append(etcd: error.reported(by: call), to: &out)
+        }
+    }
+}

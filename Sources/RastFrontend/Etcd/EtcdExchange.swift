@@ -1,0 +1,44 @@
+// A request of etcd's API while it is under way.
+internal import RastAPI
+internal import RastEtcdAPI
+internal import RastKeyValue
+
+/// Some requests take several replies of the service. This has the progress between them.
+final class EtcdExchange {
+    enum ExchangeProgress {
+        case none
+        /// The responses to the first keepalives of a body.
+        case keptAlive(count: Int, lines: [UInt8])
+        /// A candidate's key exists, and its place is read next.
+        case entered
+        /// Another candidate is before this one.
+        case queued(EtcdCandidate.QueuePosition)
+        /// The head of a stream is sent.
+        case streaming(any EtcdStream)
+    }
+
+    let call: EtcdCall
+    var request: EtcdRequest
+    var progress = ExchangeProgress.none
+    /// When a stream last reported its progress, or began.
+    var notifiedAt: UInt64 = 0
+
+    init(_ call: EtcdCall, _ request: EtcdRequest) {
+        self.call = call
+        self.request = request
+    }
+
+    var isStreaming: Bool { if case .streaming = progress { true } else { false } }
+
+    var standing: EtcdCandidate.QueuePosition? {
+        if case .queued(let standing) = progress { standing } else { nil }
+    }
+
+    /// Whether the leader executes its next step.
+    var needsLeader: Bool {
+        switch progress {
+        case .none, .keptAlive: request.isForLeader
+        case .entered, .queued, .streaming: false
+        }
+    }
+}

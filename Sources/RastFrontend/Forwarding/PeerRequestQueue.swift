@@ -1,0 +1,53 @@
+// Responses to a peer's pipelined requests, in the order of the requests (RFC 9112 §9.3.2).
+internal import RastIO
+
+/// A request of a peer: its connection, and its number there.
+struct PeerRequestID {
+    let connection: SlotToken
+    let number: UInt8
+}
+
+/// The requests of one peer's connection that are under way.
+struct PeerRequestQueue {
+    static let countMax = 64
+    /// Complete responses; nil where one is still to come.
+    private var responses: [[UInt8]?] = []
+    private var first: UInt8 = 0
+    /// The memory of large responses that wait for earlier ones.
+    private(set) var bytesHeld = 0
+
+    var isEmpty: Bool { responses.isEmpty }
+    var isFull: Bool { responses.count >= Self.countMax }
+
+    /// Whether all earlier requests are answered.
+    func isFirst(_ number: UInt8) -> Bool { number == first }
+
+    /// Whether no later request waits for this one.
+    func isLast(_ number: UInt8) -> Bool { Int(number &- first) == responses.count - 1 }
+
+    /// Adds a request, and answers its number.
+    mutating func add() -> UInt8 {
+        responses.append(nil)
+        return first &+ UInt8(truncatingIfNeeded: responses.count - 1)
+    }
+
+    /// Takes a complete response, and appends to `out` those that have no unanswered request before them.
+    /// Answers false if there is no such request.
+    mutating func answer(_ number: UInt8, _ response: consuming [UInt8], to out: inout SendBuffer) -> Bool {
+        let place = Int(number &- first)
+        guard place < responses.count, responses[place] == nil else { return false }
+        if response.count > BufferPool.bufferBytes { bytesHeld += response.count }
+        responses[place] = response
+        while let next = responses.first, let response = next {
+            if response.count > BufferPool.bufferBytes {
+                bytesHeld -= response.count
+                out.append(response, 0..<response.count)
+            } else {
+                out.bytes.append(contentsOf: response)
+            }
+            responses.removeFirst()
+            first &+= 1
+        }
+        return true
+    }
+}

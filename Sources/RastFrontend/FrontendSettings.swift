@@ -1,0 +1,62 @@
+// The limits and switches of a frontend.
+public import RaftCore
+public import RastAPI
+internal import RastAccess
+internal import RastHTTP
+
+/// The part of a node's flags that concerns its clients. The defaults are those of `rast serve`.
+public struct FrontendSettings: Sendable {
+    public var node: NodeID
+    public var electionTimeout = Raft.Settings.defaultElectionTimeout
+    public var valueBytesMax = RequestLimits.defaultValueBytesMax
+    public var storeBytesMax = Int.max
+    public var connectionsMax = 10_000
+    /// The memory that bodies and responses of all connections may take together.
+    public var connectionBytesMax = 256 << 20
+    /// How long a request's head may take to arrive.
+    public var headTime = Interval.milliseconds(10_000)
+    /// Longer than the 60 s of common load balancers, so that these close idle connections first. A request on
+    /// a connection that the node is just closing would fail.
+    public var idleTime = Interval.milliseconds(75_000)
+    /// Requests that take at least this long are logged.
+    public var slowRequest = Interval.milliseconds(1_000)
+    /// Whether clients are redirected to the leader. Otherwise this node forwards their requests.
+    public var mayRedirect = true
+    public var originPolicy: OriginPolicy?
+    /// Whether every port serves etcd's API. Otherwise only ``etcdPort`` does.
+    public var servesEtcdEverywhere = true
+    public var etcdPort: UInt16?
+    public var access = AccessSettings()
+
+    /// The connections beyond ``connectionsMax``, which serve peers and probes.
+    public static let reservedConnections = 64
+
+    public init(node: NodeID) { self.node = node }
+
+    /// The limits of clients' requests.
+    public var requestLimits: RequestLimits {
+        var limits = RequestLimits(
+            valueBytesMax: valueBytesMax,
+            // On its way to a peer, a value or a transaction grows by a third at most.
+            peerBytesMax: (2 << 20) + 2 * max(valueBytesMax, Request.transactionBytesMax),
+            mayRedirect: mayRedirect)
+        limits.originPolicy = originPolicy
+        return limits
+    }
+}
+
+/// The limits that requests are read with.
+struct FrontendLimits {
+    let messages = HeadLimits()
+    let forwardedMessages = HeadLimits(
+        fieldBytesMax: HeadLimits().fieldBytesMax + AccessToken.forwardedBytesMax)
+    let requests: RequestLimits
+    /// Of requests that peers have forwarded: the first node has checked their origin and host.
+    private(set) var forwardedRequests: RequestLimits
+
+    init(_ settings: FrontendSettings) {
+        requests = settings.requestLimits
+        forwardedRequests = requests
+        forwardedRequests.originPolicy = nil
+    }
+}

@@ -1,0 +1,259 @@
+// The requests of rast's own API become requests to the service (Interface §2, §5, §7).
+internal import RaftCore
+internal import RastAPI
+internal import RastAccess
+internal import RastKeyValue
+internal import RastReplica
+internal import RastService
+internal import RastWire
+
+/// The steps of calls of rast's own API. Each step leaves its call answered or waiting.
+enum RestAPI<Calls: CallTable & ~Copyable> {
+    /// Begins a complete request, or repeats it after a change of the leader.
+    static func begin(_ id: CallID, _ body: ByteSlice, _ calls: inout Calls) {
+        let action = calls[id].request.action
+        if calls.service.format < .pastRevisions, let format = requiredFormat(id, body, calls) {
+            return calls.ask(.requireFormat(format), for: id)
+        }
+        do throws(Refusal) {
+            // The leader knows more about the members, so such a request is always forwarded.
+            if action == .members || !calls[id].request.mayRedirect && action.traits.contains(.forLeader),
+                let leader = calls.forwardingTarget(id),
+                action != .changeMembers || !calls.service.followsFirstRelease
+            {
+                return try forward(id, to: leader, body, &calls)
+            }
+            try execute(action, id, body, &calls)
+        } catch {
+            calls.refuse(id, error)
+        }
+    }
+
+    /// An older leader would not understand such a request, and could not say what it lacks.
+    private static func requiredFormat(
+        _ id: CallID, _ body: ByteSlice, _ calls: borrowing Calls
+    ) -> FormatVersion? {
+        if calls[id].request.action == .transaction, !calls.service.isLeader {
+            return (try? transaction(id, body, calls))?.needsThirdFormat == true ? .pastRevisions : nil
+        }
+        return calls[id].request.isReadingWrite ? .pastRevisions : nil
+    }
+
+    private static func forward(
+        _ id: CallID, to leader: NodeID, _ body: ByteSlice, _ calls: inout Calls
+    ) throws(Refusal) {
+        if calls[id].request.action == .transaction {
+            do throws(Refusal) {
+                let transaction = try transaction(id, body, calls)
+                // This node answers it like other reads, so that no large response crosses two nodes.
+                if transaction.isReadOnly { return query(transaction, id, &calls) }
+            } catch {
+                // Otherwise the leader's limits decide.
+                if inspector(id, calls) != nil { throw error }
+            }
+        }
+        calls.forward(id, to: leader, body)
+    }
+
+    private static func execute(
+        _ action: RequestAction, _ id: CallID, _ body: ByteSlice, _ calls: inout Calls
+    ) throws(Refusal) {
+        switch action {
+        case .read, .list, .backup: read(id, &calls)
+        case .watch: try watch(id, &calls)
+        case .put, .delete, .deleteRange: write(action, id, body, &calls)
+        case .transaction:
+            let transaction = try transaction(id, body, calls)
+            if transaction.isReadOnly { return query(transaction, id, &calls) }
+            calls.ask(.transact(transaction, calls.idempotencyKey(body, id)), for: id)
+        case .grant:
+            let bytes = body.bytes
+            let lease = try LeaseRequest(reading: bytes.span.extracting(body.range))
+            calls.ask(.grant(lease, calls.idempotencyKey(body, id)), for: id)
+        case .revoke:
+            let (lease, prefixes) = (calls[id].request.lease, calls.caller(id)?.token?.writablePrefixes)
+            if lease == 0 { return respondLeaseNotFound(id, calls.service.revision, &calls) }
+            calls.ask(
+                .revoke(lease: lease, within: prefixes, calls.idempotencyKey(ByteSlice([]), id)), for: id)
+        case .leases, .lease: calls.readFromLeader(query(id, calls), id)
+        case .keepAlive:
+            calls.readFromLeader(.keepAlive(lease: calls[id].request.lease, since: calls.arrival(id)), id)
+        case .transfer:
+            let bytes = body.bytes
+            let member = try TransferRequest(bytes.span.extracting(body.range)).id
+            calls.ask(.transferLeadership(to: member.map { NodeID($0) }), for: id)
+        case .changeMembers:
+            let change = try memberRequest(calls[id].request, body, calls.host)
+            calls.ask(.changeMembers(change, isForced: calls[id].request.isForced), for: id)
+        case .snapshot: calls.ask(.takeSnapshot, for: id)
+        case .members: calls.ask(.members, for: id)
+        case .ready: calls.ask(.readiness, for: id)
+        case .status: calls.ask(.status, for: id)
+        case .metrics: calls.ask(.metrics, for: id)
+        case .live: calls.respond(id) { $0.appendLive(to: &$1) }
+        case .token:
+            var object: [UInt8] = []
+            calls.caller(id)?.token?.encode(withHash: false, into: &object)
+            calls.respond(id) { $0.append(token: object.isEmpty ? nil : object, to: &$1) }
+        case .options(let route): calls.respond(id) { $0.appendOptions(route, to: &$1) }
+        case .openapi: calls.respond(id, .openapi, calls.host.document(.openapi))
+        case .dashboard:
+            let policy = calls.host.document(.dashboardPolicy)
+            calls.respond(id, .dashboard(policy: policy), calls.host.document(.dashboard))
+        case .peer, .etcd: return
+        }
+    }
+
+    // Writes ----------------------------------------------------------------------------------------------
+
+    private static func write(_ action: RequestAction, _ id: CallID, _ body: ByteSlice, _ calls: inout Calls)
+    {
+        let contentType = calls[id].request.contentType.map { calls.slice($0, id) } ?? ByteSlice([])
+        if calls[id].request.isReadingWrite {
+            let transaction = calls[id].request.transaction(
+                key: calls.keyBytes(id), value: Array(body.bytes[body.range]),
+                contentType: Array(contentType.bytes[contentType.range]))
+            return calls.ask(.transact(transaction, calls.idempotencyKey(body, id)), for: id)
+        }
+        let precondition = calls[id].request.precondition
+        let idempotencyKey = calls.idempotencyKey(action == .put ? body : ByteSlice([]), id)
+        if action == .put {
+            let put = PutOperation(
+                key: calls.key(id), value: body, contentType: contentType, precondition: precondition,
+                lifetime: calls[id].request.lifetime, idempotencyKey: idempotencyKey)
+            calls.ask(.put(put), for: id)
+        } else if let listing = calls[id].request.listing {
+            calls.ask(.deleteRange(listing.range, idempotencyKey), for: id)
+        } else {
+            calls.ask(.delete(key: calls.key(id), precondition, idempotencyKey), for: id)
+        }
+    }
+
+    /// The caller, if the keys in its transaction are to be checked or recorded on this node.
+    private static func inspector(_ id: CallID, _ calls: borrowing Calls) -> Caller? {
+        guard !calls.isFromPeer(id), let caller = calls.caller(id) else { return nil }
+        return caller.token?.isAdmin == false || calls.settings.access.isAudited ? caller : nil
+    }
+
+    /// Parses a transaction, and checks all its keys against the grants.
+    static func transaction(
+        _ id: CallID, _ body: ByteSlice, _ calls: borrowing Calls
+    ) throws(Refusal) -> Transaction {
+        let bytes = body.bytes
+        let transaction = try Transaction(
+            reading: bytes.span.extracting(body.range), valueBytesMax: calls.settings.valueBytesMax)
+        guard let caller = inspector(id, calls) else { return transaction }
+        let permissions = Permission.all(of: transaction)
+        if calls.settings.access.isAudited { caller.operations = permissions }
+        for permission in permissions { try caller.token?.require(permission) }
+        return transaction
+    }
+
+    private static func memberRequest(
+        _ request: Request, _ body: ByteSlice, _ host: any FrontendHost
+    ) throws(Refusal) -> MemberRequest {
+        let id = NodeID(request.member)
+        if request.route == .promote { return .promote(id) }
+        if request.route == .demote { return .demote(id) }
+        if request.route == .member { return .remove(id) }
+        let bytes = body.bytes
+        let new = try MemberBody(bytes.span.extracting(body.range), isReplacement: request.route == .replace)
+        let urls = MemberURLs(
+            client: try host.nodeURL(new.url, in: "url"),
+            peer: try host.nodeURL(new.peerURL ?? new.url, in: "peerUrl"))
+        if request.route == .members, let added = new.id {
+            return .add(NodeID(added), urls, isVoter: new.isVoter)
+        }
+        return .replace(id, by: new.id.map { NodeID($0) }, urls)
+    }
+
+    // Reads -----------------------------------------------------------------------------------------------
+
+    /// Reads with the guarantee that the client has requested.
+    private static func read(_ id: CallID, _ calls: inout Calls) {
+        if let wait = calls[id].request.wait, wait.milliseconds > 0, !calls[id].hasPolled {
+            return beginPoll(after: wait.after, id, &calls)
+        }
+        let revision = calls[id].request.revisionMin
+        let guarantee: ReadGuarantee =
+            if calls[id].request.consistency != .local {
+                .linearizable(atLeast: revision, requestsReadIndex: !calls[id].request.mayRedirect)
+            } else if let limit = calls[id].request.stalenessMax {
+                .bounded(atLeast: revision, age: .milliseconds(limit))
+            } else {
+                .local(atLeast: revision)
+            }
+        calls.ask(.read(query(id, calls), guarantee), for: id)
+    }
+
+    /// The part of the state that a call needs.
+    static func query(_ id: CallID, _ calls: borrowing Calls) -> ReadQuery {
+        switch calls[id].request.action {
+        case .read where calls[id].request.keyOptions == nil: .record(key: calls.key(id))
+        case .backup: .backup
+        case .leases: .leases
+        case .lease: .lease(calls[id].request.lease)
+        default: .store
+        }
+    }
+
+    /// Begins a transaction that cannot write. Its idempotency key has no effect.
+    private static func query(_ transaction: Transaction, _ id: CallID, _ calls: inout Calls) {
+        calls.ask(.query(transaction, requestsReadIndex: !calls[id].request.mayRedirect), for: id)
+    }
+
+    private static func beginPoll(after known: Revision?, _ id: CallID, _ calls: inout Calls) {
+        if calls.phase.isStopping { return calls.refuse(id, .shuttingDown) }
+        guard calls.holdRequest(parsedBytes: 0, isLasting: true, id) else {
+            return calls.refuse(id, .bodyMemoryFull)
+        }
+        let mayRedirect = calls[id].request.mayRedirect
+        // The revision to wait for is known, or may be this node's. Otherwise the current one is read first.
+        // A client that is to go to the leader gets its redirect by that read.
+        let isLocal =
+            calls[id].request.consistency == .local
+            || known != nil && (calls.service.isLeader || !mayRedirect)
+        let guarantee: ReadGuarantee =
+            isLocal
+            ? .local(atLeast: Revision(0))
+            : .linearizable(atLeast: Revision(0), requestsReadIndex: !mayRedirect)
+        let query: ReadQuery =
+            calls[id].request.listing == nil
+            ? .change(key: calls.key(id), after: known) : .events(after: known)
+        calls.ask(.read(query, guarantee), for: id)
+    }
+
+    /// The key has not changed after `since`, and the service knows that up to revision `known`. Of a list, the
+    /// history tells the rest.
+    static func poll(_ id: CallID, since: Revision, unchangedUpTo known: Revision, _ calls: inout Calls) {
+        // A request that a peer has forwarded does not wait.
+        guard let wait = calls[id].request.wait, !calls.isFromPeer(id) else { return endPoll(id, &calls) }
+        let keys = calls[id].request.listing?.watchedKeys ?? .key(calls.keyBytes(id))
+        calls.awaitChange(
+            of: keys, after: since, unchangedUpTo: known, for: .milliseconds(wait.milliseconds), id)
+    }
+
+    /// Reads the key for the response to a long poll. The client's timeout begins here.
+    static func endPoll(_ id: CallID, _ calls: inout Calls) {
+        calls[id].hasPolled = true
+        calls[id].restart(at: calls.now)
+        read(id, &calls)
+    }
+
+    /// Every node serves watches from its own history.
+    private static func watch(_ id: CallID, _ calls: inout Calls) throws(Refusal) {
+        if calls.phase.isStopping { throw .shuttingDown }
+        guard let start = calls[id].request.watch?.start else { return }
+        let local = ReadGuarantee.local(atLeast: Revision(0))
+        switch start {
+        // Without events that were acknowledged before the request.
+        case .now: calls.ask(.read(.watch(after: nil), .current), for: id)
+        case .currentKeys: calls.ask(.read(.currentState, .current), for: id)
+        case .after(let event): calls.ask(.read(.watch(after: event), local), for: id)
+        case .resume(let event):
+            // If this node has no such event, it may be behind, or the event is of another cluster.
+            let isKnown = event <= .end(of: calls.service.revision)
+            calls.ask(.read(.resumedWatch(after: event), isKnown ? local : .current), for: id)
+        }
+    }
+}

@@ -1,0 +1,61 @@
+// An accepted socket, with its TLS session, as the transport of a connection.
+internal import RastFrontend
+internal import RastIO
+internal import RastNetwork
+public import RastService
+internal import RastTLS
+
+extension Certificate: VerifiedCertificate {}
+
+/// One thread at a time owns it.
+final class SocketTransport: Transport, @unchecked Sendable {
+    private(set) var socket: Descriptor
+    var tls: TLSSession?
+    /// Nil on a node without security flags.
+    let caller: Caller?
+
+    init(_ socket: consuming Descriptor, _ settings: SecuritySettings) {
+        if settings.isActive {
+            let address = socket.remoteAddress()
+            let port = settings.peerListen?.port
+            caller = Caller(
+                address: address?.description ?? "unknown", isLoopback: address?.isLoopback == true,
+                isAtPeerPort: port != nil && socket.ownAddress()?.port == port)
+        } else {
+            caller = nil
+        }
+        self.socket = socket
+    }
+
+    func takeSocket() -> Descriptor { exchange(&socket, with: .none) }
+
+    /// Checks signatures, so it runs on the thread of the handshake.
+    func verifyCertificate(_ credentials: NodeCredentials) {
+        guard let tls, let caller else { return }
+        func check(by trust: TrustStore, needsHost: Bool) -> Caller.CertificateCheck {
+            switch tls.verifiedPeer(by: trust) {
+            case .failure(let error): .invalid(reason: error.description)
+            // One CA may sign for clients and for nodes.
+            case .success(let certificate) where needsHost && certificate.hosts.isEmpty:
+                .invalid(reason: "the certificate of \(certificate.name) names no host")
+            case .success(let certificate): .valid(certificate)
+            }
+        }
+        caller.usesTLS = true
+        caller.clientCertificate = credentials.clientTrust.map { check(by: $0, needsHost: false) }
+        caller.peerCertificate = credentials.peerTrust.map { check(by: $0, needsHost: true) }
+    }
+
+    func receive(into buffer: inout ReceiveBuffer, pool: inout BufferPool) -> ReceiveResult {
+        buffer.receive(from: socket, tls: tls, pool: &pool)
+    }
+
+    func send(_ buffer: inout SendBuffer, bytesMax: Int) -> FlushResult {
+        buffer.flush(to: socket, tls: tls, bytesMax: bytesMax)
+    }
+
+    func announceEnd() { tls?.sendCloseNotify() }
+    func shutDownWriting() { socket.shutDownWriting() }
+    func resetWhenClosed(_ resets: Bool) { socket.resetWhenClosed(resets) }
+    var localPort: UInt16? { socket.ownAddress()?.port }
+}

@@ -78,7 +78,8 @@ let package = Package(
         target(
             "RastService",
             [
-                "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastKeyValue", "RaftCore", "RastAPI",
+                "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastKeyValue", "RaftCore",
+                "RastAPI",
                 "RastHTTP", "RastJSON", "RastIO", .product(name: "DequeModule", package: "swift-collections"),
             ],
             settings: deterministic),
@@ -98,7 +99,7 @@ let package = Package(
             "RastSimulation",
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
-                "RastKeyValue", "RastJSON", "RastService", "RastIO",
+                "RastKeyValue", "RastJSON", "RastService", "RastIO", "RastFrontend", "RastAccess",
             ],
             settings: deterministic + [unchecked]),
         // The shell: system calls, server and command line.
@@ -111,7 +112,8 @@ let package = Package(
             [
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
-                "RastKeyValue", "RastAccess", "RastFrontend", "RastIO", "RastTLS", "CRastAssets", "CRastLinux",
+                "RastKeyValue", "RastAccess", "RastFrontend", "RastIO", "RastTLS", "CRastAssets",
+                "CRastLinux",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
@@ -151,6 +153,13 @@ let package = Package(
                 "RaftCore",
             ],
             .optimised),
+        tests(
+            "Frontend",
+            [
+                "RastFrontend", "RastSimulation", "RastService", "RastAPI", "RastAccess", "RastHTTP",
+                "RastWire",
+                "RastKeyValue", "RaftCore",
+            ]),
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),
         tests("EtcdAPI", ["RastEtcdAPI", "RastAPI", "RastKeyValue"]),
@@ -184,9 +193,8 @@ let package = Package(
             name: "FuzzTargets",
             dependencies: [
                 "RastEtcdAPI", "RastAPI", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue",
-                "RastReplica",
-                "RastSnapshot", "RastWire",
-                "RastAccess",
+                "RastReplica", "RastSnapshot", "RastWire", "RastAccess", "RastService", "RastFrontend",
+                "RastSimulation",
             ],
             path: "Fuzz/Targets", swiftSettings: common),
         .testTarget(name: "FuzzTests", dependencies: ["FuzzTargets"], swiftSettings: common),
@@ -196,8 +204,8 @@ let package = Package(
             name: "Instructions",
             dependencies: [
                 "RastAPI", "CCallgrind", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue",
-                "RastNetwork", "RastReplica",
-                "RastWire",
+                "RastNetwork", "RastReplica", "RastWire", "RastIO", "RastService", "RastFrontend",
+                "RastSimulation",
             ],
             path: "Benchmarks/Instructions", swiftSettings: common),
     ]

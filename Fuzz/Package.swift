@@ -39,13 +39,33 @@ let package = Package(
         target("RastAPI", ["RastHTTP", "RastJSON", "RastKeyValue"]),
         target("RastAccess", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue"]),
         target("RastEtcdAPI", ["RastAPI", "RastAccess", "RastHTTP", "RastJSON", "RastKeyValue"]),
+        target("RastIO"),
+        target(
+            "RastService",
+            [
+                "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastKeyValue", "RaftCore",
+                "RastAPI",
+                "RastHTTP", "RastJSON", "RastIO", .product(name: "DequeModule", package: "swift-collections"),
+            ]),
+        target(
+            "RastFrontend",
+            [
+                "RastService", "RastAPI", "RastAccess", "RastEtcdAPI", "RastHTTP", "RastJSON", "RastIO",
+                "RastReplica", "RastSnapshot", "RastWire", "RastKeyValue", "RaftCore",
+                .product(name: "DequeModule", package: "swift-collections"),
+            ]),
+        target(
+            "RastSimulation",
+            [
+                "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
+                "RastKeyValue", "RastJSON", "RastService", "RastIO", "RastFrontend", "RastAccess",
+            ]),
         .target(
             name: "FuzzTargets",
             dependencies: [
                 "RastEtcdAPI", "RastAPI", "RastAccess", "RaftCore", "RastHTTP", "RastJSON", "RastJournal",
-                "RastKeyValue",
-                "RastReplica", "RastSnapshot",
-                "RastWire",
+                "RastKeyValue", "RastReplica", "RastSnapshot", "RastWire", "RastService", "RastFrontend",
+                "RastSimulation",
             ],
             path: "Targets", swiftSettings: common),
         .executableTarget(

@@ -1,25 +1,34 @@
-// Three members in one thread with immediate delivery, so that each can be counted separately.
+// Three nodes in one thread with immediate delivery, so that each can be counted separately.
 import CCallgrind
 import RaftCore
+import RastAPI
+import RastFrontend
+import RastHTTP
 import RastReplica
+import RastService
+import RastSimulation
 import RastWire
 
-/// A cluster of three.
+/// A cluster of three. Clients send HTTP to the leader's frontend; peers' messages have no HTTP framing.
 struct LocalTestCluster {
-    private(set) var members: [LocalMember]
-    private(set) var leader = 0
-    private var milliseconds: UInt64 = 0
+    private let members: [LocalNode]
+    private var leader = 0
+    /// The connections of clients.
+    private let pipes = (0..<Instructions.batch).map { _ in MemoryPipe() }
+    private var parser = RequestParser()
+    private var scratch: [UInt8] = []
+    private let limits = (head: HeadLimits(), request: RequestLimits())
     /// The member whose instructions are counted.
     var counting: CountedMember = .none
 
     enum CountedMember { case none, leader, follower }
 
     init() throws {
-        members = try (1...3).map { try LocalMember($0, of: 3) }
+        members = try (1...3).map { try LocalNode(FrontendSettings(node: NodeID($0)), of: 3) }
     }
 
     /// Runs `body` on a member, and counts it if it is the selected one.
-    private mutating func with(_ index: Int, _ body: (inout LocalMember) throws -> Void) rethrows {
+    private func with<Value>(_ index: Int, _ body: (LocalNode) throws -> Value) rethrows -> Value {
         let isCounted =
             switch counting {
             case .none: false
@@ -28,20 +37,19 @@ struct LocalTestCluster {
             }
         if isCounted { callgrind_toggle() }
         defer { if isCounted { callgrind_toggle() } }
-        try body(&members[index])
+        return try body(members[index])
     }
 
-    /// Advances the time until there is a leader.
+    /// Advances the time until a leader has begun its term.
     mutating func elect() throws {
-        while milliseconds < 20_000 {
-            milliseconds += 10
-            for index in members.indices {
-                members[index].tick(Instant(nanoseconds: milliseconds * 1_000_000))
+        for _ in 0..<2_000 {
+            for member in members {
+                member.beginIteration(after: .milliseconds(10))
+                member.finishIteration()
             }
-            for index in members.indices { try finishIteration(index, []) }
-            try exchange([])
-            let leaders = members.indices.filter { members[$0].replica.raft.role == .leader }
-            if let found = leaders.first, members.allSatisfy({ $0.replica.view.leader == members[found].id })
+            exchange()
+            if let found = members.firstIndex(where: { $0.service.state.isLeader }),
+                members.allSatisfy({ $0.service.state.format == .newest })
             {
                 leader = found
                 return
@@ -50,57 +58,62 @@ struct LocalTestCluster {
         throw UnexpectedResult.noLeader
     }
 
-    private mutating func finishIteration(_ index: Int, _ sent: [[UInt8]]) throws {
-        let sent = index == leader ? sent : []
-        try with(index) {
-            try $0.finishIteration(sent)
-            // Disk completions belong to the next iteration.
-            if $0.finishWrites() { try $0.finishIteration(sent) }
-        }
-    }
-
     /// Delivers messages until there are none left.
-    private mutating func exchange(_ sent: [[UInt8]]) throws {
+    private func exchange() {
         while let from = members.firstIndex(where: { !$0.peerRequests.isEmpty }) {
-            let peerRequests = members[from].peerRequests
-            members[from].peerRequests.removeAll(keepingCapacity: true)
-            for peerRequest in peerRequests { try deliver(peerRequest, from: from, sent) }
-        }
-    }
-
-    private mutating func deliver(_ peerRequest: PeerRequest, from: Int, _ sent: [[UInt8]]) throws {
-        guard let to = members.firstIndex(where: { $0.id == peerRequest.to }) else { return }
-        var body = peerRequest.head
-        for slice in peerRequest.body { body += slice.bytes[slice.range] }
-        with(to) { $0.replica.receivedRequest(peerRequest.route, body: body.span, exchange: Exchange(1)) }
-        try finishIteration(to, sent)
-        let answers = members[to].answers
-        members[to].answers.removeAll(keepingCapacity: true)
-        for answer in answers {
-            with(from) {
-                $0.replica.receivedResponse(
-                    from: peerRequest.to, route: peerRequest.route, body: answer.body.span)
+            for request in Swift.exchange(&members[from].peerRequests, with: []) {
+                deliver(request, from: from)
             }
         }
-        try finishIteration(from, sent)
+    }
+
+    private func deliver(_ request: PeerRequest, from: Int) {
+        var body = request.head
+        for slice in request.body { body += slice.bytes[slice.range] }
+        let answers = with(Int(request.to.rawValue) - 1) {
+            $0.receive(request, body: body)
+            return $0.finishIteration()
+        }
+        with(from) {
+            for answer in answers {
+                $0.service.receivedResponse(from: request.to, route: request.route, body: answer.span)
+            }
+            $0.finishIteration()
+        }
     }
 
     /// Serves requests that arrive in one iteration. All responses must have this status.
     mutating func serve(_ requests: [[UInt8]], expecting status: String) throws {
-        milliseconds += 1
-        let now = Instant(nanoseconds: milliseconds * 1_000_000)
-        for index in members.indices { members[index].tick(now) }
-        members[leader].beginBatch()
-        try with(leader) { for request in requests { try $0.take(request) } }
-        try finishIteration(leader, requests)
-        try exchange(requests)
-        guard members[leader].answered == requests.count,
-            String(decoding: members[leader].output.prefix(status.utf8.count), as: UTF8.self) == status
-        else { throw UnexpectedResult.answers(members[leader].answered) }
+        for (pipe, request) in zip(pipes, requests) {
+            pipe.unread += request
+            pipe.written.removeAll(keepingCapacity: true)
+        }
+        for index in members.indices { with(index) { $0.beginIteration(after: .milliseconds(1)) } }
+        if Instructions.isSlowed { try parse(requests) }
+        with(leader) { node in
+            for pipe in pipes.prefix(requests.count) { node.notify(of: pipe) }
+            node.finishIteration()
+        }
+        exchange()
+        let answered = pipes.prefix(requests.count).count { $0.written.starts(with: status.utf8) }
+        guard answered == requests.count else { throw UnexpectedResult.answers(answered) }
     }
 
-    /// Only parses requests.
+    /// Only parses requests: head, query, key and conditions.
     mutating func parse(_ requests: [[UInt8]]) throws {
-        try with(leader) { for request in requests { _ = try $0.parse(request) } }
+        try with(leader) { _ in
+            for bytes in requests {
+                guard case .head(let head) = try parser.parse(bytes.span, limits: limits.head) else {
+                    throw UnexpectedResult.head
+                }
+                _ = try Request(head, in: bytes.span, limits: limits.request, scratch: &scratch)
+            }
+        }
     }
+}
+
+enum UnexpectedResult: Error {
+    case head
+    case noLeader
+    case answers(Int)
 }

@@ -2,6 +2,7 @@
 import RaftCore
 import RastAPI
 import RastHTTP
+import RastService
 import RastWire
 
 /// The result of decoding a body.
@@ -91,6 +92,8 @@ extension FuzzTarget {
             let status = ResponseWriter(CommonFields(node: 1), ResponseOptions()).append(
                 forwarded: body.span, to: &out)
             try expect(status != nil || out.isEmpty, "an invalid response is forwarded")
+            guard let parsed = ForwardedResponse(ByteSlice(body)) else { return }
+            try expect(parsed.status == status, "a response is accepted, and cannot be passed on")
             return
         }
         let read: (forwarding: ForwardingHeader, request: Int)

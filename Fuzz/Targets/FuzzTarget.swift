@@ -29,6 +29,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case access
     /// Requests of etcd's API, and the commands that they become.
     case etcd
+    /// A whole node that receives arbitrary bytes from clients.
+    case conversations
 
     public func feed(_ bytes: [UInt8]) throws(Contradiction) {
         switch self {
@@ -44,6 +46,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
         case .proposals: try feedProposals(bytes)
         case .access: try feedAccess(bytes)
         case .etcd: try feedEtcd(bytes)
+        case .conversations: try feedConversations(bytes)
         }
     }
 }

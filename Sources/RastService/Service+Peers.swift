@@ -35,8 +35,10 @@ extension Service {
                     ticket: ticket, leader: leader, header: header, request: request, timeout: timeout)))
     }
 
-    /// The leader has executed a forwarded request. `bytes` are its response to the client.
-    public mutating func forwarded(_ bytes: ByteSlice, for ticket: SlotToken) {
+    /// The leader has answered `/raft/propose`. With status 200, the bytes are its response to the client.
+    public mutating func forwarded(status: Int, _ bytes: ByteSlice, for ticket: SlotToken) {
+        // Any other status refuses the message itself: the request was not executed.
+        guard status == 200 else { return notForwarded(ticket, wasSent: false) }
         guard let response = ForwardedResponse(bytes) else { return notForwarded(ticket, wasSent: true) }
         forwardedRevision = max(forwardedRevision, response.revision ?? .empty)
         reply(.leaderResponse(response), to: ticket)

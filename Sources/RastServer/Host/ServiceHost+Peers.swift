@@ -92,11 +92,11 @@ extension ServiceHost {
         switch owner {
         case .none: return
         case .client(let ticket):
-            // Any other status refuses the message itself: the request was not executed.
-            guard status == 200 else { return notForwarded(ticket, wasSent: false) }
             // To copy a small response costs less than another buffer for the link.
             let isSmall = range.count <= 4 << 10
-            service.forwarded(isSmall ? ByteSlice(Array(bytes[range])) : ByteSlice(bytes, range), for: ticket)
+            service.forwarded(
+                status: status, isSmall ? ByteSlice(Array(bytes[range])) : ByteSlice(bytes, range),
+                for: ticket)
         case .replica(.announce) where status == 404:
             service.replica.announcementNotUnderstood(by: peers.links[link].peer)
         case .replica(let route):

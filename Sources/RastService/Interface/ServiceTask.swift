@@ -11,7 +11,7 @@ public import RastWire
 public enum ServiceTask: Sendable {
     /// Answered by ``Service/receivedResponse(from:route:body:)`` or ``Service/lostRequests(to:on:)``.
     case send(PeerRequest)
-    /// Answered by ``Service/forwarded(_:for:)`` or ``Service/notForwarded(_:wasSent:)``.
+    /// Answered by ``Service/forwarded(status:_:for:)`` or ``Service/notForwarded(_:wasSent:)``.
     indirect case forward(ForwardedRequest)
     /// The client waits no more. Answered by ``Service/notForwarded(_:wasSent:)`` if it is still in flight.
     case cancelForwarding(to: NodeID, ticket: SlotToken)

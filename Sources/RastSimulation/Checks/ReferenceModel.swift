@@ -18,10 +18,6 @@ struct ReferenceModel {
         /// Nil if the key was deleted or expired.
         let record: Record?
     }
-    private struct EventPosition: Hashable {
-        let revision: Revision
-        let place: UInt32
-    }
 
     /// By index: every command that any node ever had.
     private var commands: [[LoggedCommand]] = []
@@ -46,7 +42,7 @@ struct ReferenceModel {
     /// By idempotency key: the cluster time at which its write took effect.
     private var effectTimes: [ArraySlice<UInt8>: ClusterTime] = [:]
     /// The key of each event id, as first received. Ids are the same on every node.
-    private var keysByPosition: [EventPosition: [UInt8]] = [:]
+    private var keysByID: [EventID: [UInt8]] = [:]
 
     /// Records entries that a member gave to its journal.
     mutating func note(_ bytes: Span<UInt8>, _ range: Range<Int>) {
@@ -180,9 +176,22 @@ struct ReferenceModel {
         Set(changes.indices.filter { !changes[$0].isEmpty && changes[$0].allSatisfy { isOne($0.key) } })
     }
 
-    private func expected(_ watcher: SimulatedWatcher, at revision: Int) -> [KeyChange] {
+    /// The records of some keys at a revision, in the order of their keys; none if it does not exist yet.
+    func records(in keys: WatchedKeys, at revision: Revision) -> [Record] {
+        guard revision <= store.revision else { return [] }
+        var records: [Record] = []
+        for at in 0...Int(revision.rawValue) {
+            for change in changes(of: keys, at: at) {
+                records.removeAll { $0.key == change.key }
+                if let record = change.record { records.append(record) }
+            }
+        }
+        return records.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+    }
+
+    private func changes(of keys: WatchedKeys, at revision: Int) -> [KeyChange] {
         changes[revision].filter { change in
-            switch watcher.keys {
+            switch keys {
             case .key(let key): change.key == key
             case .prefix(let prefix): change.key.starts(with: prefix)
             case .range(let range): range.contains(change.key.span)
@@ -194,38 +203,50 @@ struct ReferenceModel {
 
     /// Checks that a received event is the next one for the watcher, and that it describes the change
     /// correctly.
-    mutating func take(
-        _ event: RastKeyValue.Event, isLast: Bool, by watcher: SimulatedWatcher
-    ) throws(Violation) {
-        let revision = Int(event.revision.rawValue)
-        let name = "watch: watcher \(watcher.index + 1) receives \(revision).\(event.place)"
-        guard event.id > watcher.id else { throw Violation("\(name) after \(Self.text(watcher.id))") }
-        guard revision < changes.count else { throw Violation("\(name), and this revision does not exist") }
-        if event.revision > watcher.id.revision { try pass(watcher, through: revision - 1) }
-        let wanted = expected(watcher, at: revision)
-        let key = event.record.key
+    mutating func take(_ event: ReceivedEvent, by watcher: SimulatedWatcher) throws(Violation) {
+        let (revision, key) = (Int(event.id.revision.rawValue), event.key)
+        func violation(_ text: String) -> Violation {
+            Violation(
+                "watch: watcher \(watcher.index + 1) receives \(event.id.text) for \(Self.text(key))\(text)")
+        }
+        guard event.id > watcher.id else { throw violation(" after \(watcher.id.text)") }
+        guard revision < changes.count else { throw violation(", and this revision does not exist") }
+        if event.id.revision > watcher.id.revision { try pass(watcher, through: revision - 1) }
+        let wanted = changes(of: watcher.keys, at: revision)
         guard let change = wanted.first(where: { $0.key == key }), !watcher.seen.contains(key) else {
-            throw Violation(
-                "\(name), a change of \(Self.text(key)) that did not happen, or that it has received before")
+            throw violation(", a change that did not happen, or that it has received before")
         }
-        guard Self.isKind(event.kind, of: change), Self.isSame(event.record, change.record) else {
-            throw Violation("\(name), and \(Self.text(key)) was changed differently")
+        guard Self.isKind(event.kind, of: change), event.record == change.record.map({ .init($0) }) else {
+            throw violation(", which was changed differently")
         }
-        if let previous = event.previous, record(of: key, at: event.id.completeRevision) != previous {
-            throw Violation("\(name), and \(Self.text(key)) had another record before")
+        if let previous = event.previous,
+            record(of: key, at: Revision(UInt64(revision - 1)))?.map({ .init($0) }) != previous
+        {
+            throw violation(", which had another record before")
         }
-        let position = EventPosition(revision: event.revision, place: event.place)
-        guard keysByPosition[position] == nil || keysByPosition[position] == key else {
-            throw Violation("\(name) as \(Self.text(key)), and another key had this id before")
+        if !event.id.isEnd, keysByID.updateValue(key, forKey: event.id) ?? key != key {
+            throw violation(", and another key had this id before")
         }
-        keysByPosition[position] = key
         receivedEventCount += 1
         watcher.seen.append(key)
         watcher.id = event.id
-        guard isLast == (watcher.seen.count == wanted.count) else {
-            throw Violation("\(name) as the last: \(isLast), with \(watcher.seen.count) of \(wanted.count)")
+        guard event.id.isEnd == (watcher.seen.count == wanted.count) else {
+            throw violation(" as event \(watcher.seen.count) of \(wanted.count)")
         }
-        if isLast { finish(watcher, at: revision) }
+        if event.id.isEnd { finish(watcher, at: revision) }
+    }
+
+    /// Checks the keys that a watch has begun with. The watcher continues after their revision.
+    func take(
+        currentKeys: [ReceivedEvent], at revision: Revision, by watcher: SimulatedWatcher
+    ) throws(Violation) {
+        let due = records(in: watcher.keys, at: revision)
+        guard revision >= watcher.id.revision, due.map(\.key) == currentKeys.map(\.key),
+            due.map({ .init($0) }) == currentKeys.map(\.record)
+        else {
+            throw Violation("watch: watcher \(watcher.index + 1) gets other keys than those of \(revision)")
+        }
+        finish(watcher, at: Int(revision.rawValue))
     }
 
     /// Checks that the watcher has received all events up to a revision.
@@ -248,33 +269,24 @@ struct ReferenceModel {
 
     private func firstMissedRevision(_ watcher: SimulatedWatcher, through revision: Int) -> Int? {
         var next = Int(watcher.id.revision.rawValue)
-        if !watcher.id.isEnd, next <= revision, expected(watcher, at: next).count > watcher.seen.count {
+        if !watcher.id.isEnd, next <= revision, changes(of: watcher.keys, at: next).count > watcher.seen.count
+        {
             return next
         }
         next += 1
         while next <= revision {
             guard next < changes.count else { return next }
-            if !expected(watcher, at: next).isEmpty { return next }
+            if !changes(of: watcher.keys, at: next).isEmpty { return next }
             next += 1
         }
         return nil
     }
 
     /// Clients delete ordinary keys. Keys with a TTL expire. Keys with a lease are deleted or expire.
-    private static func isKind(_ kind: RastKeyValue.Event.Kind, of change: KeyChange) -> Bool {
-        if change.record != nil { return kind == .put }
-        if change.key.starts(with: ttlPrefix) { return kind == .expire }
-        return kind == .delete || kind == .expire && change.key.starts(with: Array("~lease/".utf8))
-    }
-
-    private static func isSame(_ received: Record, _ real: Record?) -> Bool {
-        guard let real else { return true }
-        return received.revision == real.revision && received.createdRevision == real.createdRevision
-            && received.version == real.version && received.value == real.value
-    }
-
-    private static func text(_ id: EventID) -> String {
-        id.isEnd ? "\(id.revision)" : "\(id.revision).\(id.place)"
+    private static func isKind(_ kind: String, of change: KeyChange) -> Bool {
+        if change.record != nil { return kind == "put" }
+        if change.key.starts(with: ttlPrefix) { return kind == "expire" }
+        return kind == "delete" || kind == "expire" && change.key.starts(with: Array("~lease/".utf8))
     }
 
     private static func text(_ key: [UInt8]) -> String { String(decoding: key, as: UTF8.self) }

@@ -11,6 +11,7 @@ extension SimulatedCluster {
         case .written(let reply, let revision):
             guard let entry = node.process?.proposals.removeValue(forKey: ticket) else { return }
             try checkReply(reply, revision, for: entry, by: node)
+            noteWritten(entry)
         case .failed(let failure):
             guard let entry = node.process?.proposals.removeValue(forKey: ticket),
                 case .timedOut(.notApplied) = failure

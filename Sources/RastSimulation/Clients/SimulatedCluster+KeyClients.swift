@@ -1,4 +1,4 @@
-// Clients of single keys: each makes one call at a time, follows redirects, and records the outcome.
+// Clients of single keys, over HTTP: each makes one call at a time, follows redirects, and records the outcome.
 internal import RaftCore
 internal import RastAPI
 internal import RastIO
@@ -12,6 +12,7 @@ final class KeyClient {
     let index: Int
     /// The node that it calls next.
     var node: Int
+    var connection: SimulatedConnection?
     var random: Random
     /// The number of its current call in the history.
     var call: Int?
@@ -31,43 +32,6 @@ final class KeyClient {
         self.index = index
         self.node = node
         self.random = random
-    }
-}
-
-/// One request of a client to one node. Its number is also the ticket.
-struct CallAttempt {
-    let client: Int
-    let call: Int
-    let node: Int
-    /// The log entry of the request, if the node was the leader.
-    var proposed: EntryID?
-    var isDone = false
-}
-
-/// A response that reaches a client.
-enum SimulatedResponse {
-    case replied(Reply, Revision)
-    case read(ObservedRecord?, at: Revision)
-    case failed(ServiceFailure)
-    /// Whether the lease exists.
-    case keepAlive(Bool)
-    case accounts([Account?], Revision)
-    /// A page of a list, as an HTTP response.
-    case page([UInt8])
-    /// The node is down.
-    case unreachable
-    /// There will be no response.
-    case lost
-    /// A result that answers another kind of request.
-    case unexpected
-
-    init(_ result: ServiceResult) {
-        switch result {
-        case .written(let reply, let revision): self = .replied(reply, revision)
-        case .record(let record, let revision, _): self = .read(record.map(ObservedRecord.init), at: revision)
-        case .failed(let failure): self = .failed(failure)
-        default: self = .unexpected
-        }
     }
 }
 
@@ -95,6 +59,7 @@ extension SimulatedCluster {
                 break
             }
         }
+        if hasTokens, random.happens(100_000) { intrude() }
         queue.add(.startCalls, at: after(random.draw(1...2 * Self.callPause * UInt64(count))))
     }
 
@@ -131,8 +96,6 @@ extension SimulatedCluster {
     func attempt(_ client: KeyClient) {
         guard let call = client.call else { return }
         client.tries += 1
-        let number = attempts.count
-        attempts.append(CallAttempt(client: client.index, call: call, node: client.node))
         trace.begin(now)
         trace.text("client ", UInt64(client.index) + 1)
         trace.text(" calls ", UInt64(client.node) + 1)
@@ -140,9 +103,13 @@ extension SimulatedCluster {
         trace.call(history.calls[call])
         trace.end()
         let patience = client.random.draw(800 * Self.millisecond...4_000 * Self.millisecond)
-        queue.add(.clientTimeout(attempt: number), at: after(patience))
-        guard !isClientMessageLost else { return }
-        queue.add(.clientRequest(attempt: number), at: after(client.random.longTailed(profile.messageTime)))
+        let request = request(for: history.calls[call], number: call, client)
+        send(
+            request, on: &client.connection, to: client.node, for: .keyClient(client.index),
+            patience: patience)
+        if bug == .writeTwice, history.calls[call].action != .read, !client.hasIdempotencyKey {
+            send(request, on: SimulatedConnection(.watcher, to: client.node))
+        }
     }
 
     var isClientMessageLost: Bool {
@@ -151,56 +118,26 @@ extension SimulatedCluster {
         return true
     }
 
-    /// The request reaches the node.
-    func arrive(attempt number: Int, _ event: SimulationEvent) throws(Violation) {
-        let attempt = attempts[number]
-        let node = nodes[attempt.node]
-        guard node.isUp else {
-            queue.add(.clientResponse(attempt: number, .unreachable), at: after(profile.messageTime))
-            return
-        }
-        guard isAwake(node, generation: node.generation, else: event) else { return }
-        updateClock(of: node)
-        let call = history.calls[attempt.call]
-        var idempotencyKey: IdempotencyKey?
-        if clients[attempt.client].hasIdempotencyKey {
-            idempotencyKey = IdempotencyKey(
-                key: Array("call \(attempt.call)".utf8), request: .init(high: UInt64(attempt.call), low: 0))
-        }
-        attempts[number].proposed = try execute(
-            operation(call, idempotencyKey, node), for: Requester.keyClient.ticket(number), on: node)
-        if bug == .writeTwice, case .put = call.action, call.condition == .none {
-            try execute(operation(call, nil, node), for: Requester.nobody.ticket(number), on: node)
-        }
-        try endIterationSoon(node)
-    }
+    private static let paths = ["a", "b/1", "b/2", "key%20%22quoted%22%0A", "%D0%BA%D0%BB%D1%8E%D1%87"]
 
-    private func operation(
-        _ call: RecordedCall, _ idempotencyKey: IdempotencyKey?, _ node: SimulatedNode
-    ) -> ServiceOperation {
-        let key = ByteSlice(Self.keys[call.key])
-        var precondition = Precondition.none
+    private func request(for call: RecordedCall, number: Int, _ client: KeyClient) -> [UInt8] {
+        var target = "/kv/\(Self.paths[call.key])?timeout=\(client.random.draw(300...3_000))ms"
+        // The node then forwards a write, and asks the leader for the index of a read.
+        target += client.random.happens(300_000) ? "&redirect=no" : "&redirect=yes"
+        var fields = client.hasIdempotencyKey ? "Idempotency-Key: call-\(number)\r\n" : ""
         switch call.condition {
         case .none: break
-        case .isAbsent: precondition.ifNoneMatch = .any
-        case .isAt(let revision, _): precondition.ifMatch = .one(revision)
+        case .isAbsent: fields += "If-None-Match: *\r\n"
+        case .isAt(let revision, _): fields += "If-Match: \"\(revision)\"\r\n"
         }
         switch call.action {
-        case .read where bug == .readWithoutRound: return .read(.record(key: key), .local(atLeast: .empty))
-        case .read:
-            let onFollower = node.random.happens(300_000)
-            return .read(.record(key: key), .linearizable(atLeast: .empty, requestsReadIndex: onFollower))
+        case .read: return request("GET \(target)" + (bug == .readWithoutRound ? "&consistency=local" : ""))
         case .put(let value):
-            return .put(
-                PutOperation(
-                    key: key, value: ByteSlice(Self.bytes(of: value)),
-                    contentType: ByteSlice(Self.contentType),
-                    precondition: precondition, idempotencyKey: idempotencyKey))
-        case .delete: return .delete(key: key, precondition, idempotencyKey)
+            return request(
+                "PUT \(target)", fields + "Content-Type: text/plain\r\n", body: Self.bytes(of: value))
+        case .delete: return request("DELETE \(target)", fields)
         }
     }
-
-    private static let contentType = Array("text/plain".utf8)
 
     /// The value for a number: its digits and padding. Some values are not UTF-8.
     static func bytes(of value: UInt64) -> [UInt8] {
@@ -230,64 +167,67 @@ extension SimulatedCluster {
                 outcome: .read(found, at: store.revision)))
     }
 
-    func send(_ response: SimulatedResponse, toAttempt number: Int) {
-        guard !isClientMessageLost else { return }
-        queue.add(
-            .clientResponse(attempt: number, response), at: after(random.longTailed(profile.messageTime)))
-    }
-
     // Responses --------------------------------------------------------------------------------------------
 
-    func respond(_ number: Int, _ response: SimulatedResponse) {
-        guard !attempts[number].isDone else { return }
-        attempts[number].isDone = true
-        let client = clients[attempts[number].client]
-        guard client.call == attempts[number].call else { return }
-        switch response {
+    func take(_ end: RequestEnd, for client: KeyClient) throws(Violation) {
+        guard let call = client.call else { return }
+        switch end {
         case .lost: unknown(client)
-        case .keepAlive, .accounts, .page, .unexpected:
-            pendingViolation = Violation("reply: a response to another request")
         case .unreachable: retry(client, at: anyNode(&client.random))
-        case .read(let found, let revision):
-            client.seen[history.calls[attempts[number].call].key] = found
-            finish(client, .read(found, at: revision))
-        case .replied(let reply, let revision):
-            if case .replayed = reply { counts.count(.writeReplayed) }
-            guard let outcome = Self.outcome(of: reply, revision) else {
-                pendingViolation = Violation("reply: a write is answered with \(reply)")
-                return
+        case .response(let response) where [307, 429, 503, 504, 507].contains(response.status):
+            failed(client, response)
+        case .response(let response):
+            guard let outcome = Self.outcome(of: history.calls[call].action, response) else {
+                throw Violation(
+                    "reply: call \(call) is answered with \(response.status) \(response.text.prefix(200))")
             }
-            noteWritten(attempts[number])
+            if case .read(let found, _) = outcome { client.seen[history.calls[call].key] = found }
+            if response.field("idempotency-replayed") != nil { counts.count(.writeReplayed) }
             finish(client, outcome)
-        case .failed(let failure): failed(client, failure)
+        }
+        if let pendingViolation { throw pendingViolation }
+    }
+
+    private static func outcome(of action: CallAction, _ response: ReceivedResponse) -> CallOutcome? {
+        guard let revision = response.number("rast-revision").map({ Revision($0) }) else { return nil }
+        let own = response.number("etag").map { Revision($0) }
+        switch (action, response.status) {
+        case (.read, 404): return .read(nil, at: revision)
+        case (.read, 200):
+            guard let own, let created = response.number("rast-created-revision"),
+                let version = response.number("rast-version")
+            else { return nil }
+            let found = ObservedRecord(
+                value: value(of: response.body) ?? UInt64(UInt32.max), revision: own,
+                createdRevision: Revision(created), version: version)
+            return .read(found, at: revision)
+        case (.put, 200), (.put, 201):
+            let members = JSONMembers(response.body)
+            guard let own, let created = members.number("createdRevision"),
+                let version = members.number("version")
+            else { return nil }
+            return .written(
+                created: response.status == 201, revision: own, createdRevision: Revision(created),
+                version: version)
+        case (.delete, 200):
+            return JSONMembers(response.body).number("deleted").map {
+                .deleted(count: Int($0), revision: revision)
+            }
+        case (.put, 412), (.delete, 412): return .conditionFailed(current: own, at: revision)
+        default: return nil
         }
     }
 
-    private static func outcome(of reply: Reply, _ revision: Revision) -> CallOutcome? {
-        switch reply {
-        case .written(let created, let own, let createdRevision, let version):
-            .written(created: created, revision: own, createdRevision: createdRevision, version: version)
-        case .deleted(let count, let own): .deleted(count: count, revision: own)
-        case .conditionFailed(let current): .conditionFailed(current: current, at: revision)
-        case .replayed(let first, let then): outcome(of: first, then)
-        case .transacted, .tooManyKeys, .answerTooLarge, .granted, .leaseExists, .leaseNotFound, .leaseFull,
-            .revoked, .keyReused, .keysFull, .leaseForbidden, .failed, .none, .malformed:
-            nil
+    private func failed(_ client: KeyClient, _ response: ReceivedResponse) {
+        if let url = response.field("location") {
+            return retry(client, at: nodes.firstIndex { url.hasPrefix("http://node-\($0.id):") } ?? 0)
         }
-    }
-
-    private func failed(_ client: KeyClient, _ failure: ServiceFailure) {
-        switch failure {
-        case .notLeader(let leader, _, _): retry(client, at: Int(leader.rawValue) - 1)
-        case .noLeader, .storeFull, .refused: retry(client, at: anyNode(&client.random))
-        case .timedOut(.unknown):
-            if bug == .claimApplied { return claimApplied(client) }
-            if bug == .claimNotApplied { return finish(client, .refused) }
-            unknown(client)
-        case .timedOut(.notApplied):
-            if bug == .claimApplied { return claimApplied(client) }
-            finish(client, client.mayBeApplied ? .unknown : .refused)
+        guard response.status == 504 else { return retry(client, at: anyNode(&client.random)) }
+        if bug == .claimApplied { return claimApplied(client) }
+        guard JSONMembers(response.body).text("outcome") == "unknown" else {
+            return finish(client, client.mayBeApplied ? .unknown : .refused)
         }
+        if bug == .claimNotApplied { finish(client, .refused) } else { unknown(client) }
     }
 
     /// The outcome is unknown. A call with an idempotency key is repeated, and takes effect once.

@@ -26,82 +26,88 @@ extension SimulatedCluster {
         return limits
     }
 
-    /// The watcher receives the events that were sent, and its node sends more.
+    /// The watcher reads what its node has sent, or connects.
     func take(_ watcher: SimulatedWatcher) throws(Violation) {
         queue.add(
             .watcherStep(watcher.index),
             at: after(watcher.random.draw(Self.millisecond...(hasFaults ? 300 : 60) * Self.millisecond)))
-        try arrive(for: watcher)
-        let node = nodes[watcher.node]
-        guard node.isStarted, !node.isPaused, let process = node.process else {
-            if watcher.random.happens(500_000) { leave(watcher) }
-            return
+        guard let connection = watcher.connection else { return connect(watcher) }
+        let pipe = connection.pipe
+        let isLost = hasFaults && watcher.random.happens(60_000)
+        let wasFull = pipe.written.count >= pipe.capacity
+        // If the connection is lost, only some of the bytes arrive.
+        connection.reader.bytes += pipe.written.prefix(
+            isLost ? watcher.random.index(pipe.written.count + 1) : .max)
+        pipe.written = []
+        if !hasFaults { pipe.capacity = .max }
+        if wasFull { queue.add(.toNode(connection, bytes: 0), at: after(profile.messageTime)) }
+        let refusal = try nextResponse(on: connection)
+        while connection.reader.partial?.status == 200,
+            let end = connection.reader.partial?.body.firstIndex(of: 0x0A)
+        {
+            let line = Array(connection.reader.partial?.body[..<end] ?? [])
+            connection.reader.partial?.body.removeFirst(end + 1)
+            try take(line: line, by: watcher)
         }
-        // A node with a diverged state must not send events.
-        guard process.replica.stateIntegrity == .trusted else { return leave(watcher) }
-        if watcher.generation == nil, !connect(watcher, node, process) { return }
-        sendOn(watcher, process.replica.store)
-    }
-
-    /// Delivers the sent events. If the connection is lost, only some of them arrive.
-    private func arrive(for watcher: SimulatedWatcher) throws(Violation) {
-        guard let generation = watcher.generation else { return }
-        let isLost =
-            nodes[watcher.node].generation != generation || hasFaults && watcher.random.happens(60_000)
-        let count = isLost ? watcher.random.index(watcher.inTransit.count + 1) : watcher.inTransit.count
-        for item in watcher.inTransit.prefix(count) {
-            switch item {
-            case .event(let event, let isLast): try model.take(event, isLast: isLast, by: watcher)
-            case .progress(let id): try model.pass(watcher, through: Int(id.completeRevision.rawValue))
-            }
-        }
-        watcher.inTransit = []
-        if isLost { leave(watcher) }
-    }
-
-    /// Ends the connection. The next one usually goes to another node.
-    private func leave(_ watcher: SimulatedWatcher) {
-        watcher.generation = nil
-        watcher.inTransit = []
+        if let refusal { try take(refusal, by: watcher) }
+        // A connection that a paused node has not accepted may be forgotten.
+        let isForgotten = connection.generation == nil && watcher.random.happens(300_000)
+        guard isLost || refusal != nil || pipe.hasNodeEnded || isForgotten else { return }
+        close(connection)
+        watcher.connection = nil
         if watcher.random.happens(700_000) { watcher.node = watcher.random.index(plan.nodes) }
     }
 
-    /// Connects to the node after the last event id. Returns false if later events are no longer retained:
-    /// the watcher then reads the keys, and continues from their revision.
-    private func connect(
-        _ watcher: SimulatedWatcher, _ node: SimulatedNode, _ process: SimulatedNode.MemberProcess
-    ) -> Bool {
-        trace.begin(now)
-        trace.text("watcher ", UInt64(watcher.index) + 1)
-        trace.text(" connects to ", UInt64(watcher.node) + 1)
-        trace.text(" after ", watcher.id.revision.rawValue)
-        if !watcher.id.isEnd { trace.text(".", UInt64(watcher.id.place)) }
-        defer { trace.end() }
-        guard let cursor = process.replica.watchPosition(after: watcher.id) else {
-            let revision = process.replica.store.revision
-            trace.text(", which is no longer retained: it continues after ", revision.rawValue)
-            watcher.id = .end(of: revision)
-            watcher.seen = []
-            return false
+    private func connect(_ watcher: SimulatedWatcher) {
+        var target = "GET /watch?"
+        if case .key(let key) = watcher.keys { target += "key=" + String(decoding: key, as: UTF8.self) }
+        if case .prefix(let prefix) = watcher.keys {
+            target += "prefix=" + String(decoding: prefix, as: UTF8.self)
         }
-        watcher.cursor = cursor
-        watcher.generation = node.generation
-        return true
+        if watcher.index == 0 { target += "&previous" }
+        var fields = "Accept: application/x-ndjson\r\n"
+        if watcher.currentKeys != nil {
+            watcher.currentKeys = []
+            target += "&initial"
+        } else if watcher.random.happens(500_000) {
+            fields += "Last-Event-ID: \(watcher.id.text)\r\n"
+        } else {
+            target += "&since=\(watcher.id.text)"
+        }
+        if trace.isEnabled { line(nodes[watcher.node], "gets \(target) of watcher \(watcher.index + 1)") }
+        let connection = SimulatedConnection(.watcher, to: watcher.node)
+        // A slow reader falls behind, and continues from the history.
+        if hasFaults, watcher.random.happens(500_000) {
+            connection.pipe.capacity = 200 + watcher.random.index(3_000)
+        }
+        watcher.connection = connection
+        send(request(target, fields), on: connection)
     }
 
-    /// The node sends some of the next events, up to its own revision.
-    private func sendOn(_ watcher: SimulatedWatcher, _ store: Store) {
-        // The watcher is behind the retained events: the server reports this, and the watcher reconnects.
-        guard store.history.holds(after: watcher.cursor) else { return leave(watcher) }
-        guard watcher.cursor <= .end(of: store.revision) else { return }
-        var walk = EventWalk(watcher.keys, after: watcher.cursor, through: store.revision)
-        var left = 1 + watcher.random.index(8)
-        walk.forEach(in: store.history, scansMax: 1 + watcher.random.index(80)) { event, isLast in
-            watcher.inTransit.append(.event(event, isLast: isLast))
-            left -= 1
-            return left > 0
+    private func take(_ refusal: ReceivedResponse, by watcher: SimulatedWatcher) throws(Violation) {
+        if refusal.status >= 429 { return }
+        // Only events that are no longer retained may be refused, and none that another node has sent.
+        guard refusal.status == 410, refusal.number("rast-revision") ?? 0 >= watcher.id.revision.rawValue
+        else {
+            throw Violation("watch: watcher \(watcher.index + 1) gets \(refusal.text)")
         }
-        watcher.cursor = walk.cursor
-        if walk.isOver, watcher.random.happens(300_000) { watcher.inTransit.append(.progress(walk.cursor)) }
+        watcher.currentKeys = []
+    }
+
+    private func take(line: [UInt8], by watcher: SimulatedWatcher) throws(Violation) {
+        guard let event = ReceivedEvent(line) else {
+            throw Violation("watch: \(String(decoding: line, as: UTF8.self)) is no event")
+        }
+        switch (event.kind, watcher.currentKeys) {
+        case ("lagging", _): return
+        case ("progress", let keys?):
+            try model.take(currentKeys: keys, at: event.id.revision, by: watcher)
+            watcher.currentKeys = nil
+        case ("progress", nil):
+            guard event.id.completeRevision >= watcher.id.revision else { return }
+            try model.pass(watcher, through: Int(event.id.completeRevision.rawValue))
+        case (_, .some): watcher.currentKeys?.append(event)
+        case (_, nil): try model.take(event, by: watcher)
+        }
     }
 }

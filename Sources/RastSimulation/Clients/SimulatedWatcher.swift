@@ -1,33 +1,23 @@
-// A client that watches keys, and the events in transit to it.
+// A client that watches keys, and the events that it receives.
 internal import RaftCore
 internal import RastKeyValue
 internal import RastWire
 
 /// A client that watches keys, and reconnects after each lost connection.
 final class SimulatedWatcher {
-    /// An item of the event stream.
-    enum StreamItem {
-        case event(RastKeyValue.Event, isLast: Bool)
-        /// All events up to this id were sent.
-        case progress(EventID)
-    }
-
     let index: Int
     let keys: WatchedKeys
     var random: Random
     /// The node that it connects to.
     var node: Int
+    var connection: SimulatedConnection?
     /// The last event id that it received.
     var id = EventID.end(of: .empty)
     /// The keys of the events that it received at the revision of `id`, if more events of that revision may
     /// follow.
     var seen: [[UInt8]] = []
-    /// The generation of the node's process that it is connected to; nil without a connection.
-    var generation: Int?
-    /// The last event that the node has sent.
-    var cursor = EventID.end(of: .empty)
-    /// Items in transit.
-    var inTransit: [StreamItem] = []
+    /// The current keys that it has received after a `410`; nil while it follows events.
+    var currentKeys: [ReceivedEvent]?
 
     init(index: Int, keys: WatchedKeys, node: Int, random: Random) {
         self.index = index
@@ -35,4 +25,54 @@ final class SimulatedWatcher {
         self.node = node
         self.random = random
     }
+}
+
+/// A line of a watch.
+struct ReceivedEvent {
+    /// The members of a record that the simulator compares.
+    struct RecordMembers: Equatable {
+        let value: [UInt8]?
+        let numbers: [UInt64?]
+
+        init(_ record: Record) {
+            value = record.value
+            numbers = [record.revision.rawValue, record.createdRevision.rawValue, record.version]
+        }
+
+        init?(_ members: JSONMembers, in parent: StaticString? = nil) {
+            guard let encoding = members.text("encoding", in: parent) else { return nil }
+            value =
+                encoding == "base64"
+                ? members.decoded(base64: "value", in: parent) : members.bytes("value", in: parent)
+            numbers = [
+                members.number("revision", in: parent), members.number("createdRevision", in: parent),
+                members.number("version", in: parent),
+            ]
+        }
+    }
+
+    let kind: String
+    /// The end of its revision, if it is the last event of that in the stream.
+    let id: EventID
+    let key: [UInt8]
+    let record: RecordMembers?
+    let previous: RecordMembers?
+
+    init?(_ line: [UInt8]) {
+        let members = JSONMembers(line)
+        guard let kind = members.text("event"),
+            let numbers = members.text("id")?.split(separator: ".").compactMap({ UInt64($0) }),
+            !numbers.isEmpty
+        else { return nil }
+        self.kind = kind
+        let revision = Revision(numbers[0])
+        id = numbers.count == 1 ? .end(of: revision) : EventID(revision, place: UInt32(clamping: numbers[1]))
+        key = members.decoded(base64: "keyBase64") ?? members.bytes("key") ?? []
+        (record, previous) = (RecordMembers(members), RecordMembers(members, in: "previous"))
+    }
+}
+
+extension EventID {
+    /// As the API writes it.
+    var text: String { isEnd ? "\(revision)" : "\(revision).\(place)" }
 }

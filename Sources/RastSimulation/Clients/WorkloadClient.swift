@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
 
 /// A client that sends one request after the other, and repeats each until it has a reply.
 ///
@@ -92,4 +93,31 @@ struct WorkloadAttempt {
     /// When it reached the node, by the node's clock.
     var arrival = Instant(nanoseconds: 0)
     var isDone = false
+}
+
+/// A response that reaches a workload client.
+enum SimulatedResponse {
+    case replied(Reply, Revision)
+    case read(ObservedRecord?, at: Revision)
+    case failed(ServiceFailure)
+    /// Whether the lease exists.
+    case keepAlive(Bool)
+    case accounts([Account?], Revision)
+    /// A page of a list, as an HTTP response.
+    case page([UInt8])
+    /// The node is down.
+    case unreachable
+    /// There will be no response.
+    case lost
+    /// A result that answers another kind of request.
+    case unexpected
+
+    init(_ result: ServiceResult) {
+        switch result {
+        case .written(let reply, let revision): self = .replied(reply, revision)
+        case .record(let record, let revision, _): self = .read(record.map(ObservedRecord.init), at: revision)
+        case .failed(let failure): self = .failed(failure)
+        default: self = .unexpected
+        }
+    }
 }

@@ -35,9 +35,12 @@ enum SimulationEvent {
     case startCalls
     /// The client repeats its call.
     case repeatCall(Int)
-    case clientRequest(attempt: Int)
-    case clientResponse(attempt: Int, SimulatedResponse)
-    case clientTimeout(attempt: Int)
+    /// This many more bytes of a connection reach its node.
+    case toNode(SimulatedConnection, bytes: Int)
+    case toClient(SimulatedConnection)
+    case clientTimeout(SimulatedConnection, request: Int)
+    /// A client of etcd's API sends its next request.
+    case etcdStep(Int)
     /// A workload client sends its next request, or repeats the last one.
     case workloadStep(Int)
     case workloadRequest(Int)

@@ -1,5 +1,6 @@
 // One iteration of a node's event loop: the same steps, in the same order, as in the server.
 internal import RaftCore
+internal import RastFrontend
 internal import RastIO
 internal import RastJournal
 internal import RastKeyValue
@@ -16,10 +17,10 @@ extension SimulatedCluster {
         try endIteration(node)
     }
 
-    /// Sets the timer for the moment that the service asks for.
+    /// Sets the timer for the moment that the process asks for.
     private func tickLater(_ node: SimulatedNode) {
         guard after(Self.millisecond) < node.nextTick, let process = node.process else { return }
-        let (due, clock) = (process.service.wakeAt, node.clock(at: now))
+        let (due, clock) = (process.wakeAt, node.clock(at: now))
         let rest = (max(due, clock) - clock).nanoseconds * 1_000 / node.clockRate
         let moment = after(max(rest, Self.millisecond))
         guard moment < node.nextTick else { return }
@@ -35,7 +36,11 @@ extension SimulatedCluster {
     /// Updates the member's clock. Each iteration begins with this.
     func updateClock(of node: SimulatedNode) {
         noteLeader(node)
-        node.process?.service.beginIteration(at: node.clock(at: now))
+        guard let process = node.process else { return }
+        let clock = node.clock(at: now)
+        process.host.time = clock.nanoseconds
+        process.service.beginIteration(at: clock)
+        process.frontend.beginIteration(at: clock.nanoseconds, process.service.state)
         noteLeader(node)
         checkClusterTime(node)
     }
@@ -60,14 +65,25 @@ extension SimulatedCluster {
         node.isIterationDue = false
         if let pendingViolation { throw pendingViolation }
         guard let process = node.process else { return }
+        process.frontend.resume(with: exchange(&process.host.chunks, with: []))
+        while !process.frontend.requests.isEmpty {
+            for request in exchange(&process.frontend.requests, with: []) { try execute(request, on: node) }
+            process.service.publish()
+            try takeReplies(node)
+            process.frontend.take(&process.service.replies[0], process.service.state)
+            process.frontend.continueAnswered()
+        }
         process.service.decide()
         for effect in process.service.effects { try observe(effect, node) }
         try check(node)
         let hasty = bug == nil ? [] : process.service.effects
         process.service.carryOutEffects()
         for effect in hasty { bug?.anticipate(effect, in: &process.replica) }
-        for task in exchange(&process.service.tasks, with: []) { try carryOut(task, node) }
         try takeReplies(node)
+        for task in exchange(&process.service.tasks, with: []) { try carryOut(task, node) }
+        process.frontend.respond(after: &process.service)
+        process.frontend.serveWatchers(from: process.service)
+        sendOutput(of: process)
         startDisk(node)
         tickLater(node)
     }
@@ -120,7 +136,8 @@ extension SimulatedCluster {
         case .openSnapshot: finishRead(.open(node.index, generation: node.generation), on: node)
         case .scrub(let event): try take(event, node)
         case .report(let event): note(event, node)
-        case .forward, .cancelForwarding: return
+        case .forward(let request): forward(request, from: node)
+        case .cancelForwarding(let leader, let ticket): cancelForwarding(of: ticket, to: leader, from: node)
         case .learnURL, .release, .measureDisk, .removeKeptFiles, .completeMetrics, .log: return
         }
     }

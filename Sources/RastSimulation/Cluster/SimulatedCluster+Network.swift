@@ -95,7 +95,7 @@ extension SimulatedCluster {
         queue.add(.request(delivery), at: arrival(node.index, to, peerRequest.channel))
     }
 
-    private func isLost(_ from: Int, _ to: Int) -> Bool {
+    func isLost(_ from: Int, _ to: Int) -> Bool {
         if isCut(from, to) { return true }
         guard hasFaults, random.happens(profile.drop) else { return false }
         counts.count(.messageDropped)
@@ -244,7 +244,7 @@ extension SimulatedCluster {
 }
 
 extension PeerCall {
-    fileprivate init(_ route: PeerRoute) {
+    init(_ route: PeerRoute) {
         self = Self.allCases.first { PeerRoute($0) == route } ?? .propose
     }
 }

@@ -9,16 +9,10 @@ internal import RastWire
 
 /// The senders of requests that have no connection. Their tickets have slots that no connection gets.
 enum Requester: UInt32 {
-    case keyClient = 0xFF_FF00
-    case workloadClient, admin, peer, nobody
+    case workloadClient = 0xFF_FF00
+    case admin, peer
 
     func ticket(_ number: Int) -> SlotToken { SlotToken(slot: rawValue, generation: UInt32(number)) }
-}
-
-/// All simulated addresses are valid.
-struct SimulatedAddresses: AddressRules {
-    func parse(_ url: String) -> (url: String, host: String)? { (url, url) }
-    func refusal(ofNewMemberAt urls: MemberURLs) -> Refusal? { nil }
 }
 
 extension SimulatedCluster {
@@ -31,22 +25,17 @@ extension SimulatedCluster {
         }
     }
 
-    /// Executes a request with a timeout of 0.3 to 3 s. Returns its entry, if the node has proposed one.
-    @discardableResult
+    /// Executes a request with a timeout of 0.3 to 3 s.
     func execute(
         _ operation: ServiceOperation, for ticket: SlotToken, on node: SimulatedNode
-    ) throws(Violation) -> EntryID? {
+    ) throws(Violation) {
         let deadline = node.clock(at: now) + .milliseconds(node.random.draw(300...3_000))
-        return try execute(ServiceRequest(ticket: ticket, deadline: deadline, operation: operation), on: node)
+        try execute(ServiceRequest(ticket: ticket, deadline: deadline, operation: operation), on: node)
     }
 
-    @discardableResult
-    func execute(_ request: ServiceRequest, on node: SimulatedNode) throws(Violation) -> EntryID? {
-        guard let process = node.process else { return nil }
-        if case .peer = request.operation {
-            process.service.execute(request)
-            return nil
-        }
+    func execute(_ request: ServiceRequest, on node: SimulatedNode) throws(Violation) {
+        guard let process = node.process else { return }
+        if case .peer = request.operation { return process.service.execute(request) }
         let (before, replyCount) = (process.replica.raft.log.lastIndex, process.service.replies[0].count)
         process.service.execute(request)
         if case .read(_, .bounded(_, let age)) = request.operation,
@@ -58,9 +47,9 @@ extension SimulatedCluster {
         let entry = last.index == before ? nil : EntryID(term: last.term, index: before.next)
         process.proposals[request.ticket] = entry
         if let entry { noteProposal(entry, by: node) }
-        return entry
     }
 
+    /// Checks all replies, and takes those that are not for the frontend.
     func takeReplies(_ node: SimulatedNode) throws(Violation) {
         guard let process = node.process, !process.service.replies[0].isEmpty else { return }
         for reply in exchange(&process.service.replies[0], with: []) {
@@ -69,7 +58,6 @@ extension SimulatedCluster {
             try check(result, for: reply.ticket, by: node)
             let number = Int(reply.ticket.generation)
             switch Requester(rawValue: reply.ticket.slot) {
-            case .keyClient: send(SimulatedResponse(result), toAttempt: number)
             case .workloadClient: answer(workloadAttempt: number, with: result, node)
             case .admin: if case .failed = result { try answered(reply.ticket, nil) }
             case .peer:
@@ -78,7 +66,7 @@ extension SimulatedCluster {
                 } else {
                     refuse(number, from: node)
                 }
-            case .nobody, nil: continue
+            case nil: process.service.replies[0].append(reply)
             }
         }
     }

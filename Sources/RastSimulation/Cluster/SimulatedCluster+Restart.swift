@@ -1,5 +1,6 @@
 // Crashes and starts of nodes: the state of the disk afterwards, and checks of each recovery.
 internal import RaftCore
+internal import RastFrontend
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica
@@ -30,6 +31,7 @@ extension SimulatedCluster {
         }
         copyDisk(of: node)
         node.lastMemberships = node.memberships
+        breakConnections(of: node)
         node.process = nil
         node.generation += 1
         node.isPaused = false
@@ -42,14 +44,6 @@ extension SimulatedCluster {
         node.hasDiskFailed = false
         node.crashesInOperation = false
         node.isStarted = false
-        for attempt in attempts.indices.suffix(64)
-        where attempts[attempt].node == node.index && !attempts[attempt].isDone
-            && node.random.happens(500_000)
-        {
-            queue.add(
-                .clientResponse(attempt: attempt, .lost),
-                at: after(node.random.longTailed(profile.messageTime)))
-        }
         queue.add(
             .restart(node.index),
             at: after(node.random.draw(10 * Self.millisecond...2_000 * Self.millisecond)))
@@ -130,7 +124,9 @@ extension SimulatedCluster {
             Service(
                 settings, replica, read.journal,
                 Scrubber(scrubSettings, replacing: read.recovered.unneededCorruption),
-                addresses: SimulatedAddresses(), now: node.clock(at: now)))
+                addresses: AnyAddress(), now: node.clock(at: now)), frontendSettings(node),
+            hasTokens ? Self.credentials : AccessCredentials())
+        node.process?.host.nanosecondsPerReading = node.random.happens(200_000) ? 400_000 : 0
         describePeers(to: node)
         trace.begin(now)
         trace.node(node.index)
@@ -153,6 +149,13 @@ extension SimulatedCluster {
             let read = try recover(node, from: disk, incarnationStep: incarnationStep)
             if read.recovered.incarnation != node.forgottenIncarnation { return read }
         }
+    }
+
+    private func frontendSettings(_ node: SimulatedNode) -> FrontendSettings {
+        var settings = FrontendSettings(node: node.id)
+        settings.access.authenticatesClients = hasTokens
+        settings.idleTime = .milliseconds(node.random.draw(2_000...20_000))
+        return settings
     }
 
     private func replicaSettings(_ node: SimulatedNode) -> Replica.Options {

@@ -34,7 +34,7 @@ public final class SimulatedCluster {
 
     // The clients.
     var clients: [KeyClient] = []
-    var attempts: [CallAttempt] = []
+    var etcdClients: [EtcdClient] = []
     var history = CallHistory()
     var workloadClients: [WorkloadClient] = []
     /// Keys for which the search for an order of their calls was given up. Their revisions still have an
@@ -114,6 +114,7 @@ public final class SimulatedCluster {
         self.random = random
         drawWatchers()
         drawLeaseContenders()
+        drawEtcdClients()
         lastingFault = LastingFault.drawn(for: plan, from: &self.random)
         if lastingFault != nil { profile.disable() }
     }
@@ -158,6 +159,7 @@ public final class SimulatedCluster {
         for client in workloadClients {
             queue.add(.workloadStep(client.index), at: random.draw(0...Self.millisecond * 3_000))
         }
+        for client in etcdClients { queue.add(.etcdStep(client.index), at: random.draw(0...3_000_000_000)) }
         for watcher in watchers { queue.add(.watcherStep(watcher.index), at: random.draw(0...900_000_000)) }
         if lastingFault == nil {
             queue.add(.nodeFault, at: random.draw(0...profile.faultIntervalMax))
@@ -195,11 +197,11 @@ public final class SimulatedCluster {
         case .stepLastingFault(let step): try stepLastingFault(step)
         case .startCalls: beginCalls()
         case .repeatCall(let index): attempt(clients[index])
-        case .clientRequest(let attempt): try arrive(attempt: attempt, event)
-        case .clientResponse(let attempt, let response):
-            respond(attempt, response)
-            if let pendingViolation { throw pendingViolation }
-        case .clientTimeout(let attempt): respond(attempt, .lost)
+        case .toNode(let connection, let count): try arrive(connection, bytes: count, event)
+        case .toClient(let connection): try deliver(connection, event)
+        case .clientTimeout(let connection, let request):
+            if connection.isWaiting, connection.requestCount == request { try end(connection, .lost) }
+        case .etcdStep(let index): step(etcdClients[index])
         case .workloadStep(let index): workloadStep(workloadClients[index])
         case .workloadRequest(let workloadAttempt): try arrive(workloadAttempt: workloadAttempt, event)
         case .workloadResponse(let workloadAttempt, let response):

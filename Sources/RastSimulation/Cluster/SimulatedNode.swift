@@ -1,5 +1,6 @@
 // A simulated node: its disk, its clock, and the process that runs on them.
 internal import RaftCore
+internal import RastFrontend
 internal import RastIO
 internal import RastJournal
 internal import RastKeyValue
@@ -123,10 +124,15 @@ final class SimulatedNode {
             && (committedAtRollback == 0 || durable.log.count >= committedAtRollback)
     }
 
-    /// The service, which ends with a crash. A class, because reading a property of a struct here would copy
-    /// all of it.
+    /// The service and its frontend, which end with a crash. A class, because reading a property of a struct
+    /// here would copy all of it.
     final class MemberProcess {
         var service: Service
+        var frontend: Frontend
+        let host: MemoryHost
+        /// The connections that it has accepted, and by node those on which it forwards.
+        var connections: [SimulatedConnection] = []
+        var forwarding = [SimulatedConnection?](repeating: nil, count: 9)
         /// The entry of each write that waits for its reply.
         var proposals: [SlotToken: EntryID] = [:]
         /// By node: when its last message arrived, by this node's clock.
@@ -162,7 +168,21 @@ final class SimulatedNode {
             part(&owner)
         }
 
-        init(_ service: consuming Service) { self.service = service }
+        init(_ service: consuming Service, _ settings: FrontendSettings, _ credentials: AccessCredentials) {
+            let host = MemoryHost()
+            self.service = service
+            self.host = host
+            frontend = Frontend(
+                settings, FrontendIdentity(0, in: FrontendGroup(ioThreads: 0)), credentials, host: host)
+        }
+
+        /// When the next iteration is due though nothing happens, by the node's clock.
+        var wakeAt: Instant {
+            if frontend.hasWork || frontend.hasHistoryWork || service.hasWork || !host.chunks.isEmpty {
+                return Instant(nanoseconds: 0)
+            }
+            return min(service.wakeAt, Instant(nanoseconds: frontend.wakeAt))
+        }
     }
 
     init(index: Int, random: Random) {

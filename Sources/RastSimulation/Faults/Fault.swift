@@ -57,10 +57,17 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case segmentReused
     /// A scrub has replaced a corrupted file.
     case fileRepaired
+    /// A follower has sent a client's request to the leader.
+    case requestForwarded
+    /// A client of etcd's API has got a lock.
+    case lockAcquired
 
     /// The kinds that can be injected.
     public static let injected = allCases.filter {
-        ![.snapshotTaken, .snapshotInstalled, .writeReplayed, .segmentReused, .fileRepaired].contains($0)
+        ![
+            .snapshotTaken, .snapshotInstalled, .writeReplayed, .segmentReused, .fileRepaired,
+            .requestForwarded, .lockAcquired,
+        ].contains($0)
     }
 }
 

@@ -123,8 +123,8 @@ extension SimulatedCluster {
     }
 
     /// Records the first write that a later leader acknowledges after a kill.
-    func noteWritten(_ attempt: CallAttempt) {
-        guard let killed = availability.killed, let proposed = attempt.proposed, proposed.term > killed.term,
+    func noteWritten(_ entry: EntryID) {
+        guard let killed = availability.killed, entry.term > killed.term,
             now - killed.at < Self.failoverMax
         else { return }
         availability.failovers.append((now - killed.at) / Self.millisecond)

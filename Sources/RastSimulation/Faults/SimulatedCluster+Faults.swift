@@ -50,7 +50,8 @@ extension SimulatedCluster {
         case .leadershipTransferred: transfer()
         case .messageDropped, .messageDuplicated, .messageDelayed, .messageReordered, .messageCorrupted,
             .laneLost, .crashedInOperation, .sectorLost, .sectorTorn, .nameLost, .syncFailed, .syncSlow,
-            .readFailed, .diskFull, .clientMessageLost, .snapshotTaken, .writeReplayed, .crashedInSnapshot,
+            .readFailed, .diskFull, .clientMessageLost, .snapshotTaken, .writeReplayed, .requestForwarded,
+            .lockAcquired, .crashedInSnapshot,
             .segmentReused, .fileRepaired,
             .snapshotInstalled, .membersChanged, .memberMoved, .versionChanged:
             return
@@ -117,11 +118,12 @@ extension SimulatedCluster {
         let keepsMost = node.random.happens(700_000)
         for event in heldEvents {
             var isKept = keepsMost || node.random.happens(300_000)
-            // Events of its own disk and timers are never lost.
+            // Events of its own disk and timers, and the bytes of connections, are never lost.
             switch event {
-            case .disk, .endIteration, .load, .work, .loadChunk, .open, .scrub: isKept = true
+            case .disk, .endIteration, .load, .work, .loadChunk, .open, .scrub, .toNode, .toClient:
+                isKept = true
             case .tick, .request, .answer, .lost, .crash, .restart, .pause, .wake, .heal, .nodeFault,
-                .stepLastingFault, .startCalls, .repeatCall, .clientRequest, .clientResponse, .clientTimeout,
+                .stepLastingFault, .startCalls, .repeatCall, .etcdStep, .clientTimeout,
                 .workloadStep, .workloadRequest, .workloadResponse, .watcherStep, .outlivedLeader, .grow,
                 .operatorStep:
                 break

@@ -196,6 +196,28 @@ public enum Mutant: String, CaseIterable, Sendable {
     case divergedStateIgnored
     /// A scrub verifies only the first part of each segment (rule 33).
     case scrubEndsSegmentEarly
+    /// The store's limit ignores writes that are proposed, but not applied (rule 34).
+    case limitIgnoresProposals
+    /// A read with `max-staleness` is answered however old the state is (rule 31).
+    case staleReadServed
+    /// A serializable read does not wait for the writes that this node has forwarded.
+    case forwardedWritesForgotten
+    /// A follower that may not redirect reads from its own state (rule 15).
+    case followerReadsLocally
+    /// A forwarded write without a response is reported as not applied (rule 18).
+    case lostForwardingNotApplied
+    /// A write whose outcome is unknown is held, and repeated (rule 18).
+    case unknownOutcomeRepeated
+    /// Responses to forwarded requests are sent as they come, not in the order of the requests.
+    case forwardedResponsesReordered
+    /// The conditions of a write are not forwarded.
+    case conditionNotForwarded
+    /// Only the first key of a transaction is checked against the grants.
+    case transactionKeysUnchecked
+    /// A watcher that is behind skips the events that the history has no more, without `lagging`.
+    case laggingWatcherContinues
+    /// A candidate gets an etcd lock when the key before it ends, though an older one remains.
+    case lockSkipsQueue
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

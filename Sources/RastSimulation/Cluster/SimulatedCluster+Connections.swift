@@ -1,0 +1,236 @@
+// TCP connections to the frontends of nodes: they carry HTTP, and stall, split bytes or break.
+internal import RaftCore
+internal import RastAccess
+internal import RastFrontend
+internal import RastHTTP
+internal import RastIO
+internal import RastService
+
+/// A connection of a client, or of a node that forwards requests.
+final class SimulatedConnection {
+    enum ConnectionOwner {
+        case keyClient(Int)
+        case etcdClient(Int)
+        /// It takes its bytes when it wants to.
+        case watcher
+        /// A request that must be refused.
+        case intruder(String)
+        case forwarder(Int, generation: Int)
+    }
+
+    let owner: ConnectionOwner
+    let node: Int
+    let pipe = MemoryPipe()
+    /// The process that has accepted it.
+    var generation: Int?
+    var inTransit: [UInt8] = []
+    var reader = ResponseReader()
+    /// A lost packet is not repeated in time, so no further byte arrives in either direction.
+    var isStalled = false
+    var isDeliveryDue = false
+    /// The client has closed it.
+    var isClosed = false
+    /// The number of requests so far, and whether the last one still lacks its response.
+    var requestCount = 0
+    var isWaiting = false
+    /// The tickets of forwarded requests without a response; nil where the client has left.
+    var flights: [SlotToken?] = []
+
+    init(_ owner: ConnectionOwner, to node: Int) {
+        self.owner = owner
+        self.node = node
+    }
+
+    var isUsable: Bool { !isClosed && !pipe.hasNodeEnded }
+}
+
+/// The end of a request, as its client sees it.
+enum RequestEnd {
+    case response(ReceivedResponse)
+    /// No connection could be made.
+    case unreachable
+    /// There will be no response.
+    case lost
+}
+
+extension SimulatedCluster {
+    /// In these runs, clients need tokens.
+    var hasTokens: Bool { plan.seed % 5 == 1 }
+    static let credentials = MemoryHost().credentials([
+        ("app", Grant(prefix: [], mayRead: true, mayWrite: true)),
+        ("guest", Grant(prefix: Array("b/".utf8), mayRead: true, mayWrite: false)),
+    ])
+
+    /// A complete request. `fields` are whole lines.
+    func request(
+        _ line: String, _ fields: String = "", body: [UInt8]? = nil, as token: String = "app"
+    ) -> [UInt8] {
+        var text = "\(line) HTTP/1.1\r\nHost: node\r\n\(fields)"
+        if hasTokens, !token.isEmpty { text += "Authorization: Bearer \(token)\r\n" }
+        guard let body else { return Array(text.utf8) + "\r\n".utf8 }
+        guard random.happens(50_000), !body.isEmpty else {
+            return Array("\(text)Content-Length: \(body.count)\r\n\r\n".utf8) + body
+        }
+        var bytes = Array("\(text)Transfer-Encoding: chunked\r\n\r\n".utf8)
+        MessageWriter.appendChunk(body.span, to: &bytes)
+        MessageWriter.appendLastChunk(to: &bytes)
+        return bytes
+    }
+
+    /// Sends a client's request, on its last connection if that leads to the node.
+    func send(
+        _ request: [UInt8], on last: inout SimulatedConnection?, to node: Int,
+        for owner: SimulatedConnection.ConnectionOwner, patience: UInt64
+    ) {
+        if let old = last, !old.isUsable || old.node != node { close(old) }
+        let connection = last?.isUsable == true ? last : nil
+        last = connection ?? SimulatedConnection(owner, to: node)
+        guard let connection = last else { return }
+        connection.requestCount += 1
+        connection.isWaiting = true
+        queue.add(.clientTimeout(connection, request: connection.requestCount), at: after(patience))
+        if isClientMessageLost { connection.isStalled = true }
+        send(request, on: connection)
+    }
+
+    /// Sends bytes, sometimes in two parts.
+    func send(_ bytes: [UInt8], on connection: SimulatedConnection) {
+        if connection.isStalled { return }
+        connection.inTransit += bytes
+        let first = random.happens(50_000) ? random.index(bytes.count) : 0
+        let time = after(random.longTailed(profile.messageTime))
+        if first > 0 { queue.add(.toNode(connection, bytes: first), at: time) }
+        queue.add(
+            .toNode(connection, bytes: bytes.count - first), at: time + (first > 0 ? profile.messageTime : 0))
+    }
+
+    func close(_ connection: SimulatedConnection) {
+        if connection.isClosed { return }
+        (connection.isClosed, connection.isWaiting) = (true, false)
+        queue.add(.toNode(connection, bytes: 0), at: after(random.longTailed(profile.messageTime)))
+    }
+
+    /// Bytes, the client's end, or space for more output have reached the node.
+    func arrive(
+        _ connection: SimulatedConnection, bytes count: Int, _ event: SimulationEvent
+    ) throws(Violation) {
+        let (node, pipe) = (nodes[connection.node], connection.pipe)
+        guard !pipe.hasNodeEnded || connection.generation == node.generation,
+            connection.generation != nil || count > 0
+        else { return }
+        guard let process = node.process else {
+            pipe.hasNodeEnded = true
+            return deliverSoon(connection)
+        }
+        guard isAwake(node, generation: node.generation, else: event) else { return }
+        if connection.generation == nil { process.connections.append(connection) }
+        connection.generation = node.generation
+        pipe.unread += connection.inTransit.prefix(count)
+        connection.inTransit.removeFirst(count)
+        if connection.isClosed, connection.inTransit.isEmpty {
+            (pipe.hasClientEnded, pipe.capacity) = (true, 0)
+        }
+        updateClock(of: node)
+        pipe.notify(
+            &process.frontend,
+            as: hasTokens ? Caller(address: "here", isLoopback: true, isAtPeerPort: false) : nil)
+        try endIterationSoon(node)
+    }
+
+    /// Sends the output of an iteration to the clients.
+    func sendOutput(of process: SimulatedNode.MemberProcess) {
+        for connection in process.connections
+        where !connection.pipe.written.isEmpty || connection.pipe.hasNodeEnded {
+            deliverSoon(connection)
+        }
+        process.connections.removeAll { $0.pipe.hasNodeEnded }
+    }
+
+    /// A crash ends all connections. Half of their clients learn of it.
+    func breakConnections(of node: SimulatedNode) {
+        for connection in node.process?.connections ?? [] {
+            connection.pipe.hasNodeEnded = true
+            if node.random.happens(500_000) { deliverSoon(connection) }
+        }
+        for connection in node.process?.forwarding ?? [] { connection.map(close) }
+    }
+
+    private func deliverSoon(_ connection: SimulatedConnection) {
+        if case .watcher = connection.owner { return }
+        if connection.isDeliveryDue || connection.isClosed || connection.isStalled { return }
+        if case .forwarder(let from, _) = connection.owner {
+            connection.isStalled = isLost(connection.node, from)
+        } else {
+            connection.isStalled = connection.isWaiting && isClientMessageLost
+        }
+        if connection.isStalled { return }
+        connection.isDeliveryDue = true
+        queue.add(.toClient(connection), at: after(random.longTailed(profile.messageTime)))
+    }
+
+    /// The node's output, or the end of the connection, has reached the client.
+    func deliver(_ connection: SimulatedConnection, _ event: SimulationEvent) throws(Violation) {
+        if case .forwarder(let from, let generation) = connection.owner {
+            guard isAwake(nodes[from], generation: generation, else: event) else { return }
+        }
+        connection.isDeliveryDue = false
+        let requestCount = connection.requestCount
+        connection.reader.bytes += exchange(&connection.pipe.written, with: [])
+        while !connection.isClosed, let response = try nextResponse(on: connection) {
+            try end(connection, .response(response))
+        }
+        guard connection.pipe.hasNodeEnded, connection.requestCount == requestCount else { return }
+        try end(connection, connection.generation == nil ? .unreachable : .lost)
+    }
+
+    func nextResponse(on connection: SimulatedConnection) throws(Violation) -> ReceivedResponse? {
+        do throws(MessageError) {
+            return try connection.reader.next()
+        } catch {
+            throw Violation("wire: node \(connection.node + 1) sends no HTTP: \(error.message)")
+        }
+    }
+
+    func end(_ connection: SimulatedConnection, _ end: RequestEnd) throws(Violation) {
+        if case .forwarder(let from, _) = connection.owner {
+            return try endForwarded(connection, end, nodes[from])
+        }
+        let wasWaiting = exchange(&connection.isWaiting, with: false)
+        if case .response(let response) = end {
+            guard wasWaiting else {
+                throw Violation("reply: a client gets \(response.status) without a request")
+            }
+            if response.field("connection") == "close" { close(connection) }
+        } else {
+            close(connection)
+        }
+        guard wasWaiting else { return }
+        switch connection.owner {
+        case .keyClient(let index): try take(end, for: clients[index])
+        case .etcdClient(let index): try take(end, for: etcdClients[index])
+        case .intruder(let line):
+            close(connection)
+            guard case .response(let response) = end, response.status != 401, response.status != 403 else {
+                return
+            }
+            throw Violation("access: \(line) gets \(response.status) without the right")
+        case .watcher, .forwarder: return
+        }
+    }
+
+    /// Sends a request that its token does not permit.
+    func intrude() {
+        let requests: [(line: String, body: String?, token: String)] = [
+            ("GET /kv/a", nil, "guest"), ("GET /kv/b/1", nil, ""), ("GET /kv?prefix=b", nil, "guest"),
+            ("DELETE /kv/b/1?redirect=no", nil, "guest"), ("GET /backup", nil, "app"),
+            ("POST /txn", #"{"then":[{"get":{"key":"b/1"}},{"delete":{"key":"b/2"}}]}"#, "guest"),
+            ("POST /txn?redirect=no", #"{"then":[{"delete":{"key":"a"}}]}"#, "guest"),
+            ("POST /v3/kv/deleterange", #"{"key":"YQ=="}"#, "guest"),
+        ]
+        let (line, body, token) = requests[random.index(requests.count)]
+        var connection: SimulatedConnection?
+        send(
+            request(line, body: body.map { Array($0.utf8) }, as: token), on: &connection,
+            to: random.index(nodes.count), for: .intruder(line), patience: 3_000 * Self.millisecond)
+    }
+}

@@ -1,0 +1,152 @@
+// A whole node without faults, sockets and threads: for tests, fuzzing and instruction counts.
+public import RaftCore
+internal import RastAPI
+public import RastFrontend
+internal import RastIO
+public import RastJournal
+public import RastReplica
+public import RastService
+internal import RastWire
+
+/// A frontend and a service whose disk completes each operation at once, and keeps nothing.
+public final class LocalNode {
+    public var service: Service
+    public var frontend: Frontend
+    public let host: MemoryHost
+    /// Requests to peers that the owner has not delivered yet.
+    public var peerRequests: [PeerRequest] = []
+    private let hasCallers: Bool
+
+    private struct EmptyStorage: Storage {
+        func logFiles() -> [(file: File, bytes: UInt64)] { [] }
+        func snapshotFiles() -> [(file: File, bytes: UInt64)] { [] }
+        func read(_ file: File, offset: UInt64, count: Int) -> [UInt8]? { nil }
+    }
+
+    /// Starts a node without data, in a cluster of the nodes 1 to `count`.
+    public init(
+        _ settings: FrontendSettings = FrontendSettings(node: NodeID(1)), of count: UInt64 = 1,
+        credentials: AccessCredentials = AccessCredentials()
+    ) throws(RecoveryError) {
+        let start = RecoveredNode.StartOptions(
+            node: settings.node, settings: JournalSettings(), namesPeers: true,
+            incarnationStep: Incarnation(1))
+        let recovered = try RecoveredNode(start, from: EmptyStorage()) { _ in
+            preconditionFailure("an empty disk has no snapshot")
+        }
+        let options = Replica.Options(
+            node: settings.node, peers: (1...count).map { NodeID($0) },
+            url: Array("http://127.0.0.1:800\(settings.node)".utf8))
+        let host = MemoryHost()
+        service = Service(
+            ServiceSettings(),
+            Replica(settings: options, recovered: recovered.origin, seed: settings.node.rawValue),
+            recovered.journal, Scrubber(.init(interval: nil)), addresses: AnyAddress(),
+            now: Instant(nanoseconds: 0))
+        frontend = Frontend(
+            settings, FrontendIdentity(0, in: FrontendGroup(ioThreads: 0)), credentials, host: host)
+        self.host = host
+        hasCallers = credentials.tokens != nil
+    }
+
+    /// Begins an iteration after this time.
+    public func beginIteration(after interval: Interval) {
+        host.time += interval.nanoseconds
+        service.beginIteration(at: Instant(nanoseconds: host.time))
+        frontend.beginIteration(at: host.time, service.state)
+    }
+
+    /// Has the frontend read from a pipe, or write to it.
+    public func notify(of pipe: MemoryPipe) {
+        pipe.notify(
+            &frontend, as: hasCallers ? Caller(address: "here", isLoopback: true, isAtPeerPort: false) : nil)
+    }
+
+    /// Passes on a peer's request. Its response is among the results of ``finishIteration()``.
+    public func receive(_ request: PeerRequest, body: [UInt8]) {
+        let operation = ServiceOperation.peer(PeerCall(request.route), body: ByteSlice(body), number: 0, nil)
+        service.execute(
+            ServiceRequest(
+                ticket: Requester.peer.ticket(0), deadline: Instant(nanoseconds: 0), operation: operation))
+    }
+
+    /// Finishes the iteration, and those that the disk causes. Returns the responses to peers.
+    @discardableResult
+    public func finishIteration() -> [[UInt8]] {
+        var answers: [[UInt8]] = []
+        while true {
+            frontend.resume(with: exchange(&host.chunks, with: []))
+            frontend.exchange(with: &service)
+            service.finishIteration()
+            for task in service.tasks {
+                if case .send(let request) = task { peerRequests.append(request) }
+                if case .completeMetrics(let metrics, let ticket) = task {
+                    service.reply(.metrics(metrics), to: ticket)
+                }
+            }
+            service.tasks.removeAll(keepingCapacity: true)
+            for index in service.replies[0].indices
+            where service.replies[0][index].ticket == Requester.peer.ticket(0) {
+                if case .peerResponse(let body, _) = service.replies[0][index].result { answers.append(body) }
+            }
+            frontend.respond(after: &service)
+            frontend.serveWatchers(from: service)
+            if service.operations.isEmpty { return answers }
+            for operation in exchange(&service.operations, with: []) {
+                service.completed(operation.id, failure: nil)
+            }
+            service.takeCompletions()
+        }
+    }
+
+    /// Runs iterations of a millisecond, until there is no work for the next one. Returns false if the work does
+    /// not end within a second.
+    @discardableResult
+    public func settle() -> Bool {
+        for _ in 0..<1_000 {
+            beginIteration(after: .milliseconds(1))
+            finishIteration()
+            if !frontend.hasWork, !frontend.hasHistoryWork, !service.hasWork, host.chunks.isEmpty {
+                return true
+            }
+        }
+        return false
+    }
+
+    /// Lets time pass, with an iteration every `step`.
+    public func wait(for time: Interval, step: Interval = .milliseconds(50)) {
+        for _ in 0..<time.nanoseconds / step.nanoseconds {
+            beginIteration(after: step)
+            finishIteration()
+        }
+        settle()
+    }
+
+    /// Sends bytes on a pipe, and does all work that needs no time. Returns whether that ends.
+    @discardableResult
+    public func send(_ bytes: some Sequence<UInt8>, on pipe: MemoryPipe) -> Bool {
+        pipe.unread += bytes
+        notify(of: pipe)
+        return settle()
+    }
+
+    /// Starts a cluster of one, and waits until it takes writes.
+    public static func leader(
+        _ settings: FrontendSettings = FrontendSettings(node: NodeID(1)),
+        credentials: AccessCredentials = AccessCredentials()
+    ) throws(RecoveryError) -> LocalNode {
+        let node = try LocalNode(settings, credentials: credentials)
+        for _ in 0..<100 where node.service.state.format != .newest { node.wait(for: .milliseconds(50)) }
+        return node
+    }
+}
+
+extension Frontend {
+    /// The work of an iteration that no event of a connection causes.
+    mutating func resume(with chunks: [BackgroundChunk]) {
+        reviewAccess()
+        continueDeferred()
+        if !chunks.isEmpty { take(chunks) }
+        expireTimers()
+    }
+}

@@ -1,0 +1,96 @@
+// The rules of a frontend that depend on time, memory or a slow client, without processes.
+import RaftCore
+import RastAccess
+import RastFrontend
+import RastSimulation
+import Testing
+
+@Suite("A node in memory")
+struct FrontendTests {
+    private let lines = "Accept: application/x-ndjson\r\n"
+
+    @Test("an incomplete head gets 408 after the head time, and an idle connection ends after the idle time")
+    func timeouts() throws {
+        let node = try LocalNode.leader()
+        let (slow, idle) = (LocalClient(node), LocalClient(node))
+        slow.send(text: "GET /kv/a HT")
+        try idle.ask("GET /livez")
+        node.wait(for: .milliseconds(9_900))
+        #expect(try slow.response() == nil)
+        node.wait(for: .milliseconds(200))
+        #expect(try slow.response()?.status == 408)
+        node.wait(for: .milliseconds(64_000))
+        #expect(!idle.pipe.hasNodeEnded)
+        node.wait(for: .milliseconds(1_000))
+        #expect(idle.pipe.hasNodeEnded)
+    }
+
+    @Test("a quiet watch gets progress every 15 s, and is forgotten soon after its client has left")
+    func progress() throws {
+        let node = try LocalNode.leader()
+        let watcher = LocalClient(node)
+        watcher.send("GET /watch?key=a", fields: lines)
+        try LocalClient(node).ask("PUT /kv/b", "1")
+        node.wait(for: .milliseconds(31_000))
+        let ids = try watcher.streamed().split(separator: "\n").map { $0.split(separator: "\"")[7] }
+        #expect(ids == ["1", "2", "2"])
+        #expect(try node.metric("rast_watchers") == 1)
+        watcher.close()
+        node.wait(for: .milliseconds(1_100))
+        #expect(try node.metric("rast_watchers") == 0)
+    }
+
+    @Test("watchers get their events although the thread loses the processor in every slice")
+    func slowThread() throws {
+        let node = try LocalNode.leader()
+        let watcher = LocalClient(node)
+        watcher.send("GET /watch", fields: lines)
+        node.host.nanosecondsPerReading = 600_000
+        try LocalClient(node).ask("PUT /kv/a", "1")
+        node.wait(for: .milliseconds(200))
+        #expect(try watcher.streamed().contains(#""key":"a""#))
+    }
+
+    @Test("a lock goes to the next waiting client, and not to one that has left")
+    func lock() throws {
+        let node = try LocalNode.leader()
+        let clients = (1...3).map { _ in LocalClient(node) }
+        for (number, client) in clients.enumerated() {
+            try client.ask("POST /v3/lease/grant", #"{"TTL":60,"ID":\#(number + 1)}"#)
+            client.send("POST /v3/lock/lock", #"{"name":"bA==","lease":\#(number + 1)}"#)
+        }
+        #expect(try clients.map { try $0.response()?.status } == [200, nil, nil])
+        clients[1].close()
+        node.wait(for: .milliseconds(100))
+        #expect(try clients[2].response() == nil)
+        try clients[0].ask("POST /v3/lease/revoke", #"{"ID":1}"#)
+        #expect(try clients[2].response()?.status == 200)
+    }
+
+    @Test("a stream ends when its token loses the grant, and another one continues")
+    func lapsedToken() throws {
+        let all = Grant(prefix: [], mayRead: true, mayWrite: true)
+        let other = Grant(prefix: Array("x/".utf8), mayRead: true, mayWrite: false)
+        let node = try LocalNode.leader(credentials: MemoryHost().credentials([("one", all), ("two", all)]))
+        let watchers = ["one", "two"].map { name in
+            let watcher = LocalClient(node)
+            watcher.send("GET /watch?prefix=a", fields: "Authorization: Bearer \(name)\r\n")
+            return watcher
+        }
+        node.frontend.reload(node.host.credentials([("one", all), ("two", other)]))
+        node.settle()
+        #expect(watchers.map(\.pipe.hasNodeEnded) == [false, true])
+    }
+
+    @Test("a slow list has the keys of its beginning, while they are deleted")
+    func slowList() throws {
+        let node = try LocalNode.leader()
+        let (writer, reader) = (LocalClient(node), LocalClient(node, capacity: 1_000))
+        for number in 0..<20 { try writer.ask("PUT /kv/k\(number)", String(repeating: "v", count: 10_000)) }
+        reader.send("GET /kv?prefix=k", fields: lines)
+        try writer.ask("DELETE /kv?prefix=k")
+        let text = try #require(try reader.response()).text
+        #expect(text.split(separator: "\n").count { $0.contains(#""key":"k"#) } == 20)
+        #expect(try node.metric("rast_http_connection_bytes") == 0)
+    }
+}

@@ -9,7 +9,7 @@ import socket
 import threading
 import time
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 # Random, so that a backup is large although it is compressed.
@@ -128,8 +128,12 @@ def largest_write(client: Client) -> None:
 
 
 def slow_write(client: Client) -> None:
-    parts = (time.sleep(0.1) or TEXT[:10_000] for _ in range(10))
-    client.call("PUT", f"/kv/{client.large_key()}?redirect=no", parts)
+    def parts() -> Iterator[bytes]:
+        for _ in range(10):
+            time.sleep(0.1)
+            yield TEXT[:10_000]
+
+    client.call("PUT", f"/kv/{client.large_key()}?redirect=no", parts())
 
 
 def delete(client: Client) -> None:
@@ -298,7 +302,7 @@ class Clients:
         print("\n| clients | served | 429 | 507 | other refusals | cut off |\n| --- | --- | --- | --- | --- | --- |")
         for name, _, _, _ in KINDS:
             clients = [client for client in self.all if client.name == name]
-            counts = sum((client.statuses for client in clients), collections.Counter())
+            counts = sum((client.statuses for client in clients), collections.Counter[int]())
             served = sum(count for status, count in counts.items() if 200 <= status < 300)
             others = counts.total() - served - counts[429] - counts[507] - counts[0]
             print(f"| {name} | {served} | {counts[429]} | {counts[507]} | {others} | {counts[0]} |")

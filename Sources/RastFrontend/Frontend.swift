@@ -10,8 +10,8 @@ public import RastService
 /// Reads requests, and sends responses, lists and events. The main thread and each I/O thread have one.
 ///
 /// It knows neither the replica nor the journal, and does not interpret messages of peers. Its owner passes
-/// ``requests`` to the service, and the replies back. ``RestAPI`` and ``EtcdAPI`` decide what a request means.
-/// A connection's functions take its slot in ``connections``.
+/// ``requests`` to the service, and the replies back. ``RestAPI`` and ``EtcdAPI`` decide what a request
+/// means. A connection's functions take its slot in ``connections``.
 public struct Frontend: ~Copyable {
     /// For the service, which empties it.
     public var requests: [ServiceRequest] = []

@@ -15,8 +15,8 @@ public struct FrontendSettings: Sendable {
     public var connectionBytesMax = 256 << 20
     /// How long a request's head may take to arrive.
     public var headTime = Interval.milliseconds(10_000)
-    /// Longer than the 60 s of common load balancers, so that these close idle connections first. A request on
-    /// a connection that the node is just closing would fail.
+    /// Longer than the 60 s of common load balancers, so that these close idle connections first. A request
+    /// on a connection that the node is just closing would fail.
     public var idleTime = Interval.milliseconds(75_000)
     /// Requests that take at least this long are logged.
     public var slowRequest = Interval.milliseconds(1_000)

@@ -86,8 +86,9 @@ extension Replica {
         let isLong = bytes >= settings.snapshotBytes || entries >= settings.snapshotEntries
         if disk.isSpaceShort { return isLong || bytes >= max(Self.shortSpaceLogBytes, nextSnapshotBytes) }
         guard isLong else { return false }
-        // After large deletes, the next snapshot is smaller than the last one.
-        let grown = min(Int(snapshot?.bytes ?? 0), store.memoryBytes) / 2 * 3
+        // After large deletes, the next snapshot is smaller than the last one. Base64 or the escapes of JSON
+        // seldom double the size of the data.
+        let grown = min(Int(snapshot?.bytes ?? 0), 2 * store.memoryBytes) / 2 * 3
         let grownEntries = UInt64(grown / Self.smallEntryBytes)
         return bytes >= max(settings.snapshotBytes, settings.growsSnapshotBytes ? grown : 0)
             || entries >= max(settings.snapshotEntries, settings.growsSnapshotEntries ? grownEntries : 0)

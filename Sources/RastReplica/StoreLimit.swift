@@ -60,11 +60,12 @@ struct StoreLimit: Sendable {
         let free = max(0, bytesMax - store.dataMemoryBytes)
         let pool = replyBytes + free / 2
         let taken = store.storedReplyBytes + proposed + reply
-        guard owner != 0 else { return taken <= pool }
-        let own = shares.bytes(of: owner) + reply
-        if taken + own <= min(pool, IdempotencyKey.bytesMax) { return true }
-        // Keys may have taken the free memory after another token got its share of it.
-        return own <= replyBytes / 64
+        let own = owner == 0 ? 0 : shares.bytes(of: owner) + reply
+        if taken + own <= (owner == 0 ? pool : min(pool, IdempotencyKey.bytesMax)) { return true }
+        // Keys may have taken the free memory after replies got their share of it. The margin for this case is
+        // for tokens with few replies. Without tokens, it is for a store that keys have filled in this way.
+        let isFilled = store.storedReplyBytes > pool && countedBytes(of: store) >= bytesMax - bytesMax / 16
+        return (owner == 0 ? isFilled : own <= replyBytes / 64)
             && store.storedReplyMemoryBytes + proposed + reply <= free + replyBytes / 4 * 5
     }
 }

@@ -55,14 +55,15 @@ public struct RecoveredNode {
         // A second reference to the store would keep everything that the log replaces.
         newest.decoded = nil
         try self.init(options, from: storage, snapshot, corrupted: newest.corrupted, replay: &replay)
-        guard !options.namesPeers, !hasOtherMembers(than: options.node) else { return }
+        guard !hasOtherMembers(than: options.node) else { return }
         if log.corruption != nil, let id = corruptedSnapshots.first?.id,
             let other = try Self.withoutHistory(of: id, options, from: storage)
         {
             guard !other.hasOtherMembers(than: options.node) else { return }
-            self = other
+            // Corruption in the log may hide the members that the options name.
+            if !options.namesPeers || other.log.corruption == nil { self = other }
         }
-        try journal.startAlone(&log)
+        if !options.namesPeers { try journal.startAlone(&log) }
     }
 
     private init(

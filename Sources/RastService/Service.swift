@@ -9,8 +9,8 @@ internal import RastWire
 
 /// One member of the cluster, without sockets, files, threads and clocks.
 ///
-/// It knows no HTTP clients. Frontends give it ``ServiceRequest``s, and take its ``replies``. The host has these
-/// duties in each iteration:
+/// It knows no HTTP clients. Frontends give it ``ServiceRequest``s, and take its ``replies``. The host has
+/// these duties in each iteration:
 ///
 /// 1. Call ``beginIteration(at:)``.
 /// 2. Pass on everything that is ready: requests, responses of peers, and results of the disk and of tasks.

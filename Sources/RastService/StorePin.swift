@@ -5,8 +5,8 @@ internal import Synchronization
 
 /// Accompanies a copy of the store, or records of it, for as long as a response needs them.
 ///
-/// The service's ``PinLedger`` counts the memory that the copy keeps alive until the last reference to its pin
-/// is gone. The frontend that has the response describes it here.
+/// The service's ``PinLedger`` counts the memory that the copy keeps alive until the last reference to its
+/// pin is gone. The frontend that has the response describes it here.
 public final class StorePin: Sendable {
     private let size: Atomic<Int>
     private let past = Atomic(UInt64.max)

@@ -7,19 +7,19 @@ internal import RastServer
 
 /// Nodes on the loopback interface. Each is a process of this program.
 struct LocalCluster {
-    private struct LocalNode {
+    private struct ChildNode {
         let id: Int
         let endpoint: Endpoint
         /// 0 if it is not running.
         var process: pid_t = 0
     }
-    private var nodes: [LocalNode]
+    private var nodes: [ChildNode]
     private let folder: String
     /// Options of `rast serve` for all nodes.
     private let options: [String]
 
     init(_ endpoints: [Endpoint], folder: String, options: [String]) {
-        nodes = endpoints.enumerated().map { LocalNode(id: $0.offset + 1, endpoint: $0.element) }
+        nodes = endpoints.enumerated().map { ChildNode(id: $0.offset + 1, endpoint: $0.element) }
         self.folder = folder
         self.options = options
     }

@@ -9,6 +9,9 @@ extension Failures {
         private func fill(_ cluster: TestCluster) throws {
             for key in (1...5).map({ "old\($0)" }) + (1...20).map({ "new\($0)" }) {
                 try #require(cluster.sendUntilDecided(.put(cluster.url(1, "/kv/\(key)"), "v")).status == 201)
+                // A follower has applied the write after this read.
+                try #require(
+                    cluster.sendUntilDecided(.get(cluster.url(1, "/kv/\(key)?redirect=no"))).status == 200)
                 guard key == "old5" else { continue }
                 let snapshot = try ProgramRun(
                     "curl", ["-sf", "-X", "POST", cluster.url(1, "/cluster/snapshot")])
@@ -80,6 +83,33 @@ extension Failures {
                 let arguments = ["recover", "--data", data, "--yes", "--keep-after-gaps"]
                 try #require(try ProgramRun(TestCluster.program, arguments).end == 0)
                 #expect(try count(cluster) == 24)
+            }
+        }
+
+        @Test("`rast recover` reads the snapshot that a member has moved away while it waited for its repair")
+        func movedSnapshot() throws {
+            try withCluster(of: 3) { cluster in
+                try fill(cluster)
+                for id in 2...3 { cluster.signal(id, SIGKILL) }
+                let data = cluster[1].data
+                let name = try #require(try files(data + "/snapshot").keys.first)
+                let file = "\(data)/snapshot/\(name)"
+                var bytes = [UInt8](try Data(contentsOf: URL(fileURLWithPath: file)))
+                bytes[try #require(bytes.firstRange(of: #"{"put":"old3""#.utf8)).lowerBound + 9] ^= 1
+                try Data(bytes).write(to: URL(fileURLWithPath: file))
+                // Only the snapshot has the older keys.
+                try flip("old3", in: data + "/log/1.ndjson")
+                try cluster.start(1)
+                try #require(cluster.logs(1, "it is kept as"))
+                try stop(cluster)
+
+                let before = try files(data)
+                let report = try ProgramRun(TestCluster.program, ["recover", "--data", data])
+                #expect(report.end == 1 && report.output.contains(", 25 keys at revision"))
+                #expect(try files(data) == before)
+                try #require(
+                    try ProgramRun(TestCluster.program, ["recover", "--data", data, "--yes"]).end == 0)
+                #expect(try files(data)["before-recovery-1/snapshot/\(name)"] == Data(bytes))
             }
         }
     }

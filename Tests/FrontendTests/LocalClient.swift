@@ -6,7 +6,7 @@ import Testing
 final class LocalClient {
     let pipe = MemoryPipe()
     private let node: LocalNode
-    private var reader = ResponseReader()
+    private var reader = PipeReader()
 
     /// `capacity`: the bytes that the node can send while the client does not read.
     init(_ node: LocalNode, capacity: Int = .max) {

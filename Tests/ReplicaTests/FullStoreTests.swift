@@ -161,6 +161,17 @@ struct FullStoreTests {
         #expect(member.write([delete("absent")], once: "d", token: "other") == "transacted")
     }
 
+    @Test("without tokens, a store that keys have filled afterwards has a limited margin for further replies")
+    func filledWithoutTokens() {
+        var member = Member.leader([put("a", bytes: 5_000)], extra: 600_000, replyBytes: 100_000)
+        #expect(member.storeReplies(named: "r", token: nil) > 60)
+        var count = 0
+        while member.write([put("k\(count)", bytes: 20_000)]) == "transacted" { count += 1 }
+        #expect(count > 10, "the replies leave half of the memory to keys")
+        #expect(member.write([put("a", bytes: 5_000)], once: "same size") == "transacted")
+        #expect((1...10).contains(member.storeReplies(named: "s", token: nil)))
+    }
+
     @Test("replies are kept for ten minutes, and then removed without a write")
     func expiry() {
         var member = Member.leader([put("a", bytes: 5_000)], extra: 0, replyBytes: 100_000)

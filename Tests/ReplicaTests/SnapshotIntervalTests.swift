@@ -51,6 +51,14 @@ struct SnapshotIntervalTests {
         #expect(writes(node(), overhead: 0) == 150_000 / 128, "the entries limit the time of a start")
     }
 
+    @Test("the interval follows a snapshot that is larger than the store, as with binary values")
+    func binary() {
+        var member = node()
+        member.replica.replaceSnapshot()
+        #expect(member.completeSnapshot(bytes: 140_000) != nil)
+        #expect(writes(member, overhead: 0) == 210_000 / 128)
+    }
+
     @Test("a limit that is given stays as it is")
     func given() {
         #expect(writes(node { $0.growsSnapshotBytes = false }, overhead: 4_000) == 3)

@@ -132,6 +132,16 @@ struct CorruptedStartTests {
         }
     }
 
+    @Test("the only member does without its history even if its options name others", arguments: [1, 3])
+    func historyWithNamedPeers(voters: UInt64) throws {
+        let node = try stopped(voters: voters)
+        var disk = node.disk
+        try disk.flip(#"{"put":"old3""#, in: .snapshot)
+        let started = try WritingNode(disk, namesPeers: true)
+        #expect((started.recovered.log.corruption == nil) == (voters == 1))
+        #expect(voters > 1 || started.store.values == node.store.values)
+    }
+
     @Test("a single node needs no earlier vote, but a member of a larger cluster does", arguments: [1, 3])
     func lostVote(voters: UInt64) throws {
         var disk = try stopped(voters: voters).disk

@@ -56,6 +56,12 @@ public protocol PeerProofs: AnyObject {
     func verify(
         requestTo path: [UInt8], _ fields: Fields, in head: Span<UInt8>, body: ArraySlice<UInt8>
     ) -> Bool
+    /// The value of `Rast-Proof` for this node's next request.
+    func proof(ofRequestTo path: [UInt8], body: [ArraySlice<UInt8>]) -> [UInt8]
+    /// Whether this is the peer's next response.
+    func verify(
+        responseWith status: Int, _ fields: Fields, in head: Span<UInt8>, body: ArraySlice<UInt8>
+    ) -> Bool
     /// Adds the proof to the complete response to the request with this number.
     func sign(response: inout [UInt8], to number: UInt8)
 }

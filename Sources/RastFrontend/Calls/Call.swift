@@ -47,7 +47,7 @@ struct Call: ~Copyable {
     }
 }
 
-/// All that an API can see and do. It has no connections, buffers or timers, so the APIs work for any framing.
+/// All that an API can see and do. It has no connections or timers, so the APIs work for any framing.
 typealias CallTable = CallSource & ServiceClient & ResponseSink
 
 /// The calls, their requests, and the node that they have reached.

@@ -157,7 +157,7 @@ extension Frontend: CallTable {
         return key
     }
 
-    /// When a keepalive has arrived. The service may have granted its lease since an I/O thread read the clock.
+    /// When a keepalive has arrived. Its lease may have been granted since an I/O thread read the clock.
     func arrival(_ slot: Int) -> Instant {
         let isExact = identity.isOnMainThread || connections[slot].call.heldAt != 0
         return Instant(nanoseconds: isExact ? connections[slot].call.startedAt : clocks.monotonicNanoseconds)

@@ -25,8 +25,9 @@ extension EtcdAPI where Calls: ~Copyable {
     /// One of the keys has changed after `cursor`, or the time is over.
     static func endPoll(of exchange: EtcdExchange, at cursor: EventID?, _ id: CallID, _ calls: inout Calls) {
         if case .streaming(var stream) = exchange.progress, let cursor {
-            // Patroni overlooks the cancellation of a watch, and would keep a stale cache. It notices the end of
-            // the response. That comes after one poll, so that a client which repeats its request does not spin.
+            // Patroni overlooks the cancellation of a watch, and would keep a stale cache. It notices the
+            // end of the response. That comes after one poll, so that a client which repeats its request does
+            // not spin.
             if stream.isExhausted { return calls.endMessages(id) }
             let isIdle = calls.now >= exchange.notifiedAt + pollTime.nanoseconds
             if isIdle { exchange.notifiedAt = calls.now }

@@ -95,7 +95,7 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
         case .authenticate(let name, let password):
             guard calls.access.credentials.tokens != nil else { throw .noAuthentication }
             guard let token = calls.access.token(named: name, secret: password) else { throw .wrongPassword }
-            calls.caller(id)?.token = token
+            if let caller = calls.caller(id) { caller.token = token }
             // The secret itself is the token, so that every node knows it.
             respond(id, etcd: Self.header(calls.service.revision, calls).token(password), &calls)
         }

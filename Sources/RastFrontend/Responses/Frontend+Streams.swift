@@ -19,8 +19,11 @@ extension Frontend {
             finishStream(slot)
             return false
         }
-        // A stream that is cut off must not look complete, even if this process is killed.
-        if connections[slot].isCloseDelimited { connections[slot].transport?.resetWhenClosed(true) }
+        // A stream that is cut off must not look complete, even if this process is killed. Those of etcd's
+        // API are never complete.
+        if connections[slot].isCloseDelimited, connections[slot].call.etcd == nil {
+            connections[slot].transport?.resetWhenClosed(true)
+        }
         return true
     }
 

@@ -223,8 +223,8 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
         calls.ask(.read(query, guarantee), for: id)
     }
 
-    /// The key has not changed after `since`, and the service knows that up to revision `known`. Of a list, the
-    /// history tells the rest.
+    /// The key has not changed after `since`, and the service knows that up to revision `known`. Of a list,
+    /// the history tells the rest.
     static func poll(_ id: CallID, since: Revision, unchangedUpTo known: Revision, _ calls: inout Calls) {
         // A request that a peer has forwarded does not wait.
         guard let wait = calls[id].request.wait, !calls.isFromPeer(id) else { return endPoll(id, &calls) }

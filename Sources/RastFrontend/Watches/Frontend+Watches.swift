@@ -204,7 +204,7 @@ extension Frontend {
         let end = began + max(Watches.sliceTime, began - now)
         let members = watches.activeMembers
         var turns: UInt64 = 0
-        // One turn at least, also if the thread has lost the processor for the whole slice.
+        // At least one watcher is served, also if the thread has lost the processor for the whole slice.
         while turns == 0 || clocks.monotonicNanoseconds < end, !watches.active.isEmpty {
             if let turn = watches.takeTurn() { serve(Int(turn.watcher.slot), from: turn.feed) }
             turns += 1

@@ -87,10 +87,13 @@ extension Frontend {
         }
     }
 
-    mutating func take(_ event: PollerEvent) {
-        let change = TransportEvent(
+    mutating func take(_ event: PollerEvent) { take(TransportEvent(event), of: event.token) }
+}
+
+extension TransportEvent {
+    init(_ event: PollerEvent) {
+        self.init(
             isReadable: event.isReadable, isWritable: event.isWritable, isEnding: event.isEnding,
             isHungUp: event.isHungUp)
-        take(change, of: event.token)
     }
 }

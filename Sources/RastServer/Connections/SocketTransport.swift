@@ -1,4 +1,4 @@
-// An accepted socket, with its TLS session, as the transport of a connection.
+// A socket, with its TLS session, as the transport of a connection.
 internal import RastFrontend
 internal import RastIO
 internal import RastNetwork
@@ -11,10 +11,10 @@ extension Certificate: VerifiedCertificate {}
 final class SocketTransport: Transport, @unchecked Sendable {
     private(set) var socket: Descriptor
     var tls: TLSSession?
-    /// Nil on a node without security flags.
+    /// Nil for this node's own connections, and on a node without security flags.
     let caller: Caller?
 
-    init(_ socket: consuming Descriptor, _ settings: SecuritySettings) {
+    init(_ socket: consuming Descriptor, _ settings: SecuritySettings = SecuritySettings()) {
         if settings.isActive {
             let address = socket.remoteAddress()
             let port = settings.peerListen?.port

@@ -2,6 +2,7 @@
 internal import Logging
 internal import RaftCore
 internal import RastAPI
+internal import RastFrontend
 internal import RastIO
 internal import RastJournal
 internal import RastKeyValue
@@ -19,7 +20,7 @@ extension ServiceHost {
 
     mutating func beginIteration(at now: UInt64) {
         self.now = now
-        peers.now = now
+        exchanges.now = now
         let suspended = suspendedNanoseconds()
         service.beginIteration(at: Instant(nanoseconds: now))
         if suspended > suspendedTime + Self.suspensionMin { service.replica.resumedFromSuspension() }
@@ -48,7 +49,7 @@ extension ServiceHost {
         buffers.results.removeAll(keepingCapacity: true)
         var found: [(place: SlotToken, addresses: [SocketAddress])] = []
         lookups.takeNow(into: &found)
-        for (place, addresses) in found { peers.resolved(place, addresses) }
+        for (place, addresses) in found { peers.resolved(place, addresses, &exchanges) }
     }
 
     /// Executes requests of an I/O thread, and removes them. After `end`, it leaves all but a few for later.
@@ -65,7 +66,7 @@ extension ServiceHost {
 
     /// Carries out the service's decisions. Its replies are complete afterwards.
     mutating func finishIteration() {
-        reportLostRequests()
+        takeLinkEvents()
         service.diskWaits(after: disk.isWaitingForSpace ? disk.refusal : nil)
         service.decide()
         // Messages and replies of this iteration may concern a new member.
@@ -78,21 +79,16 @@ extension ServiceHost {
     }
 
     private mutating func followContacts() {
-        peers.update(to: service.replica.contacts)
+        peers.update(to: service.replica.contacts, &exchanges)
         listPeers()
-    }
-
-    /// Sends requests to peers. They follow the responses to clients.
-    mutating func flushPeers() {
-        peers.flush()
-        reportLostRequests()
     }
 
     private mutating func carryOut(_ task: ServiceTask) {
         switch task {
-        case .send(let request): peers.send(request)
-        case .forward(let request): forward(request)
-        case .cancelForwarding(let leader, let ticket): cancelForwarding(to: leader, for: ticket)
+        case .send(let request): exchanges.send(request)
+        case .forward(let request): exchanges.forward(request, for: &service)
+        case .cancelForwarding(let leader, let ticket):
+            exchanges.cancelForwarding(of: ticket, to: leader, for: &service)
         case .learnURL(let node, let url):
             peers.learnURL(of: node, url)
             listPeers()
@@ -129,7 +125,7 @@ extension ServiceHost {
     private func complete(_ metrics: consuming Metrics) -> Metrics {
         (metrics.diskSyncs, metrics.loops, metrics.scrub) = (meters.diskSyncs, meters.loops, meters.scrub)
         metrics.peers = peers.otherPlaces.map {
-            .init(id: peers.members[$0].id.rawValue, roundTrips: peers.members[$0].roundTrips)
+            .init(id: peers.members[$0].id.rawValue, roundTrips: exchanges.roundTrips[$0])
         }
         let descriptors = metrics.process.openDescriptors
         metrics.process = ProcessNumbers.now(startedAt: meters.startedAtSeconds)
@@ -158,6 +154,6 @@ extension ServiceHost {
     private func waitingPlace(of id: NodeID) -> String {
         guard let place = peers.members.firstIndex(where: { $0.id == id }) else { return "\(id)" }
         let location = peers.locations[place]
-        return "\(peers.peerURL(at: place))" + (location.failure.map { " (\($0))" } ?? "")
+        return "\(peers.members[place].peerURL)" + (location.failure.map { " (\($0))" } ?? "")
     }
 }

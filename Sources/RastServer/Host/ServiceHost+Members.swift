@@ -1,6 +1,7 @@
 // Logs which members answer, and whether there is a quorum, as far as this node can know it.
 internal import Logging
 internal import RaftCore
+internal import RastFrontend
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
@@ -35,7 +36,7 @@ extension ServiceHost {
     /// The leader knows this from the responses to its heartbeats. A follower exchanges no messages with
     /// other followers, and only knows whether they accept connections.
     mutating func monitorMembers() {
-        peers.keepConnected()
+        exchanges.keepConnected()
         let pause = now - min(now, health.checkedAt)
         if pause < MemberHealth.interval || health.isStopping { return }
         if health.checkedAt > 0, pause >= MemberHealth.pauseMin { health.members.excuse(pause) }
@@ -55,7 +56,7 @@ extension ServiceHost {
                 continue
             }
             let answeredAt =
-                service.replica.raft.leadership.map { answer(of: id, to: $0) } ?? peers.lastSeen(place)
+                service.replica.raft.leadership.map { answer(of: id, to: $0) } ?? lastSeen(place)
             if let report = health.members.observe(id, answeredAt: answeredAt, at: now) { log(report, place) }
         }
         if membership.all.count > 1 { monitorQuorum(membership) }
@@ -77,7 +78,7 @@ extension ServiceHost {
             let reason = peers.locations[place].failure.map { ": \($0)" } ?? ""
             log.log(
                 .warning,
-                "node \(id) at \(peers.peerURL(at: place)) has not answered \(since)\(reason)",
+                "node \(id) at \(peers.members[place].peerURL) has not answered \(since)\(reason)",
                 limitedAs: kind)
         case .back(let id, let time):
             let pause = time.map { " again after \(Self.seconds($0))" } ?? ""
@@ -162,7 +163,7 @@ extension ServiceHost {
     func isPresent(_ id: NodeID) -> Bool {
         if id == configuration.node { return true }
         guard let place = peers.members.firstIndex(where: { $0.id == id }),
-            let seenAt = peers.lastSeen(place)
+            let seenAt = lastSeen(place)
         else { return false }
         return now - min(now, seenAt) < 2 * health.members.silence
     }

@@ -2,6 +2,7 @@
 internal import Logging
 internal import RaftCore
 internal import RastAPI
+internal import RastFrontend
 internal import RastIO
 internal import RastJournal
 internal import RastKeyValue
@@ -22,9 +23,10 @@ struct ServiceHost: ~Copyable {
     let worker: SnapshotThread
     /// Results of the other threads.
     let results: Mailbox<BackgroundResult>
-    /// The addresses of host names, by the place in ``PeerLinks/members``.
+    /// The addresses of host names, by the place in ``PeerDialer/members``.
     let lookups: Mailbox<(place: SlotToken, addresses: [SocketAddress])>
-    var peers: PeerLinks
+    var exchanges: PeerExchanges
+    var peers: PeerDialer
     /// When the service last got the state of the connections.
     var describedAt: UInt64 = 0
     var meters = HostMeters()
@@ -51,8 +53,12 @@ struct ServiceHost: ~Copyable {
             lookups.put((SlotToken(rawValue: token), addresses))
             wake.notify()
         }
-        peers = PeerLinks(
-            configuration, resolver, LinkHandshakes(configuration.security, credentials, wake: wake), log)
+        var exchanges = PeerExchanges(
+            electionTimeout: configuration.electionTimeout, seed: .random(in: 0 ... .max))
+        peers = PeerDialer(
+            configuration, resolver, LinkHandshakes(configuration.security, credentials, wake: wake), log,
+            &exchanges)
+        self.exchanges = exchanges
         var replica = Replica(
             settings: configuration.replicaSettings, recovered: recovered.origin,
             seed: .random(in: 0 ... .max))
@@ -82,10 +88,10 @@ struct ServiceHost: ~Copyable {
     }
 
     /// Whether there is something to do though no event comes.
-    var hasWork: Bool { service.hasWork || !peers.lostRequests.isEmpty }
+    var hasWork: Bool { service.hasWork || exchanges.hasWork }
 
     /// When the next iteration is due though nothing happens.
-    var wakeAt: UInt64 { min(service.wakeAt.nanoseconds, peers.timers.next ?? .max) }
+    var wakeAt: UInt64 { min(service.wakeAt.nanoseconds, exchanges.wakeAt, peers.timers.next ?? .max) }
 }
 
 /// The measurements for /metrics that need a clock (Interface §7).

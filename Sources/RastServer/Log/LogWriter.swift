@@ -149,6 +149,7 @@ extension Logger {
     func log(_ message: LogMessage) {
         let level: Level =
             switch message.severity {
+            case .debug: .debug
             case .info: .info
             case .notice: .notice
             case .warning: .warning

@@ -86,8 +86,8 @@ struct IOThreads: ~Copyable {
         }
     }
 
-    /// Gives each thread its replies, its new connections and the service's state. A new state alone wakes only
-    /// threads with watchers.
+    /// Gives each thread its replies, its new connections and the service's state. A new state alone wakes
+    /// only threads with watchers.
     mutating func deliver(from host: inout ServiceHost, _ accepted: inout [[Moved<Connection>]]) {
         for index in threads.indices {
             let (channel, needsHistory) = (threads[index].channel, threads[index].needsHistory)

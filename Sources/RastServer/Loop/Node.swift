@@ -2,6 +2,7 @@
 internal import Logging
 internal import RaftCore
 internal import RastAPI
+internal import RastAccess
 internal import RastFrontend
 internal import RastIO
 internal import RastKeyValue
@@ -83,7 +84,7 @@ struct Node: ~Copyable {
         frontend.beginIteration(at: now, host.service.state)
         if let changed = reloads.takeCredentials() {
             frontend.reload(changed.access)
-            host.peers.reload(changed)
+            host.exchanges.disconnect(unlessSecuredBy: changed.secrets?.all ?? [])
         }
         frontend.adopt(&ioThreads.peers, polledBy: poller, log)
         frontend.reviewAccess()
@@ -158,7 +159,7 @@ struct Node: ~Copyable {
 
     private mutating func registerConnections() {
         frontend.registerPeers(with: urgent)
-        host.peers.registerConnections(with: poller, urgent: urgent)
+        host.peers.registerConnections(with: poller, urgent: urgent, &host.exchanges)
         guard let moment = listensAgainAt, now >= moment else { return }
         do throws(SystemError) {
             try source.register(with: poller)

@@ -96,6 +96,16 @@ package final class PeerSession: PeerProofs, @unchecked Sendable {
         verify(.request(path: path), fields, in: head, body: body)
     }
 
+    package func verify(
+        responseWith status: Int, _ fields: Fields, in head: Span<UInt8>, body: ArraySlice<UInt8>
+    ) -> Bool {
+        verify(.response(status: status), fields, in: head, body: body)
+    }
+
+    package func proof(ofRequestTo path: [UInt8], body: [ArraySlice<UInt8>]) -> [UInt8] {
+        nextProof(.request(path: path), body: body)
+    }
+
     /// Adds the proof to a complete response. Responses are made in any order, so `number` names the request:
     /// the low bits of its place on the connection.
     package func sign(response: inout [UInt8], to number: UInt8) {

@@ -15,6 +15,12 @@ struct KeptFile {
     let isShared: Bool
 
     var ownBytes: UInt64 { isShared ? 0 : bytes }
+
+    /// Its first place; nil for a file of the directory itself.
+    var origin: (folder: String, name: String)? {
+        let parts = name.split(separator: "-", maxSplits: 2)
+        return parts.count == 3 ? (String(parts[1]), String(parts[2])) : nil
+    }
 }
 
 extension DataDirectory {
@@ -82,7 +88,10 @@ extension DataDirectory {
         let result = Self.syncNames(of: folder.raw, "\(path)/\(Self.keptName)", calls, warnings)
         if result < 0 { throw failure("keep", file, -result) }
         warnings.logger?.warning(
-            "\(path)/\(file) \(reason): it is kept as \(path)/\(Self.keptName)/\(other), and may be removed")
+            """
+            \(path)/\(file) \(reason): it is kept as \(path)/\(Self.keptName)/\(other), and may be removed \
+            once this node is ready
+            """)
         try trim(in: folder)
     }
 
@@ -121,7 +130,7 @@ extension DataDirectory {
 
     /// Whether this node's log is corrupted, or may be. Until the leader has repaired it, a kept file may be
     /// the only copy of some data.
-    private var isCorrupted: Bool {
+    var isCorrupted: Bool {
         var status = stat()
         return calls.status(File.corruption.location.name, in: root.raw, &status) != -ENOENT
     }

@@ -44,6 +44,12 @@ extension DataDirectory: Storage {
     public func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? {
         // O_NONBLOCK: opening does not block if a pipe has the name of a file.
         guard let descriptor = try openToRead(file, O_NONBLOCK) else { return nil }
+        return try read(file, through: descriptor, offset: offset, count: count)
+    }
+
+    func read(
+        _ file: File, through descriptor: borrowing Descriptor, offset: UInt64, count: Int
+    ) throws(DiskFailure) -> [UInt8] {
         var result = 0
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
             result = read(descriptor, into: UnsafeMutableRawBufferPointer(buffer), at: offset)

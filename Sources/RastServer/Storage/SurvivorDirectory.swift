@@ -20,18 +20,19 @@ public final class SurvivorDirectory {
     private let directory: DataDirectory
     private let copyName: String
     private let isInterrupted: Bool
+    /// It is part of ``contents``.
+    private let snapshot: MovedSnapshot?
 
     private static let copyPrefix = "before-recovery-"
 
     /// The path of the copy, which is a complete data directory.
     public var copyPath: String { "\(directory.path)/\(copyName)" }
 
-    /// The paths of segments and snapshots that are only in `corrupted` now, and their original paths.
+    /// The paths of the files that are only in `corrupted` now and were not read, and their original paths.
     public var movedFiles: [(kept: String, original: String)] {
         ((try? directory.kept()) ?? []).compactMap { file in
-            let parts = file.name.split(separator: "-", maxSplits: 2)
-            guard parts.count == 3 else { return nil }
-            let original = "\(directory.path)/\(parts[1])/\(parts[2])"
+            guard let (folder, name) = file.origin, snapshot?.isKept(as: file) != true else { return nil }
+            let original = "\(directory.path)/\(folder)/\(name)"
             guard access(original, F_OK) != 0 else { return nil }
             return ("\(directory.path)/\(DataDirectory.keptName)/\(file.name)", original)
         }
@@ -59,7 +60,7 @@ public final class SurvivorDirectory {
         let empty = StartFailure("\(path) holds no entries: recover another node, or restore a backup.")
         guard let owner = try source.owner() else { throw empty }
         do throws(RecoveryError) {
-            contents = try Survivor(node: owner, from: source)
+            (contents, snapshot) = try Self.read(source, of: owner)
         } catch {
             throw StartFailure(error, in: source)
         }
@@ -68,10 +69,25 @@ public final class SurvivorDirectory {
         self.cluster = cluster
     }
 
+    private static func read(
+        _ source: DataDirectory, of owner: NodeID
+    ) throws(RecoveryError) -> (Survivor, MovedSnapshot?) {
+        let contents = try Survivor(node: owner, from: source)
+        let moved: MovedSnapshot?
+        do throws(DiskFailure) {
+            moved = try MovedSnapshot(in: source, of: contents.cluster)
+        } catch {
+            throw .disk(error)
+        }
+        guard let moved else { return (contents, nil) }
+        return (try Survivor(node: owner, from: moved), moved)
+    }
+
     /// Keeps the copy, and replaces the data by a cluster of this node alone, with the keys of `store`.
     public func rewrite(_ store: Store, as cluster: ClusterID, revision: Revision) throws(StartFailure) {
         var files: [File] = []
         do throws(DiskFailure) {
+            try snapshot?.moveBack()
             for folder in [Folder.root, .log, .snapshot] {
                 files += try directory.names(in: folder).compactMap { File($0, in: folder) }
             }

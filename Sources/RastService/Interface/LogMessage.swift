@@ -2,7 +2,7 @@
 
 /// A line for the log. The host adds the time, and limits repetitions.
 public struct LogMessage: Sendable {
-    public enum Severity: Sendable { case info, notice, warning, error, critical }
+    public enum Severity: Sendable { case debug, info, notice, warning, error, critical }
 
     public let severity: Severity
     public let text: String

@@ -7,8 +7,8 @@ public import RastWire
 
 /// The reply to the ``ServiceRequest`` with the same ticket.
 ///
-/// Records and stores are shared with the service, not copied. A frontend releases a store before the next batch
-/// is applied wherever it can: while it holds one, writes copy the parts of the tree that they change.
+/// Records and stores are shared with the service, not copied. A frontend releases a store before the next
+/// batch is applied wherever it can: while it holds one, writes copy the parts of the tree that they change.
 public struct ServiceReply: Sendable {
     public let ticket: SlotToken
     public let result: ServiceResult

@@ -79,19 +79,23 @@ public struct LinearizabilityChecker {
         var waiting = calls.reduce(0) { $0 + ($1.outcome == .unknown ? 0 : 1) }
         var position = next[0]
         var steps = 0
+        // Most calls without a response have no effect. So they are tried only after all others.
+        var triesUnknown = false
         while waiting > 0 {
             steps += 1
             guard steps < stepsMax else { return .undecided }
             if position < rows.count, rows[position].isInvocation {
                 let at = rows[position].call
-                if let after = Self.apply(calls[at], to: state) {
+                if (calls[at].outcome == .unknown) == triesUnknown,
+                    let after = Self.apply(calls[at], to: state)
+                {
                     done[at / 64] |= 1 << UInt64(at % 64)
                     if seen.insert(VisitedState(done: done, state: after.state)).inserted {
                         taken.append((at, state))
                         state = after.state
                         if calls[at].outcome != .unknown { waiting -= 1 }
                         takeOut(at)
-                        position = next[0]
+                        (position, triesUnknown) = (next[0], false)
                         continue
                     }
                     done[at / 64] &= ~(1 << UInt64(at % 64))
@@ -99,12 +103,17 @@ public struct LinearizabilityChecker {
                 position = next[position]
                 continue
             }
+            guard triesUnknown else {
+                (position, triesUnknown) = (next[0], true)
+                continue
+            }
             // This call has returned, so it should have taken effect before, or the list has ended. Undo the
             // last choice.
             guard let last = taken.popLast() else { return .notLinearizable }
             state = last.before
             done[last.call / 64] &= ~(1 << UInt64(last.call % 64))
-            if calls[last.call].outcome != .unknown { waiting += 1 }
+            triesUnknown = calls[last.call].outcome == .unknown
+            if !triesUnknown { waiting += 1 }
             putBack(last.call)
             position = next[invocation[last.call]]
         }

@@ -18,36 +18,39 @@ extension SimulatedCluster {
         guard let started = try? copy.start(), started.log.corruption == nil else { return }
         let expected = copy.contents
         let good = copy.disk
-        let file: File
+        let files: [File]
         if started.journal.format >= .recordedLogEnd, random.happens(300_000) {
-            file = .segment(copy.segments.max() ?? 0)
-            copy.disk.remove(file)
+            // The last segment is that of the start above, and has no entries.
+            files = copy.segments.sorted().suffix(1 + random.index(3)).map { .segment($0) }
+            for file in files { copy.disk.remove(file) }
         } else {
             guard let byte = copy.disk.durableByte(&random) else { return }
-            file = byte.file
-            copy.disk.flip(file, at: byte.offset, bit: UInt8(random.index(8)))
+            files = [byte.file]
+            copy.disk.flip(byte.file, at: byte.offset, bit: UInt8(random.index(8)))
         }
         copy.namesPeers = nodes.count > 1
         for _ in 1...3 {
             guard let started = try? copy.start() else { break }
             guard started.log.corruption == nil else {
                 if !copy.namesPeers {
-                    throw Violation("recovery: a single node starts with corrupted \(file)")
+                    throw Violation("recovery: a single node starts with corrupted \(files)")
                 }
                 continue
             }
             // Only a snapshot has the entries that it covers beyond the log, and no peer has heard of them.
             if started.corruptedSnapshots.isEmpty, copy.contents != expected {
-                throw Violation("recovery: a copy of node \(node.id) loses data of \(file) unnoticed")
+                throw Violation("recovery: a copy of node \(node.id) loses data of \(files) unnoticed")
             }
             return
         }
-        copy.disk.remove(file)
-        copy.disk.write(file, at: 0, [ByteSlice(good.bytes(of: file))])
+        for file in files {
+            copy.disk.remove(file)
+            copy.disk.write(file, at: 0, [ByteSlice(good.bytes(of: file))])
+        }
         copy.disk.remove(.corruption)
         guard let repaired = try? copy.start(), repaired.log.corruption == nil, copy.contents == expected
         else {
-            throw Violation("recovery: a copy of node \(node.id) lacks data after \(file) is put back")
+            throw Violation("recovery: a copy of node \(node.id) lacks data after \(files) are put back")
         }
     }
 }

@@ -101,7 +101,7 @@ extension SimulatedCluster {
         let oldest = candidates.min { $0.createdRevision < $1.createdRevision }
         guard let key, oldest?.key == key, revision >= client.revisionAtStart else {
             throw Violation(
-                "lock: etcd client \(client.index) gets it at revision \(revision), among \(candidates.count) keys"
+                "lock: client \(client.index) gets it at revision \(revision), among \(candidates.count) keys"
             )
         }
     }

@@ -1,4 +1,4 @@
-// Clients of single keys, over HTTP: each makes one call at a time, follows redirects, and records the outcome.
+// Clients of single keys, over HTTP: each makes one call at a time, follows redirects, and records outcomes.
 internal import RaftCore
 internal import RastAPI
 internal import RastIO

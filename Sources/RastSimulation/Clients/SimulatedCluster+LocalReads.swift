@@ -4,8 +4,8 @@ internal import RastKeyValue
 internal import RastReplica
 
 extension SimulatedCluster {
-    /// Rule 31: a node answers a read with `max-staleness` by itself only if it has heard a leader within that
-    /// time, or as leader a majority.
+    /// Rule 31: a node answers a read with `max-staleness` by itself only if it has heard a leader within
+    /// that time, or as leader a majority.
     func checkContact(of node: SimulatedNode, within age: Interval) throws(Violation) {
         guard let process = node.process else { return }
         let clock = node.clock(at: now)

@@ -80,7 +80,7 @@ extension SimulatedCluster {
         guard client.workloadAttempt == number, let request = client.request else { return }
         workloadAttempts[number].arrival = node.clock(at: now)
         let operation = operation(request, of: client, arrival: workloadAttempts[number].arrival)
-        try execute(operation, for: Requester.workloadClient.ticket(number), on: node)
+        try execute(operation, for: TicketOwner.workloadClient.ticket(number), on: node)
         try endIterationSoon(node)
     }
 

@@ -38,6 +38,8 @@ enum SimulationEvent {
     /// This many more bytes of a connection reach its node.
     case toNode(SimulatedConnection, bytes: Int)
     case toClient(SimulatedConnection)
+    /// A node's attempt to connect to a peer ends.
+    case dialed(SimulatedConnection, isSilent: Bool)
     case clientTimeout(SimulatedConnection, request: Int)
     /// A client of etcd's API sends its next request.
     case etcdStep(Int)

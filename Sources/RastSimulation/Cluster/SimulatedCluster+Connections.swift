@@ -6,7 +6,7 @@ internal import RastHTTP
 internal import RastIO
 internal import RastService
 
-/// A connection of a client, or of a node that forwards requests.
+/// A connection of a client, or of a node to its peer.
 final class SimulatedConnection {
     enum ConnectionOwner {
         case keyClient(Int)
@@ -15,7 +15,7 @@ final class SimulatedConnection {
         case watcher
         /// A request that must be refused.
         case intruder(String)
-        case forwarder(Int, generation: Int)
+        case peer(SimulatedLink)
     }
 
     let owner: ConnectionOwner
@@ -24,7 +24,7 @@ final class SimulatedConnection {
     /// The process that has accepted it.
     var generation: Int?
     var inTransit: [UInt8] = []
-    var reader = ResponseReader()
+    var reader = PipeReader()
     /// A lost packet is not repeated in time, so no further byte arrives in either direction.
     var isStalled = false
     var isDeliveryDue = false
@@ -33,8 +33,6 @@ final class SimulatedConnection {
     /// The number of requests so far, and whether the last one still lacks its response.
     var requestCount = 0
     var isWaiting = false
-    /// The tickets of forwarded requests without a response; nil where the client has left.
-    var flights: [SlotToken?] = []
 
     init(_ owner: ConnectionOwner, to node: Int) {
         self.owner = owner
@@ -115,10 +113,15 @@ extension SimulatedCluster {
         _ connection: SimulatedConnection, bytes count: Int, _ event: SimulationEvent
     ) throws(Violation) {
         let (node, pipe) = (nodes[connection.node], connection.pipe)
-        guard !pipe.hasNodeEnded || connection.generation == node.generation,
-            connection.generation != nil || count > 0
-        else { return }
-        guard let process = node.process else {
+        if case .peer(let link) = connection.owner {
+            if connection.isStalled || retransmits(event, on: connection, from: link.from, to: node.index) {
+                return
+            }
+        }
+        guard connection.generation != nil || count > 0 else { return }
+        guard let process = node.process, !pipe.hasNodeEnded || connection.generation == node.generation
+        else {
+            // The kernel answers with a reset.
             pipe.hasNodeEnded = true
             return deliverSoon(connection)
         }
@@ -152,17 +155,13 @@ extension SimulatedCluster {
             connection.pipe.hasNodeEnded = true
             if node.random.happens(500_000) { deliverSoon(connection) }
         }
-        for connection in node.process?.forwarding ?? [] { connection.map(close) }
+        for connection in node.process?.links ?? [] where node.random.happens(500_000) { close(connection) }
     }
 
     private func deliverSoon(_ connection: SimulatedConnection) {
         if case .watcher = connection.owner { return }
         if connection.isDeliveryDue || connection.isClosed || connection.isStalled { return }
-        if case .forwarder(let from, _) = connection.owner {
-            connection.isStalled = isLost(connection.node, from)
-        } else {
-            connection.isStalled = connection.isWaiting && isClientMessageLost
-        }
+        connection.isStalled = connection.isWaiting && isClientMessageLost
         if connection.isStalled { return }
         connection.isDeliveryDue = true
         queue.add(.toClient(connection), at: after(random.longTailed(profile.messageTime)))
@@ -170,9 +169,7 @@ extension SimulatedCluster {
 
     /// The node's output, or the end of the connection, has reached the client.
     func deliver(_ connection: SimulatedConnection, _ event: SimulationEvent) throws(Violation) {
-        if case .forwarder(let from, let generation) = connection.owner {
-            guard isAwake(nodes[from], generation: generation, else: event) else { return }
-        }
+        if case .peer(let link) = connection.owner { return try deliver(connection, to: link, event) }
         connection.isDeliveryDue = false
         let requestCount = connection.requestCount
         connection.reader.bytes += exchange(&connection.pipe.written, with: [])
@@ -192,9 +189,6 @@ extension SimulatedCluster {
     }
 
     func end(_ connection: SimulatedConnection, _ end: RequestEnd) throws(Violation) {
-        if case .forwarder(let from, _) = connection.owner {
-            return try endForwarded(connection, end, nodes[from])
-        }
         let wasWaiting = exchange(&connection.isWaiting, with: false)
         if case .response(let response) = end {
             guard wasWaiting else {
@@ -214,7 +208,7 @@ extension SimulatedCluster {
                 return
             }
             throw Violation("access: \(line) gets \(response.status) without the right")
-        case .watcher, .forwarder: return
+        case .watcher, .peer: return
         }
     }
 

@@ -39,6 +39,7 @@ extension SimulatedCluster {
         guard let process = node.process else { return }
         let clock = node.clock(at: now)
         process.host.time = clock.nanoseconds
+        process.exchanges.now = clock.nanoseconds
         process.service.beginIteration(at: clock)
         process.frontend.beginIteration(at: clock.nanoseconds, process.service.state)
         noteLeader(node)
@@ -73,6 +74,9 @@ extension SimulatedCluster {
             process.frontend.take(&process.service.replies[0], process.service.state)
             process.frontend.continueAnswered()
         }
+        if hasPeerConnections { process.exchanges.keepConnected() }
+        process.exchanges.expireTimers(for: &process.service)
+        process.exchanges.reportLostRequests(to: &process.service)
         process.service.decide()
         for effect in process.service.effects { try observe(effect, node) }
         try check(node)
@@ -84,6 +88,7 @@ extension SimulatedCluster {
         process.frontend.respond(after: &process.service)
         process.frontend.serveWatchers(from: process.service)
         sendOutput(of: process)
+        flushLinks(of: node)
         startDisk(node)
         tickLater(node)
     }
@@ -124,6 +129,7 @@ extension SimulatedCluster {
 
     /// Does what the server's host does, with the simulated disk and network.
     private func carryOut(_ task: ServiceTask, _ node: SimulatedNode) throws(Violation) {
+        guard let process = node.process else { return }
         switch task {
         case .send(let request): try send(request, from: node)
         case .readEntries(let extents, let after, let peer):
@@ -136,8 +142,11 @@ extension SimulatedCluster {
         case .openSnapshot: finishRead(.open(node.index, generation: node.generation), on: node)
         case .scrub(let event): try take(event, node)
         case .report(let event): note(event, node)
-        case .forward(let request): forward(request, from: node)
-        case .cancelForwarding(let leader, let ticket): cancelForwarding(of: ticket, to: leader, from: node)
+        case .forward(let request):
+            counts.count(.requestForwarded)
+            process.exchanges.forward(request, for: &process.service)
+        case .cancelForwarding(let leader, let ticket):
+            process.exchanges.cancelForwarding(of: ticket, to: leader, for: &process.service)
         case .learnURL, .release, .measureDisk, .removeKeptFiles, .completeMetrics, .log: return
         }
     }

@@ -1,6 +1,7 @@
 // The network between members: carries encoded messages, and loses, delays, duplicates or corrupts them.
 internal import RaftCore
 internal import RastAPI
+internal import RastFrontend
 internal import RastIO
 internal import RastReplica
 internal import RastService
@@ -48,6 +49,10 @@ extension SimulatedCluster {
         }
         if node.pausesInRound, peerRequest.route == .heartbeat {
             queue.add(.pause(node.index), at: after(random.next(below: profile.messageTime)))
+        }
+        if hasPeerConnections {
+            node.process?.exchanges.send(peerRequest)
+            return trace.end()
         }
         let copies = hasFaults && random.happens(profile.duplicate) ? 2 : 1
         if copies == 2 { counts.count(.messageDuplicated) }
@@ -159,7 +164,7 @@ extension SimulatedCluster {
         node.process?.heardAt[row.from] = node.clock(at: now)
         let request = ServiceOperation.peer(
             PeerCall(delivery.route), body: ByteSlice(delivery.body), number: 0, nil)
-        try execute(request, for: Requester.peer.ticket(delivery.exchange), on: node)
+        try execute(request, for: TicketOwner.peer.ticket(delivery.exchange), on: node)
         try endIterationSoon(node)
     }
 
@@ -173,6 +178,18 @@ extension SimulatedCluster {
         guard !row.isCorrupted || row.route == .snapshot else {
             throw Violation("wire: node \(node.id) accepts a corrupted \(row.route)")
         }
+        try check(answer: body, to: row, from: node)
+        guard !isLost(node.index, row.from) else { return }
+        let flipped = row.route.hasEnvelope ? corrupted(body) : nil
+        if let flipped, let read = try? Envelope.answer(row.route, flipped.span), read.cluster == clusterID {
+            throw Violation("wire: a corrupted response is accepted: \(read.message)")
+        }
+        queue.add(
+            .answer(exchange: exchange, body: flipped ?? body, generation: row.generation),
+            at: arrival(node.index, row.from, row.channel))
+    }
+
+    func check(answer body: [UInt8], to row: PeerExchange, from node: SimulatedNode) throws(Violation) {
         trace.begin(now)
         trace.ends(node.index, "answer→", row.from)
         if !row.route.hasEnvelope {
@@ -189,14 +206,6 @@ extension SimulatedCluster {
             }
         }
         trace.end()
-        guard !isLost(node.index, row.from) else { return }
-        let flipped = row.route.hasEnvelope ? corrupted(body) : nil
-        if let flipped, let read = try? Envelope.answer(row.route, flipped.span), read.cluster == clusterID {
-            throw Violation("wire: a corrupted response is accepted: \(read.message)")
-        }
-        queue.add(
-            .answer(exchange: exchange, body: flipped ?? body, generation: row.generation),
-            at: arrival(node.index, row.from, row.channel))
     }
 
     func refuse(_ exchange: Int, from node: SimulatedNode) {

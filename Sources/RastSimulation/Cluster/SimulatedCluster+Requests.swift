@@ -1,6 +1,7 @@
 // Requests to the service of a node, and its replies: each is checked, and goes to its sender.
 internal import RaftCore
 internal import RastAPI
+internal import RastFrontend
 internal import RastIO
 internal import RastKeyValue
 internal import RastReplica
@@ -8,7 +9,7 @@ internal import RastService
 internal import RastWire
 
 /// The senders of requests that have no connection. Their tickets have slots that no connection gets.
-enum Requester: UInt32 {
+enum TicketOwner: UInt32 {
     case workloadClient = 0xFF_FF00
     case admin, peer
 
@@ -23,6 +24,9 @@ extension SimulatedCluster {
             peer.isReachable = true
             return peer
         }
+        for other in nodes {
+            node.process?.exchanges.assign(other.index, to: other === node ? nil : other.id, at: "node")
+        }
     }
 
     /// Executes a request with a timeout of 0.3 to 3 s.
@@ -35,7 +39,12 @@ extension SimulatedCluster {
 
     func execute(_ request: ServiceRequest, on node: SimulatedNode) throws(Violation) {
         guard let process = node.process else { return }
-        if case .peer = request.operation { return process.service.execute(request) }
+        if case .peer(let call, let body, let number, _) = request.operation {
+            if TicketOwner(rawValue: request.ticket.slot) == nil {
+                note(call, body, PeerRequestNumber(connection: request.ticket, number: number), on: node)
+            }
+            return process.service.execute(request)
+        }
         let (before, replyCount) = (process.replica.raft.log.lastIndex, process.service.replies[0].count)
         process.service.execute(request)
         if case .read(_, .bounded(_, let age)) = request.operation,
@@ -57,7 +66,7 @@ extension SimulatedCluster {
             if case .pinned(let inner, _) = result { result = inner }
             try check(result, for: reply.ticket, by: node)
             let number = Int(reply.ticket.generation)
-            switch Requester(rawValue: reply.ticket.slot) {
+            switch TicketOwner(rawValue: reply.ticket.slot) {
             case .workloadClient: answer(workloadAttempt: number, with: result, node)
             case .admin: if case .failed = result { try answered(reply.ticket, nil) }
             case .peer:
@@ -66,7 +75,12 @@ extension SimulatedCluster {
                 } else {
                     refuse(number, from: node)
                 }
-            case nil: process.service.replies[0].append(reply)
+            case nil:
+                process.service.replies[0].append(reply)
+                guard case .peerResponse(let body, let number) = result else { continue }
+                let request = PeerRequestNumber(connection: reply.ticket, number: number)
+                guard let row = process.peerRequests.removeValue(forKey: request) else { continue }
+                try check(answer: body, to: row, from: node)
             }
         }
     }

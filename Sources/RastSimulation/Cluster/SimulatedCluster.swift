@@ -199,6 +199,7 @@ public final class SimulatedCluster {
         case .repeatCall(let index): attempt(clients[index])
         case .toNode(let connection, let count): try arrive(connection, bytes: count, event)
         case .toClient(let connection): try deliver(connection, event)
+        case .dialed(let connection, let isSilent): try dialed(connection, isSilent: isSilent, event)
         case .clientTimeout(let connection, let request):
             if connection.isWaiting, connection.requestCount == request { try end(connection, .lost) }
         case .etcdStep(let index): step(etcdClients[index])

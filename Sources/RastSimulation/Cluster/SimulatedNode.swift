@@ -130,9 +130,12 @@ final class SimulatedNode {
         var service: Service
         var frontend: Frontend
         let host: MemoryHost
-        /// The connections that it has accepted, and by node those on which it forwards.
+        var exchanges: PeerExchanges
+        /// The connections that it has accepted, and those that it has made.
         var connections: [SimulatedConnection] = []
-        var forwarding = [SimulatedConnection?](repeating: nil, count: 9)
+        var links: [SimulatedConnection] = []
+        /// The requests of peers on connections that wait for their responses.
+        var peerRequests: [PeerRequestNumber: PeerExchange] = [:]
         /// The entry of each write that waits for its reply.
         var proposals: [SlotToken: EntryID] = [:]
         /// By node: when its last message arrived, by this node's clock.
@@ -170,6 +173,8 @@ final class SimulatedNode {
 
         init(_ service: consuming Service, _ settings: FrontendSettings, _ credentials: AccessCredentials) {
             let host = MemoryHost()
+            exchanges = PeerExchanges(
+                electionTimeout: settings.electionTimeout, seed: service.replica.raft.incarnation.rawValue)
             self.service = service
             self.host = host
             frontend = Frontend(
@@ -178,10 +183,12 @@ final class SimulatedNode {
 
         /// When the next iteration is due though nothing happens, by the node's clock.
         var wakeAt: Instant {
-            if frontend.hasWork || frontend.hasHistoryWork || service.hasWork || !host.chunks.isEmpty {
+            if frontend.hasWork || frontend.hasHistoryWork || service.hasWork || exchanges.hasWork
+                || !host.chunks.isEmpty
+            {
                 return Instant(nanoseconds: 0)
             }
-            return min(service.wakeAt, Instant(nanoseconds: frontend.wakeAt))
+            return min(service.wakeAt, Instant(nanoseconds: min(frontend.wakeAt, exchanges.wakeAt)))
         }
     }
 

@@ -120,7 +120,7 @@ extension SimulatedCluster {
             var isKept = keepsMost || node.random.happens(300_000)
             // Events of its own disk and timers, and the bytes of connections, are never lost.
             switch event {
-            case .disk, .endIteration, .load, .work, .loadChunk, .open, .scrub, .toNode, .toClient:
+            case .disk, .endIteration, .load, .work, .loadChunk, .open, .scrub, .toNode, .toClient, .dialed:
                 isKept = true
             case .tick, .request, .answer, .lost, .crash, .restart, .pause, .wake, .heal, .nodeFault,
                 .stepLastingFault, .startCalls, .repeatCall, .etcdStep, .clientTimeout,

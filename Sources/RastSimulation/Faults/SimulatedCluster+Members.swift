@@ -92,7 +92,7 @@ extension SimulatedCluster {
             case .replace, .demote, .remove, .join: break
             }
             if trace.isEnabled { line(node, "is asked to \(request)") }
-            let ticket = Requester.admin.ticket(admin.requests.count)
+            let ticket = TicketOwner.admin.ticket(admin.requests.count)
             admin.requests.append(.init(request: request, node: node.index, generation: node.generation))
             updateClock(of: node)
             try execute(.changeMembers(request, isForced: false), for: ticket, on: node)
@@ -153,7 +153,7 @@ extension SimulatedCluster {
 
     /// A request has ended. Without an outcome, it has failed or was refused.
     func answered(_ ticket: SlotToken, _ outcome: MemberOutcome?) throws(Violation) {
-        guard Requester(rawValue: ticket.slot) == .admin else { return }
+        guard TicketOwner(rawValue: ticket.slot) == .admin else { return }
         let number = Int(ticket.generation)
         let sent = admin.requests[number]
         guard !sent.isAnswered else { throw Violation("members: \(sent.request) is answered twice") }

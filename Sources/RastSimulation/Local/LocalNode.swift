@@ -67,7 +67,7 @@ public final class LocalNode {
         let operation = ServiceOperation.peer(PeerCall(request.route), body: ByteSlice(body), number: 0, nil)
         service.execute(
             ServiceRequest(
-                ticket: Requester.peer.ticket(0), deadline: Instant(nanoseconds: 0), operation: operation))
+                ticket: TicketOwner.peer.ticket(0), deadline: Instant(nanoseconds: 0), operation: operation))
     }
 
     /// Finishes the iteration, and those that the disk causes. Returns the responses to peers.
@@ -86,7 +86,7 @@ public final class LocalNode {
             }
             service.tasks.removeAll(keepingCapacity: true)
             for index in service.replies[0].indices
-            where service.replies[0][index].ticket == Requester.peer.ticket(0) {
+            where service.replies[0][index].ticket == TicketOwner.peer.ticket(0) {
                 if case .peerResponse(let body, _) = service.replies[0][index].result { answers.append(body) }
             }
             frontend.respond(after: &service)
@@ -99,8 +99,8 @@ public final class LocalNode {
         }
     }
 
-    /// Runs iterations of a millisecond, until there is no work for the next one. Returns false if the work does
-    /// not end within a second.
+    /// Runs iterations of a millisecond, until there is no work for the next one. Returns false if the work
+    /// does not end within a second.
     @discardableResult
     public func settle() -> Bool {
         for _ in 0..<1_000 {

@@ -1,5 +1,5 @@
-internal import RaftCore
 // The sockets, threads and clocks of a frontend, in memory.
+internal import RaftCore
 public import RastAPI
 public import RastAccess
 public import RastFrontend
@@ -14,7 +14,7 @@ public final class MemoryPipe {
     public var unread: [UInt8] = []
     /// The node's bytes that the client has not taken yet.
     public var written: [UInt8] = []
-    /// The node is blocked while ``written`` has this many bytes.
+    /// The node is blocked while ``written`` has this many bytes. With 0, its writes fail.
     public var capacity = Int.max
     public var hasClientEnded = false
     /// The node sends no more.
@@ -23,16 +23,22 @@ public final class MemoryPipe {
 
     public init() {}
 
+    /// The node's end. The pipe has ended when it is released.
+    var transport: any Transport { NodeEnd(self) }
+
+    var event: TransportEvent {
+        TransportEvent(
+            isReadable: !unread.isEmpty || hasClientEnded,
+            isWritable: capacity == 0 || written.count < capacity,
+            isEnding: hasClientEnded, isHungUp: false)
+    }
+
     /// Reports the pipe's state to a frontend. The first call connects it.
     public func notify(_ frontend: inout Frontend, as caller: @autoclosure () -> Caller? = nil) {
-        if token == nil, !hasNodeEnded, let connection = frontend.admit(NodeEnd(self), caller()) {
+        if token == nil, !hasNodeEnded, let connection = frontend.admit(transport, caller()) {
             token = frontend.insert(connection)
         }
-        guard let token else { return }
-        let event = TransportEvent(
-            isReadable: !unread.isEmpty || hasClientEnded, isWritable: written.count < capacity,
-            isEnding: hasClientEnded, isHungUp: false)
-        frontend.take(event, of: token)
+        if let token { frontend.take(event, of: token) }
     }
 }
 

@@ -218,6 +218,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case laggingWatcherContinues
     /// A candidate gets an etcd lock when the key before it ends, though an older one remains.
     case lockSkipsQueue
+    /// Forwarded requests on a lost connection count as not sent (rule 18).
+    case sentRequestTakenForUnsent
+    /// The response to a request whose client has left goes to the next request (rule 16).
+    case lateResponseGoesToNext
+    /// A connection to a silent peer is never given up (rule 16).
+    case silentPeerKept
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

@@ -2,6 +2,7 @@
 internal import Logging
 internal import RaftCore
 internal import RastAccess
+internal import RastFrontend
 internal import RastIO
 internal import RastNetwork
 internal import RastTLS
@@ -10,7 +11,7 @@ internal import RastTLS
 final class LinkHandshakes: Sendable {
     struct Finished: Sendable {
         let link: Int
-        let attempt: UInt32
+        let generation: UInt32
         let handshake: PeerHandshake
         let failure: HandshakeFailure?
     }
@@ -26,65 +27,60 @@ final class LinkHandshakes: Sendable {
         self.wake = wake
     }
 
-    func start(_ handshake: PeerHandshake, link: Int, attempt: UInt32) throws(SystemError) {
+    func start(_ handshake: PeerHandshake, link: Int, generation: UInt32) throws(SystemError) {
         try Thread(named: "peer handshake") { [self] in
             var failure: HandshakeFailure?
             do throws(HandshakeFailure) { try handshake.run(settings, credentials.current) } catch {
                 failure = error
             }
-            finished.put(Finished(link: link, attempt: attempt, handshake: handshake, failure: failure))
+            finished.put(Finished(link: link, generation: generation, handshake: handshake, failure: failure))
             wake.notify()
         }.detach()
     }
 }
 
-extension PeerLinks {
-    /// The peer has accepted the connection. The link opens now, or after its handshake.
-    mutating func secure(_ link: Int) {
-        let url = links[link].url
+extension PeerDialer {
+    /// The peer has accepted the connection. Returns whether the link is open now, without a handshake.
+    mutating func secure(_ link: Int, _ transport: SocketTransport, _ exchanges: inout PeerExchanges) -> Bool
+    {
+        let url = members[place(ofLink: link)].peerURL
         guard handshakes.settings.usesTLS(to: url) || handshakes.settings.peerSecretFile != nil else {
-            return connected(link)
+            return open(link, transport, nil, &exchanges)
         }
-        // TLS and the challenge take up to three round trips.
-        let handshake = PeerHandshake(links[link].beginSecuring(), to: url, until: now + 3 * patience(link))
+        dials[link].phase = .securing
+        // The socket stays registered with the pollers. TLS and the challenge take up to three round trips.
+        let handshake = PeerHandshake(
+            transport.takeSocket(), to: url, until: exchanges.now + 3 * exchanges.dialTime)
         do throws(SystemError) {
-            try handshakes.start(handshake, link: link, attempt: links[link].attempt)
+            try handshakes.start(handshake, link: link, generation: dials[link].generation)
         } catch {
-            connectionFailed(link, error.reason)
+            connectionFailed(link, error.reason, &exchanges)
         }
+        return false
     }
 
     /// Takes the results of handshakes. Returns the links that have opened.
-    mutating func finishHandshakes() -> [Int] {
+    mutating func finishHandshakes(_ exchanges: inout PeerExchanges) -> [Int] {
         var results: [LinkHandshakes.Finished] = []
         handshakes.finished.takeNow(into: &results)
         var opened: [Int] = []
         for result in results {
-            let link = result.link
-            guard case .securing = links[link].state, links[link].attempt == result.attempt else { continue }
-            if let failure = result.failure {
-                if failure.isRejection {
-                    let (peer, url) = (links[link].peer, links[link].url)
-                    log.warning(
-                        "no secure connection to node \(peer) at \(url): \(failure.reason)"
-                    )
-                }
-                connectionFailed(link, failure.reason)
+            let (link, member) = (result.link, members[place(ofLink: result.link)])
+            guard case .securing = dials[link].phase, dials[link].generation == result.generation else {
                 continue
             }
-            links[link].endSecuring(result.handshake.takeSocket(), result.handshake.security)
-            connected(link)
-            touch(link)
-            opened.append(link)
+            if let failure = result.failure {
+                if failure.isRejection {
+                    log.warning(
+                        "no secure connection to node \(member.id) at \(member.peerURL): \(failure.reason)")
+                }
+                connectionFailed(link, failure.reason, &exchanges)
+                continue
+            }
+            let transport = SocketTransport(result.handshake.takeSocket())
+            transport.tls = result.handshake.security.tls
+            if open(link, transport, result.handshake.security.session, &exchanges) { opened.append(link) }
         }
         return opened
-    }
-
-    /// Ends the connections that rest on a secret which is no longer accepted.
-    mutating func reload(_ credentials: NodeCredentials) {
-        for link in 0..<links.limit where links.isTaken(link) {
-            guard let secret = links[link].security.session?.secret else { continue }
-            if credentials.secrets?.all.contains(secret) != true { disconnect(link) }
-        }
     }
 }

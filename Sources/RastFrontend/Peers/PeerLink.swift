@@ -6,7 +6,6 @@ internal import RastHTTP
 internal import RastIO
 internal import RastJSON
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastReplica
 internal import RastWire
 
@@ -33,11 +32,7 @@ struct PeerLink: ~Copyable {
     enum LinkState {
         /// There is no connection. The next request makes one, but not before this moment (back-off).
         case disconnected(until: UInt64)
-        /// The peer's host name is being looked up.
-        case resolving
-        case dialing(since: UInt64)
-        /// Another thread has the socket for the handshake.
-        case securing
+        case connecting
         case open
     }
 
@@ -61,21 +56,17 @@ struct PeerLink: ~Copyable {
         var unwrittenBytes: Int { body.reduce(0) { $0 + $1.count } }
     }
 
-    private(set) var peer: NodeID
+    let peer: NodeID
     let purpose: Purpose
-    private(set) var url: BaseURL
+    /// The value of the field Host.
+    private let authority: String
     private(set) var state = LinkState.disconnected(until: 0)
-    private(set) var socket = Descriptor.none
-    private(set) var security = LinkSecurity()
-    /// The address of this connection, and those to be tried next if it cannot be made.
-    private(set) var address: SocketAddress?
-    private var untried: [SocketAddress] = []
+    private var transport: (any Transport)?
+    private(set) var session: (any PeerProofs)?
     /// Whether a response has shown which node is there.
     var isIdentified = false
-    /// Rises with each connection: events of earlier ones are ignored.
-    private(set) var attempt: UInt32 = 0
-    /// Whether the poller reports events of this connection.
-    var isPolled = false
+    /// Rises with each attempt to connect: the results of earlier ones are ignored.
+    private(set) var attempt: UInt32
     private(set) var inbound = ReceiveBuffer()
     private var outbound = SendBuffer()
     /// All bytes that were queued on this connection, sent or not.
@@ -114,10 +105,11 @@ struct PeerLink: ~Copyable {
     /// Requests are written until this many bytes are ready to be sent together.
     private static let togetherBytesMax = 64 << 10
 
-    init(peer: NodeID, purpose: Purpose, url: BaseURL) {
+    init(peer: NodeID, purpose: Purpose, authority: String, attempt: UInt32) {
         self.peer = peer
         self.purpose = purpose
-        self.url = url
+        self.authority = authority
+        self.attempt = attempt
     }
 
     /// Whether one more request may be queued.
@@ -126,7 +118,7 @@ struct PeerLink: ~Copyable {
         // A vote request that is a moment late still counts; a heartbeat does not.
         case .disconnected:
             (purpose == .replica(.votes) || purpose == .replica(.announcements)) && flights.count < 4
-        case .resolving, .dialing, .securing, .open:
+        case .connecting, .open:
             outbound.count + unwrittenBytes < Self.unsentBytesMax && flights.count < Self.flightsMax
         }
     }
@@ -201,11 +193,11 @@ struct PeerLink: ~Copyable {
         outbound.bytes.append(literal: "POST ")
         outbound.bytes.append(literal: path)
         outbound.bytes.append(literal: " HTTP/1.1\r\nHost: ")
-        outbound.bytes.append(contentsOf: url.place.description.utf8)
-        if let session = security.session {
+        outbound.bytes.append(contentsOf: authority.utf8)
+        if let session {
             outbound.bytes.append(literal: "\r\nRast-Proof: ")
-            outbound.bytes += session.nextProof(
-                .request(path: Array(path.description.utf8)), body: flight.body.map { $0.bytes[$0.range] })
+            outbound.bytes += session.proof(
+                ofRequestTo: Array(path.description.utf8), body: flight.body.map { $0.bytes[$0.range] })
         }
         outbound.bytes.append(literal: "\r\nContent-Type: ")
         outbound.bytes.append(literal: contentType)
@@ -225,45 +217,15 @@ struct PeerLink: ~Copyable {
 
     // Connecting ------------------------------------------------------------------------------------------
 
-    /// Makes a disconnected link lead to another peer or address, without the back-off of the previous one.
-    mutating func retarget(to peer: NodeID, at url: BaseURL) {
-        self.peer = peer
-        self.url = url
-        state = .disconnected(until: 0)
-        timing = Timing()
-    }
-
-    mutating func beginResolving() { state = .resolving }
-
-    /// The connection is to be made to one of these addresses.
-    mutating func setAddresses(_ addresses: [SocketAddress]) { untried = addresses }
-
-    /// The address to be tried next; nil: all were tried.
-    mutating func takeAddress() -> SocketAddress? {
-        address = untried.isEmpty ? nil : untried.removeFirst()
-        return address
-    }
-
-    mutating func beginDialing(_ socket: consuming Descriptor, at now: UInt64) {
+    mutating func beginConnecting() {
         attempt &+= 1
-        self.socket = consume socket
-        isPolled = false
+        state = .connecting
+    }
+
+    mutating func opened(_ transport: any Transport, _ session: (any PeerProofs)?) {
+        self.transport = transport
+        self.session = session
         isIdentified = false
-        state = .dialing(since: now)
-    }
-
-    /// Gives the socket away for the handshake. It stays registered with the pollers.
-    mutating func beginSecuring() -> Descriptor {
-        state = .securing
-        return exchange(&socket, with: .none)
-    }
-
-    mutating func endSecuring(_ socket: consuming Descriptor, _ security: LinkSecurity) {
-        self.socket = consume socket
-        self.security = security
-    }
-
-    mutating func opened() {
         state = .open
         timing.backOff = Self.backOffMin
         mayRead = true
@@ -273,9 +235,8 @@ struct PeerLink: ~Copyable {
     /// The connection is lost, or could not be made. Answers whether requests were in flight or waiting.
     mutating func disconnect(at now: UInt64, jitter: UInt64) -> Bool {
         let hadRequests = !flights.isEmpty
-        socket = .none
-        security = LinkSecurity()
-        isPolled = false
+        transport = nil
+        session = nil
         outbound = SendBuffer()
         queued = 0
         inbound = ReceiveBuffer()
@@ -290,18 +251,10 @@ struct PeerLink: ~Copyable {
         return hadRequests
     }
 
-    func connectFailure() -> SystemError? { socket.connectFailure() }
-
     // Responses -------------------------------------------------------------------------------------------
 
-    /// When the oldest request without a response was sent, or the connection begun.
-    var waitsSince: UInt64? {
-        switch state {
-        case .disconnected, .resolving, .securing: nil
-        case .dialing(let since): since
-        case .open: flights.first?.sentAt
-        }
-    }
+    /// When the oldest request without a response was sent.
+    var waitsSince: UInt64? { isOpen ? flights.first?.sentAt : nil }
 
     /// Whether nothing has come for this long, though the oldest response was due.
     func isSilent(for patience: UInt64, at now: UInt64) -> Bool {
@@ -312,17 +265,18 @@ struct PeerLink: ~Copyable {
     mutating func flush() -> FlushResult {
         while true {
             writeRequests()
-            let flush = outbound.flush(to: socket, tls: security.tls)
+            let flush = transport?.send(&outbound, bytesMax: .max) ?? .broken
             if flush != .sent || written == flights.count { return flush }
         }
     }
 
     mutating func receive(_ pool: inout BufferPool, at now: UInt64) -> ReceiveResult {
-        var receipt = inbound.receive(from: socket, tls: security.tls, pool: &pool)
+        guard let transport else { return .broken }
+        var receipt = transport.receive(into: &inbound, pool: &pool)
         let bytesMax = purpose == .forwarding ? Self.forwardedBytesMax : Self.responseBytesMax
         if receipt == .full, inbound.count < bytesMax {
             inbound.reserve(min(max(2 * inbound.count, Self.responseBytesMax), bytesMax), pool: &pool)
-            receipt = inbound.receive(from: socket, tls: security.tls, pool: &pool)
+            receipt = transport.receive(into: &inbound, pool: &pool)
         }
         if case .received = receipt { timing.lastBytesAt = now }
         return receipt
@@ -345,11 +299,19 @@ struct PeerLink: ~Copyable {
 
     /// Whether the first unread response comes from the peer. Call it once for each response.
     func hasValidProof(_ head: ResponseHead, _ body: Range<Int>) -> Bool {
-        guard let session = security.session else { return true }
+        guard let session else { return true }
         let bytes = inbound.bytes
         return session.verify(
-            .response(status: head.status), head.fields, in: bytes.span.extracting(inbound.unread),
+            responseWith: head.status, head.fields, in: bytes.span.extracting(inbound.unread),
             body: bytes[inbound.unread].dropFirst(body.lowerBound).prefix(body.count))
+    }
+
+    /// The id in the field `Rast-Node` of the first unread response.
+    func respondingNode(_ head: ResponseHead) -> NodeID? {
+        let bytes = inbound.bytes
+        let unread = bytes.span.extracting(inbound.unread)
+        guard let digits = head.fields.next(named: "rast-node", after: 0, in: unread) else { return nil }
+        return unsignedInteger(digits, in: unread).map { NodeID($0) }
     }
 
     /// Takes the request that the next response belongs to; nil: there is none.

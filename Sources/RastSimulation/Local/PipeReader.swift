@@ -25,7 +25,7 @@ public struct ReceivedResponse {
 }
 
 /// Finds responses in the bytes of a connection. It cannot read the response to a HEAD.
-public struct ResponseReader {
+public struct PipeReader {
     public var bytes: [UInt8] = []
     /// A response whose body is not complete.
     public var partial: ReceivedResponse?

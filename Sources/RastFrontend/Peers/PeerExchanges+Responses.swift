@@ -1,0 +1,102 @@
+// The responses of peers: each goes to the request that it belongs to (rule 16).
+internal import RaftCore
+internal import RastAPI
+internal import RastHTTP
+internal import RastIO
+internal import RastReplica
+public import RastService
+internal import RastWire
+
+extension PeerExchanges {
+    public mutating func take(_ event: TransportEvent, of link: Int, for service: inout Service) {
+        guard links[link].isOpen else { return }
+        if event.isWritable { touch(link) }
+        guard event.isReadable else { return }
+        links[link].mayRead = true
+        if event.isEnding { links[link].isEnding = true }
+        readResponses(link, &service)
+    }
+
+    private mutating func readResponses(_ link: Int, _ service: inout Service) {
+        while links[link].isOpen && links[link].mayRead {
+            switch links[link].receive(&pool, at: now) {
+            case .received(_, let mayHaveMore):
+                if !mayHaveMore && !links[link].isEnding { links[link].mayRead = false }
+                if !parseResponses(link, &service) {
+                    disconnect(link)
+                    return
+                }
+            case .nothing: links[link].mayRead = false
+            // `.full`: the response is larger than any valid one.
+            case .full, .ended, .broken:
+                disconnect(link)
+                return
+            }
+        }
+        links[link].releaseBuffer(to: &pool)
+    }
+
+    /// Takes every complete response. Answers false if the connection is of no further use.
+    private mutating func parseResponses(_ link: Int, _ service: inout Service) -> Bool {
+        while !links[link].inbound.isEmpty {
+            do throws(MessageError) {
+                guard let response = try links[link].nextResponse(limits) else { return true }
+                guard links[link].hasValidProof(response.head, response.body) else {
+                    let peer = links[link].peer
+                    log(
+                        .warning, "node \(peer) sent status \(response.head.status) without a valid proof"
+                    )
+                    return false
+                }
+                guard let flight = links[link].takeFlight(at: now) else { return false }
+                if !links[link].isIdentified { identify(link, response.head) }
+                take(response.head.status, response.body, to: flight.owner, link, &service)
+                links[link].consume(response.body.upperBound)
+                if !response.head.keepAlive { return false }
+            } catch {
+                log(.warning, "node \(links[link].peer) sent a response that is not HTTP: \(error.message)")
+                return false
+            }
+        }
+        return true
+    }
+
+    private mutating func take(
+        _ status: Int, _ body: Range<Int>, to owner: PeerLink.Flight.FlightOwner, _ link: Int,
+        _ service: inout Service
+    ) {
+        let bytes = links[link].inbound.bytes
+        let start = links[link].inbound.unread.lowerBound
+        let range = start + body.lowerBound..<start + body.upperBound
+        switch owner {
+        case .none: return
+        case .client(let ticket):
+            // To copy a small response costs less than another buffer for the link.
+            let isSmall = range.count <= 4 << 10
+            service.forwarded(
+                status: status, isSmall ? ByteSlice(Array(bytes[range])) : ByteSlice(bytes, range),
+                for: ticket)
+        case .replica(.announce) where status == 404:
+            service.replica.announcementNotUnderstood(by: links[link].peer)
+        case .replica(let route):
+            guard status == 200 else {
+                log(.debug, "node \(links[link].peer) answered \(status) to \(route.rawValue)")
+                events.append(.refused(link: link, status: status))
+                reportLoss(link, at: now + 100_000_000)
+                return
+            }
+            if links[link].purpose == .replica(.quick), let time = links[link].roundTrip {
+                roundTrips[link / Self.linksPerPeer].observe(nanoseconds: time)
+            }
+            service.receivedResponse(
+                from: links[link].peer, route: route, body: bytes.span.extracting(range))
+        }
+    }
+
+    private mutating func identify(_ link: Int, _ head: ResponseHead) {
+        links[link].isIdentified = true
+        // A node that waits to join has no id yet.
+        guard let found = links[link].respondingNode(head), found != NodeID(0) else { return }
+        events.append(.identified(link: link, found))
+    }
+}

@@ -1,0 +1,328 @@
+// This node's requests to its peers: their connections, back-off, and when a peer is silent (rule 16).
+public import RaftCore
+public import RastAPI
+internal import RastHTTP
+public import RastIO
+public import RastReplica
+public import RastService
+
+/// One connection to each peer for every kind of request.
+///
+/// The host gives each peer a place, makes the connections that ``events`` ask for, and reports their
+/// changes. A link is the number of one connection.
+public struct PeerExchanges: ~Copyable {
+    /// For the host, which empties it.
+    public var events: [LinkEvent] = []
+    /// The time of the iteration, in nanoseconds.
+    public var now: UInt64 = 0
+    /// By place: the round trips of heartbeats.
+    public internal(set) var roundTrips: [Histogram] = []
+
+    /// Those of the peer at `place` are `links[place * linksPerPeer + purpose.number]`.
+    var links = SlotMap<PeerLink>()
+    var pool = BufferPool()
+    let limits = HeadLimits()
+    /// By place; nil where there is no peer.
+    private var peers: [NodeID?] = []
+    private var timers = Timers()
+    /// Forwarded requests whose connection was lost, until the service learns of it.
+    private var lostRequests: [(ticket: SlotToken, wasSent: Bool)] = []
+    /// Links that have something to send.
+    private var touched: [Int] = []
+    /// When connections that no request needs are made again.
+    private var reconnectAt: UInt64 = 0
+    private let electionTimeout: UInt64
+    private var jitter: Random
+
+    public static let linksPerPeer = PeerLink.Purpose.all.count
+
+    public init(electionTimeout: Interval, seed: UInt64) {
+        self.electionTimeout = electionTimeout.nanoseconds
+        jitter = Random(seed: seed)
+    }
+
+    /// Whether there is something to do though no event comes.
+    public var hasWork: Bool { !lostRequests.isEmpty || !events.isEmpty || !touched.isEmpty }
+    public var wakeAt: UInt64 { timers.next ?? .max }
+
+    // Peers -----------------------------------------------------------------------------------------------
+
+    /// Makes the links of a place lead to this peer, or to none. Their connections end.
+    ///
+    /// - Parameters:
+    ///   - place: an existing place, or the next one.
+    ///   - peer: the node there.
+    ///   - authority: its host and port.
+    public mutating func assign(_ place: Int, to peer: NodeID?, at authority: String) {
+        if place == peers.count {
+            peers.append(nil)
+            roundTrips.append(Histogram())
+        }
+        if peers[place] != peer { roundTrips[place] = Histogram() }
+        peers[place] = peer
+        for purpose in PeerLink.Purpose.all {
+            let link = link(at: place, purpose)
+            let isNew = link == links.count
+            if !isNew { disconnect(link) }
+            var fresh = PeerLink(
+                peer: peer ?? NodeID(0), purpose: purpose, authority: authority,
+                attempt: isNew ? 0 : links[link].attempt)
+            if isNew {
+                _ = links.insert(fresh)
+            } else {
+                fresh.lossDueAt = links[link].lossDueAt
+                links[link] = fresh
+            }
+        }
+    }
+
+    private func link(to peer: NodeID, _ purpose: PeerLink.Purpose) -> Int? {
+        peers.firstIndex(of: peer).map { link(at: $0, purpose) }
+    }
+
+    private func link(at place: Int, _ purpose: PeerLink.Purpose) -> Int {
+        place * Self.linksPerPeer + purpose.number
+    }
+
+    /// When the peer at this place last responded, with whatever status; nil: never.
+    public func lastResponse(at place: Int) -> UInt64? {
+        var last: UInt64?
+        for purpose in PeerLink.Purpose.all {
+            if let time = links[link(at: place, purpose)].lastResponseAt { last = max(time, last ?? 0) }
+        }
+        return last
+    }
+
+    /// The latest round trip of a heartbeat.
+    public func roundTrip(at place: Int) -> UInt64? { links[link(at: place, .replica(.quick))].roundTrip }
+
+    public func isForwarding(to leader: NodeID) -> Bool {
+        link(to: leader, .forwarding).map { !links[$0].isIdle } ?? false
+    }
+
+    // Connecting ------------------------------------------------------------------------------------------
+
+    /// Keeps a connection to each peer, though a follower has nothing to send to the other followers. So it
+    /// notices when one of them ends, and the next election needs no new connections.
+    public mutating func keepConnected() {
+        if now < reconnectAt { return }
+        reconnectAt = now + 250_000_000
+        for place in peers.indices where peers[place] != nil {
+            connectIfDue(link(at: place, .replica(.votes)))
+        }
+    }
+
+    private mutating func connectIfDue(_ link: Int) {
+        guard case .disconnected(let until) = links[link].state, until <= now else { return }
+        links[link].beginConnecting()
+        events.append(.connect(LinkAttempt(link: link, number: links[link].attempt)))
+    }
+
+    private func isAwaited(_ attempt: LinkAttempt) -> Bool {
+        guard case .connecting = links[attempt.link].state else { return false }
+        return links[attempt.link].attempt == attempt.number
+    }
+
+    /// The connection is made, with its handshakes. Returns false if it is no longer needed.
+    public mutating func opened(
+        _ attempt: LinkAttempt, _ transport: any Transport, _ session: (any PeerProofs)?
+    ) -> Bool {
+        guard isAwaited(attempt) else { return false }
+        links[attempt.link].opened(transport, session)
+        touch(attempt.link)
+        return true
+    }
+
+    /// The connection could not be made.
+    public mutating func failed(_ attempt: LinkAttempt) { if isAwaited(attempt) { disconnect(attempt.link) } }
+
+    /// The connection is lost. Requests in flight get no response.
+    mutating func disconnect(_ link: Int) {
+        if links[link].purpose == .forwarding { lostRequests += links[link].clientsInFlight }
+        let hadRequests = links[link].disconnect(at: now, jitter: jitter.next())
+        if hadRequests, case .replica = links[link].purpose { reportLoss(link, at: retryAt(link)) }
+    }
+
+    /// Ends the connections that rest on another secret than these.
+    public mutating func disconnect(unlessSecuredBy secrets: [[UInt8]]) {
+        for link in 0..<links.count {
+            if let secret = links[link].session?.secret, !secrets.contains(secret) { disconnect(link) }
+        }
+    }
+
+    // Sending ---------------------------------------------------------------------------------------------
+
+    /// Sends a request of the replica, and connects first if need be. A request without capacity is lost, and
+    /// the replica learns that later.
+    public mutating func send(_ request: PeerRequest) {
+        guard let link = link(to: request.to, .replica(request.channel)) else { return }
+        connectIfDue(link)
+        guard links[link].hasCapacity else { return reportLoss(link, at: retryAt(link)) }
+        links[link].enqueue(request, at: now)
+        touch(link)
+        if case .disconnected(let until) = links[link].state {
+            timers.set(until, for: LinkTimer.dial.name(link))
+        }
+    }
+
+    /// Sends a client's request to the leader, once (rule 18).
+    public mutating func forward(_ request: ForwardedRequest, for service: inout Service) {
+        guard let link = link(to: request.leader, .forwarding) else {
+            return service.notForwarded(request.ticket, wasSent: false)
+        }
+        disconnectIfSilent(link)
+        connectIfDue(link)
+        if case .disconnected = links[link].state {
+            return service.notForwarded(request.ticket, wasSent: false)
+        }
+        guard links[link].hasCapacity else { return service.fail(request.ticket, .overloaded) }
+        links[link].enqueue(
+            request.header, request.request, for: request.ticket, dueAt: now + request.timeout.nanoseconds,
+            at: now)
+        touch(link)
+    }
+
+    /// The client's time is over. Others on the same connection may have more time, and wait on.
+    public mutating func cancelForwarding(of ticket: SlotToken, to leader: NodeID, for service: inout Service)
+    {
+        guard let link = link(to: leader, .forwarding) else { return }
+        // (A request that is not in flight has its reply already, or its connection was just lost.)
+        if let wasSent = links[link].forget(ticket) { service.notForwarded(ticket, wasSent: wasSent) }
+        disconnectIfSilent(link)
+    }
+
+    /// Replies to clients whose requests were on a connection that was lost.
+    public mutating func reportLostRequests(to service: inout Service) {
+        if lostRequests.isEmpty { return }
+        for request in lostRequests { service.notForwarded(request.ticket, wasSent: request.wasSent) }
+        lostRequests.removeAll()
+    }
+
+    private func retryAt(_ link: Int) -> UInt64 {
+        if case .disconnected(let until) = links[link].state { return max(until, now + 10_000_000) }
+        return now + 100_000_000
+    }
+
+    /// Reports to the replica at `moment` that requests on this link were lost.
+    mutating func reportLoss(_ link: Int, at moment: UInt64) {
+        if links[link].lossDueAt != nil { return }
+        links[link].lossDueAt = moment
+        timers.set(moment, for: LinkTimer.loss.name(link))
+    }
+
+    mutating func touch(_ link: Int) {
+        if links[link].isTouched { return }
+        links[link].isTouched = true
+        touched.append(link)
+    }
+
+    /// Sends the requests of this iteration.
+    public mutating func flush() {
+        for link in touched {
+            links[link].isTouched = false
+            guard links[link].isOpen else { continue }
+            if links[link].flush() == .broken { disconnect(link) } else { watchForSilence(link) }
+        }
+        touched.removeAll(keepingCapacity: true)
+    }
+
+    // Timeouts --------------------------------------------------------------------------------------------
+
+    public mutating func expireTimers(for service: inout Service) {
+        while let name = timers.due(at: now) {
+            let token = SlotToken(rawValue: name)
+            let link = Int(token.slot)
+            switch LinkTimer(rawValue: token.generation) {
+            case .loss:
+                links[link].lossDueAt = nil
+                if case .replica(let channel) = links[link].purpose {
+                    service.lostRequests(to: links[link].peer, on: channel)
+                }
+            case .dial: if !links[link].isIdle { connectIfDue(link) }
+            case .silence: checkSilence(link)
+            case nil: continue
+            }
+        }
+    }
+
+    /// How long the connection to one address may take. Another address may be better.
+    public var dialTime: UInt64 { max(1_000_000_000, 2 * electionTimeout) }
+
+    /// How long a response may take.
+    private func patience(_ link: Int) -> UInt64 {
+        switch links[link].purpose {
+        case .replica(.appends): max(5_000_000_000, 2 * electionTimeout)
+        case .replica(.votes), .replica(.quick), .replica(.announcements): 2 * electionTimeout
+        // The last chunk is answered when the peer has read the snapshot back and installed it.
+        case .replica(.snapshots): 60_000_000_000
+        // Requests with a waiting client are checked when its time is over (`disconnectIfSilent`). This limit
+        // is for a connection without waiting clients: the longest timeout of a client and 10 s.
+        case .forwarding: 70_000_000_000
+        }
+    }
+
+    /// Sets a timer for the moment at which the response takes too long.
+    private mutating func watchForSilence(_ link: Int) {
+        guard links[link].silenceTimerAt == nil, let since = links[link].waitsSince else { return }
+        let moment = since + patience(link)
+        links[link].silenceTimerAt = moment
+        timers.set(moment, for: LinkTimer.silence.name(link))
+    }
+
+    private mutating func checkSilence(_ link: Int) {
+        links[link].silenceTimerAt = nil
+        guard let since = links[link].waitsSince else { return }
+        if now < since + patience(link) { return watchForSilence(link) }
+        log(.debug, "node \(links[link].peer) has been silent for too long: disconnecting")
+        // (Other requests may wait for a slow disk.)
+        if links[link].purpose == .replica(.quick) { events.append(.mute(link: link, since: since)) }
+        disconnect(link)
+    }
+
+    /// Disconnects from a leader whose oldest response is long overdue. Otherwise further requests would be
+    /// lost with it.
+    ///
+    /// One client's timeout says little: responses come in order, and the oldest may have much time left. But
+    /// a leader that works sends each at the latest when its time is over, or, during a transfer of
+    /// leadership, after an election timeout.
+    private mutating func disconnectIfSilent(_ link: Int) {
+        guard links[link].isSilent(for: max(5_000_000_000, 2 * electionTimeout), at: now) else { return }
+        log(.debug, "node \(links[link].peer) answers no forwarded requests: disconnecting")
+        disconnect(link)
+    }
+
+    mutating func log(_ severity: LogMessage.Severity, _ text: String) {
+        events.append(.log(LogMessage(severity, text)))
+    }
+}
+
+/// One attempt to make the connection of a link.
+public struct LinkAttempt: Hashable, Sendable {
+    public let link: Int
+    let number: UInt32
+}
+
+/// A request of ``PeerExchanges`` to its host, or news about a peer.
+public enum LinkEvent: Sendable {
+    /// Answered by ``PeerExchanges/opened(_:_:_:)`` or ``PeerExchanges/failed(_:)``.
+    case connect(LinkAttempt)
+    /// The first response on a connection has come from this node.
+    case identified(link: Int, NodeID)
+    /// The peer refuses a request, for example because it is still starting.
+    case refused(link: Int, status: Int)
+    /// The peer accepts connections, but has not answered a heartbeat since this time.
+    case mute(link: Int, since: UInt64)
+    case log(LogMessage)
+}
+
+/// Why a link is to be woken. The name in the timers has the link's number in it.
+private enum LinkTimer: UInt32 {
+    /// The replica learns that requests were lost.
+    case loss
+    /// The peer may have been silent for too long.
+    case silence
+    /// The back-off is over.
+    case dial
+
+    func name(_ link: Int) -> UInt64 { SlotToken(slot: UInt32(link), generation: rawValue).rawValue }
+}

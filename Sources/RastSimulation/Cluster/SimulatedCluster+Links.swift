@@ -1,0 +1,115 @@
+// The connections of nodes to their peers, under the server's rules for timeouts and retries (rules 16, 18).
+internal import RaftCore
+internal import RastAPI
+internal import RastFrontend
+internal import RastIO
+internal import RastReplica
+internal import RastService
+internal import RastWire
+
+/// The end of a connection that a node has made.
+struct SimulatedLink {
+    let from: Int
+    let generation: Int
+    let attempt: LinkAttempt
+    let pipe = MemoryPipe()
+}
+
+/// A peer's request that has arrived on a connection.
+struct PeerRequestNumber: Hashable {
+    let connection: SlotToken
+    let number: UInt8
+}
+
+extension SimulatedCluster {
+    /// Whether the replicas' messages travel on connections too, and not only forwarded requests. In the
+    /// other runs, single messages are also duplicated, reordered and corrupted.
+    var hasPeerConnections: Bool { plan.seed % 6 == 0 && !mixesVersions }
+
+    /// The time after which TCP sends a lost packet again.
+    static let retransmissionTime = 200 * millisecond
+
+    /// Makes the connections that the node asks for, and sends its requests.
+    func flushLinks(of node: SimulatedNode) {
+        guard let process = node.process else { return }
+        process.exchanges.flush()
+        for case .connect(let attempt) in exchange(&process.exchanges.events, with: []) {
+            let link = SimulatedLink(from: node.index, generation: node.generation, attempt: attempt)
+            let to = attempt.link / PeerExchanges.linksPerPeer
+            let isSilent = isCut(node.index, to) || isCut(to, node.index)
+            let time = isSilent ? process.exchanges.dialTime : 2 * random.longTailed(profile.messageTime)
+            queue.add(.dialed(SimulatedConnection(.peer(link), to: to), isSilent: isSilent), at: after(time))
+        }
+        process.links.removeAll { connection in
+            guard case .peer(let link) = connection.owner else { return true }
+            if !link.pipe.written.isEmpty { send(exchange(&link.pipe.written, with: []), on: connection) }
+            if link.pipe.hasNodeEnded { close(connection) }
+            return link.pipe.hasNodeEnded
+        }
+    }
+
+    func dialed(_ connection: SimulatedConnection, isSilent: Bool, _ event: SimulationEvent) throws(Violation)
+    {
+        guard case .peer(let link) = connection.owner else { return }
+        let (node, peer) = (nodes[link.from], nodes[connection.node])
+        guard isAwake(node, generation: link.generation, else: event), let process = node.process else {
+            return
+        }
+        updateClock(of: node)
+        if isSilent || !peer.isUp || changesMembers && process.peerURL(of: peer.id) != peer.url {
+            process.exchanges.failed(link.attempt)
+        } else if process.exchanges.opened(link.attempt, link.pipe.transport, nil) {
+            process.links.append(connection)
+        }
+        try endIterationSoon(node)
+    }
+
+    /// Whether a packet of a peer's connection is lost, and arrives again later. A few losses last for ever,
+    /// as when a firewall forgets the connection.
+    func retransmits(_ event: SimulationEvent, on connection: SimulatedConnection, from: Int, to: Int) -> Bool
+    {
+        guard isLost(from, to) else { return false }
+        if case .peer(let link) = connection.owner, random.happens(50_000) {
+            // A snapshot's response may take a minute, which is longer than a run.
+            let channel = link.attempt.link % PeerExchanges.linksPerPeer
+            if channel != PeerChannel.snapshots.rawValue { connection.isStalled = true }
+        }
+        queue.add(event, at: after(Self.retransmissionTime))
+        return true
+    }
+
+    /// Responses, or the end of the connection, have reached the node that has made it.
+    func deliver(
+        _ connection: SimulatedConnection, to link: SimulatedLink, _ event: SimulationEvent
+    ) throws(Violation) {
+        let node = nodes[link.from]
+        guard !connection.isStalled, !connection.isClosed,
+            !retransmits(event, on: connection, from: connection.node, to: link.from),
+            isAwake(node, generation: link.generation, else: event), let process = node.process
+        else { return }
+        connection.isDeliveryDue = false
+        updateClock(of: node)
+        link.pipe.unread += exchange(&connection.pipe.written, with: [])
+        link.pipe.hasClientEnded = connection.pipe.hasNodeEnded
+        process.heardAt[connection.node] = node.clock(at: now)
+        process.exchanges.take(link.pipe.event, of: link.attempt.link, for: &process.service)
+        try endIterationSoon(node)
+    }
+
+    /// Records a request that a frontend has read from a peer, for the checks of its response.
+    func note(_ call: PeerCall, _ body: ByteSlice, _ number: PeerRequestNumber, on node: SimulatedNode) {
+        guard let route = PeerRoute(call), let process = node.process else { return }
+        let bytes = body.bytes
+        let message =
+            route.hasEnvelope
+            ? try? Envelope.request(route, bytes.span.extracting(body.range)).0.message : nil
+        let from = message.map { Int($0.from.rawValue) - 1 } ?? node.index
+        if message != nil { process.heardAt[from] = node.clock(at: now) }
+        var row = PeerExchange(
+            from: from, generation: 0, to: node.index, channel: .quick, route: route,
+            term: message?.term ?? .zero,
+            isCorrupted: false)
+        row.arrived = process.replica.raft.now
+        process.peerRequests[number] = row
+    }
+}

@@ -88,7 +88,7 @@ def check_routes():
 
 def check_codes():
     """Checks that the document lists every error code. Returns the number of codes."""
-    refusal = (root / "Sources/RastAPI/Refusal.swift").read_text()
+    refusal = (root / "Sources/RastAPI/Errors/Refusal.swift").read_text()
     body = refusal[refusal.index("enum ErrorCode"):]
     body = body[: body.index("\n}\n")]
     codes = {value or name for name, value in re.findall(r"case (\w+)(?: = \"(\w+)\")?", body)}

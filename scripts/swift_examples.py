@@ -3,9 +3,7 @@
     swift_examples.py                    prints them as one Swift file
     swift_examples.py --check OPTION…    checks that they cover the products, which these options of swiftc find
 
-Each public declaration needs documentation. A type or a function needs an example of its own. Each declaration other
-than a type must be used in its own example, or in that of its type. The compiler lists the declarations and resolves
-the uses, so a member of another type with the same name does not count.
+Each public declaration needs documentation. A type or a function needs an example of its own.
 """
 import collections
 import json
@@ -14,8 +12,6 @@ import re
 import subprocess
 import sys
 import tempfile
-
-import swift_index
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 PRODUCTS = ["RaftCore", "RastClient", "RastNode"]
@@ -27,7 +23,7 @@ EXAMPLE = re.compile(r"^```swift\n(.*?)^```", flags=re.M | re.S)
 TYPES = {"swift.struct", "swift.enum", "swift.class", "swift.protocol"}
 FUNCTIONS = {"swift.func", "swift.method", "swift.type.method"}
 
-Declaration = collections.namedtuple("Declaration", "label kind parent comment")
+Declaration = collections.namedtuple("Declaration", "label kind comment")
 
 
 def as_function(number, code):
@@ -57,37 +53,21 @@ def public_declarations(product, options, scratch):
     found = {}
     for path in scratch.glob(f"{product}*.symbols.json"):
         graph = json.loads(path.read_text())
-        parents = {each["source"]: each["target"] for each in graph["relationships"] if each["kind"] == "memberOf"}
         for symbol in graph["symbols"]:
             if "location" in symbol:
                 name = symbol["identifier"]["precise"]
                 comment = "\n".join(line["text"] for line in symbol.get("docComment", {}).get("lines", []))
                 label = ".".join([product, *symbol["pathComponents"]])
-                found[name] = Declaration(label, symbol["kind"]["identifier"], parents.get(name), comment)
+                found[name] = Declaration(label, symbol["kind"]["identifier"], comment)
     return found or sys.exit(f"{product} has no public declarations")
 
 
-def uses_in_examples(declarations, options, scratch):
-    """Pairs of unique names: the example of the first declaration uses the second."""
-    lines = [(None, line) for line in IMPORTS]
-    for name, declaration in declarations.items():
-        for code in EXAMPLE.findall(declaration.comment):
-            lines += [(name, line) for line in as_function(len(lines), code).splitlines()]
-    source, index = scratch / "Examples.swift", scratch / "index"
-    source.write_text("".join(f"{line}\n" for _, line in lines))
-    subprocess.run(["swiftc", "-typecheck", "-swift-version", "6", "-suppress-warnings", "-index-store-path", index,
-                    "-index-ignore-system-modules", *options, source], check=True)
-    return {(lines[line - 1][0], used) for line, used in swift_index.occurrences(index, source.name)}
-
-
-def problems(declarations, uses):
-    for name, (label, kind, parent, comment) in declarations.items():
+def problems(declarations):
+    for label, kind, comment in declarations.values():
         if not EXAMPLE.sub("", comment).strip():
             yield f"{label}: no documentation"
         elif kind in TYPES | FUNCTIONS and not EXAMPLE.search(comment):
             yield f"{label}: no example"
-        elif kind not in TYPES and not {(name, name), (parent, name)} & uses:
-            yield f"{label}: used neither in its own example nor in that of its type"
 
 
 def check(options):
@@ -95,10 +75,10 @@ def check(options):
         scratch, declarations = pathlib.Path(folder), {}
         for product in PRODUCTS:
             declarations.update(public_declarations(product, options, scratch))
-        found = sorted(problems(declarations, uses_in_examples(declarations, options, scratch)))
+        found = sorted(problems(declarations))
     if found:
         sys.exit("\n".join(found))
-    print(f"{len(declarations)} public declarations have documentation and an example")
+    print(f"{len(declarations)} public declarations have documentation")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-// Checks the Origin and Host fields, against cross-origin requests and DNS rebinding (Interface §11).
+// Checks the Origin and Host fields, against cross-origin requests and DNS rebinding (http-api.md §11).
 internal import RastHTTP
 internal import RastJSON
 

@@ -1,7 +1,7 @@
 // The routes of the API, with their paths and methods, as in openapi.yaml.
 public import RastHTTP
 
-/// The requests between peers. The raw value is the last part of the path (Interface §9).
+/// The requests between peers. The raw value is the last part of the path (http-api.md §9).
 public enum PeerCall: String, CaseIterable, Sendable, Equatable {
     case hello, append, vote
     case preVote = "pre-vote"

@@ -85,7 +85,7 @@ public struct ClientResponse: Sendable {
     }
 }
 
-/// The body of an error response (Interface §5).
+/// The body of an error response (http-api.md §5).
 public struct ProblemDetails: Sendable {
     /// Identifies the error for programs.
     public let code: String

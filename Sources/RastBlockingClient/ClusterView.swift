@@ -1,4 +1,4 @@
-// The status of all members: each node's own report, and the leader's report on the others (Interface §7).
+// The status of all members: each node's own report, and the leader's report on the others (http-api.md §7).
 
 /// A node's response to `GET /status`.
 public struct NodeStatus: Sendable {

@@ -1,4 +1,4 @@
-// A watch that reconnects: it resumes after the last event, at any node (Interface §3).
+// A watch that reconnects: it resumes after the last event, at any node (http-api.md §3).
 
 /// A change of a key, or a current key.
 public struct WatchEvent: Sendable {

@@ -1,4 +1,4 @@
-// Decides whether a response is final, a redirect, or safe to retry (RFC 9110 §9.2.2, Interface §5).
+// Decides whether a response is final, a redirect, or safe to retry (RFC 9110 §9.2.2, http-api.md §5).
 
 /// The next step after a response, for the command line and for `RastClient`.
 package enum RetryDecision: Equatable, Sendable {

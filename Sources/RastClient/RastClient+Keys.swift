@@ -1,4 +1,4 @@
-// Reads, writes and deletions of keys (Interface §2).
+// Reads, writes and deletions of keys (http-api.md §2).
 internal import NIOHTTP1
 
 /// The freshness of a read.

@@ -1,4 +1,4 @@
-// Leases, and their renewal while a task works (Interface §4).
+// Leases, and their renewal while a task works (http-api.md §4).
 internal import NIOCore
 internal import NIOHTTP1
 

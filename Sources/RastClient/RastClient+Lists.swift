@@ -1,4 +1,4 @@
-// Lists of keys, complete or in pages, and their counts (Interface §2).
+// Lists of keys, complete or in pages, and their counts (http-api.md §2).
 internal import NIOHTTP1
 
 /// A part of a list, from one revision.

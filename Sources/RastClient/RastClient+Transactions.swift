@@ -1,4 +1,4 @@
-// Transactions: conditions, operations and results (Interface §2).
+// Transactions: conditions, operations and results (http-api.md §2).
 internal import NIOCore
 internal import NIOHTTP1
 

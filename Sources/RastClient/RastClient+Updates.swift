@@ -1,4 +1,4 @@
-// Writes that return a value: counters, and replaced or deleted entries (Interface §2).
+// Writes that return a value: counters, and replaced or deleted entries (http-api.md §2).
 internal import NIOHTTP1
 
 struct CounterDocument: Decodable { let value: Int64 }

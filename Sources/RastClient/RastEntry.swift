@@ -1,4 +1,4 @@
-// Keys with their values and revisions, and their forms in responses (Interface §2).
+// Keys with their values and revisions, and their forms in responses (http-api.md §2).
 internal import FoundationEssentials
 internal import NIOHTTP1
 

@@ -1,4 +1,4 @@
-// Watches whose events come with the entry that they replace or delete (Interface §3).
+// Watches whose events come with the entry that they replace or delete (http-api.md §3).
 
 extension RastWatch {
     /// The same events, each with the entry that it replaces or deletes.

@@ -1,4 +1,4 @@
-// Watches as asynchronous sequences (Interface §3).
+// Watches as asynchronous sequences (http-api.md §3).
 internal import NIOHTTP1
 
 /// An element of a watch. The changes of one transaction have the same revision.

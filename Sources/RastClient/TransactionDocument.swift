@@ -1,4 +1,4 @@
-// The JSON forms of transactions and their results (Interface §2).
+// The JSON forms of transactions and their results (http-api.md §2).
 internal import FoundationEssentials
 
 /// An object with members of any types. Members that are nil are left out.

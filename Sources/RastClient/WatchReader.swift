@@ -1,4 +1,4 @@
-// Reads the lines of a watch, and resumes it on another node after the last complete one (Interface §3).
+// Reads the lines of a watch, and resumes it on another node after the last complete one (http-api.md §3).
 internal import FoundationEssentials
 internal import NIOCore
 internal import NIOHTTP1

@@ -74,7 +74,7 @@ public protocol FrontendHost {
     func pause()
 }
 
-/// A document that is compiled into the program (Interface §7).
+/// A document that is compiled into the program (http-api.md §7).
 public enum DocumentName {
     case openapi, dashboard
     /// The dashboard's Content-Security-Policy.

@@ -1,4 +1,4 @@
-// Errors of malformed messages, and how they are answered (RFC 9112, Interface §5).
+// Errors of malformed messages, and how they are answered (RFC 9112, http-api.md §5).
 
 /// A message that cannot be parsed. Its connection cannot be used any longer.
 public struct MessageError: Error, Equatable, Sendable {

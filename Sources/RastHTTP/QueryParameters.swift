@@ -1,4 +1,4 @@
-// Percent-decoding, and the parameters of a query (RFC 3986 §2.1, Interface §1).
+// Percent-decoding, and the parameters of a query (RFC 3986 §2.1, http-api.md §1).
 
 /// Whether the range has a percent sign.
 @inlinable

@@ -89,7 +89,7 @@ public struct HeadLimits: Sendable, Equatable {
     /// The maximum number of field lines.
     public var fieldCountMax: Int
 
-    /// The defaults are those of Interface §10.
+    /// The defaults are those of http-api.md §10.
     public init(
         requestLineBytesMax: Int = 16 * 1024, fieldBytesMax: Int = 32 * 1024, fieldCountMax: Int = 100
     ) {

@@ -1,4 +1,4 @@
-// Ranges of keys in byte order, for lists and range deletes (Interface §2).
+// Ranges of keys in byte order, for lists and range deletes (http-api.md §2).
 
 /// The keys from `start` (inclusive) to `end` (exclusive). Without an `end`, there is no upper bound.
 public struct KeyRange: Hashable, Sendable {

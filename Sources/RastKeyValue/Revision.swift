@@ -1,4 +1,4 @@
-// The store's revision and cluster time (Interface §1).
+// The store's revision and cluster time (http-api.md §1).
 
 /// The store's revision: 1 for an empty store, plus one for each committed request that changes a key.
 ///

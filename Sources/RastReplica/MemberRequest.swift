@@ -1,4 +1,4 @@
-// Requests to change the members, and the memberships that they lead to (Interface §8).
+// Requests to change the members, and the memberships that they lead to (http-api.md §8).
 public import RaftCore
 public import RastWire
 

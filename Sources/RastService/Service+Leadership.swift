@@ -1,4 +1,4 @@
-// Transfers of leadership: at a client's request (Interface §8), and before a shutdown (cli.md).
+// Transfers of leadership: at a client's request (http-api.md §8), and before a shutdown (cli.md).
 public import RaftCore
 internal import RastAPI
 internal import RastIO

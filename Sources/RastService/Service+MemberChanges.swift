@@ -1,4 +1,4 @@
-// Changes of the members: between requests of clients and the replica (Interface §8).
+// Changes of the members: between requests of clients and the replica (http-api.md §8).
 internal import RaftCore
 internal import RastAPI
 internal import RastIO

@@ -1,4 +1,4 @@
-// Checks that the sender of a peer's message may speak for the member that the message names (Interface §9).
+// Checks that the sender of a peer's message may speak for the member that it names (http-api.md §9).
 internal import RaftCore
 public import RastAPI
 internal import RastJSON

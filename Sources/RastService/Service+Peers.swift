@@ -1,4 +1,4 @@
-// Messages of peers go to the replica, and clients' requests to the leader (Interface §9).
+// Messages of peers go to the replica, and clients' requests to the leader (http-api.md §9).
 public import RaftCore
 public import RastAPI
 public import RastIO

@@ -1,4 +1,4 @@
-// The service's part of /status, /cluster/members, /readyz and /metrics (Interface §7).
+// The service's part of /status, /cluster/members, /readyz and /metrics (http-api.md §7).
 internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue

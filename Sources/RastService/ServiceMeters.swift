@@ -1,4 +1,4 @@
-// The counters and measurements of the service for /metrics (Interface §7).
+// The counters and measurements of the service for /metrics (http-api.md §7).
 internal import DequeModule
 public import RaftCore
 internal import RastAPI

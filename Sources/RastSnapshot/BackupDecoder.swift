@@ -1,4 +1,4 @@
-// Decodes and verifies backups: gzip files with a snapshot's lines (Interface §8).
+// Decodes and verifies backups: gzip files with a snapshot's lines (http-api.md §8).
 public import RastWire
 
 /// Builds a store from the bytes of a backup, which may come in chunks of any size.

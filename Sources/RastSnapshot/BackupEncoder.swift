@@ -1,4 +1,4 @@
-// Encodes a store as a backup: gzip with a snapshot's lines (Interface §8).
+// Encodes a store as a backup: gzip with a snapshot's lines (http-api.md §8).
 internal import RaftCore
 public import RastKeyValue
 public import RastWire

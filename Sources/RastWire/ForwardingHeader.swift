@@ -1,4 +1,4 @@
-// The header of a client request that a member forwards to the leader (Interface §5, §9).
+// The header of a client request that a member forwards to the leader (http-api.md §5, §9).
 public import RaftCore
 internal import RastJSON
 

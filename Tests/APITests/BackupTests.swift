@@ -1,4 +1,4 @@
-// Backups: the request, and the head of the response (Interface §8).
+// Backups: the request, and the head of the response (http-api.md §8).
 import RastAPI
 import RastKeyValue
 import Testing

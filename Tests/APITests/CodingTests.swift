@@ -1,4 +1,4 @@
-// Compressed responses: which ones, and their header fields (Interface §2, §5).
+// Compressed responses: which ones, and their header fields (http-api.md §2, §5).
 import RastAPI
 import RastHTTP
 import RastKeyValue

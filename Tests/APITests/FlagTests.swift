@@ -1,4 +1,4 @@
-// Flags in queries as clients write them: by name alone, as words, digits, or Python's True (Interface §1).
+// Flags in queries as clients write them: by name alone, as words, digits, or Python's True (http-api.md §1).
 import RastAPI
 import RastKeyValue
 import Testing

@@ -1,4 +1,4 @@
-// Leases, TTLs and idempotency keys over HTTP (Interface §2, §4, §6).
+// Leases, TTLs and idempotency keys over HTTP (http-api.md §2, §4, §6).
 import Foundation
 import RastAPI
 import RastHTTP

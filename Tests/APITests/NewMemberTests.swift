@@ -1,4 +1,4 @@
-// Requests that change the members, and reads with a limit for their age (Interface §2, §8).
+// Requests that change the members, and reads with a limit for their age (http-api.md §2, §8).
 import RastAPI
 import Testing
 

@@ -1,5 +1,5 @@
 // Requests that must not be redirected, EventSources that must try again, and streams without chunks
-// (Interface §3, §5).
+// (http-api.md §3, §5).
 import Foundation
 import RastAPI
 import RastHTTP

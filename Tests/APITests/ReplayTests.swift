@@ -1,4 +1,4 @@
-// Repeated writes get the same response, byte for byte (Interface §6).
+// Repeated writes get the same response, byte for byte (http-api.md §6).
 import Foundation
 import RastAPI
 import RastKeyValue

@@ -1,4 +1,4 @@
-// Requests: routes, methods, keys, parameters, conditions and header fields (Interface §1, §2, §5).
+// Requests: routes, methods, keys, parameters, conditions and header fields (http-api.md §1, §2, §5).
 import RastAPI
 import RastHTTP
 import RastJSON

@@ -1,4 +1,4 @@
-// The size limits of a transaction's response apply to its actual JSON (Interface §2, §6).
+// The size limits of a transaction's response apply to its actual JSON (http-api.md §2, §6).
 import Foundation
 import RastAPI
 import RastJSON

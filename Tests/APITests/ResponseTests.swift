@@ -1,4 +1,4 @@
-// Responses, parsed again: the fields that all have, and those of each kind (Interface §2, §5, §7).
+// Responses, parsed again: the fields that all have, and those of each kind (http-api.md §2, §5, §7).
 import Foundation
 import RastAPI
 import RastHTTP

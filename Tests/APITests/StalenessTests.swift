@@ -1,4 +1,4 @@
-// Responses to local reads say how current they are (Interface §2).
+// Responses to local reads say how current they are (http-api.md §2).
 import RastAPI
 import RastHTTP
 import RastKeyValue

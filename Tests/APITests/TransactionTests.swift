@@ -1,4 +1,4 @@
-// POST /txn and DELETE /kv: parsing, errors with their positions, and responses (Interface §1, §2).
+// POST /txn and DELETE /kv: parsing, errors with their positions, and responses (http-api.md §1, §2).
 import Foundation
 import RastAPI
 import RastHTTP

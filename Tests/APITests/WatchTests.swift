@@ -1,4 +1,4 @@
-// Watches and waiting reads: requests, and the bytes of both formats (Interface §2, §3).
+// Watches and waiting reads: requests, and the bytes of both formats (http-api.md §2, §3).
 import Foundation
 import RastAPI
 import RastHTTP

@@ -1,4 +1,4 @@
-// Streamed response bodies: chunks, retries, idle timeout and cancellation (Interface §8).
+// Streamed response bodies: chunks, retries, idle timeout and cancellation (http-api.md §8).
 import RastBlockingClient
 import Testing
 

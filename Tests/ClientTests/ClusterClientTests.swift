@@ -1,4 +1,4 @@
-// Redirects, retries and deadlines of requests to a cluster (Interface §5).
+// Redirects, retries and deadlines of requests to a cluster (http-api.md §5).
 import Glibc
 import RastBlockingClient
 import Testing

@@ -1,4 +1,4 @@
-// Detection of two operations in a branch that write the same key (Interface §2).
+// Detection of two operations in a branch that write the same key (http-api.md §2).
 import Glibc
 import RastKeyValue
 import Testing

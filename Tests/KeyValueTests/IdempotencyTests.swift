@@ -1,4 +1,4 @@
-// Idempotency keys: one effect and the same reply, for at least ten minutes (Interface §6).
+// Idempotency keys: one effect and the same reply, for at least ten minutes (http-api.md §6).
 import RastKeyValue
 import Testing
 

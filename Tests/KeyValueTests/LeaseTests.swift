@@ -1,4 +1,4 @@
-// Leases and keys that expire: not before their time, and completely (Interface §4, rule 22).
+// Leases and keys that expire: not before their time, and completely (http-api.md §4, rule 22).
 import RastKeyValue
 import Testing
 

@@ -1,4 +1,4 @@
-// If-Match and If-None-Match in the store (RFC 9110 §13.1, Interface §2).
+// If-Match and If-None-Match in the store (RFC 9110 §13.1, http-api.md §2).
 import RastKeyValue
 import Testing
 

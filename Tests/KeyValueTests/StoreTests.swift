@@ -1,4 +1,4 @@
-// The rules of the state machine: revisions, versions, conditions, deletes, cluster time (Interface §1, §2).
+// The state machine's rules: revisions, versions, conditions, deletes, cluster time (http-api.md §1, §2).
 import RastKeyValue
 import Testing
 

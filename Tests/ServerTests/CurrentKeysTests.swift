@@ -1,5 +1,5 @@
 // Watches that begin with the current keys: no gap and no duplicate between them and the events
-// (Interface §3).
+// (http-api.md §3).
 import Glibc
 import RastNetwork
 import Testing

@@ -1,5 +1,5 @@
 // Very many connections, and no free descriptors: existing clients are served, and the node recovers
-// (Interface §10).
+// (http-api.md §10).
 import Glibc
 import RastNetwork
 import Testing

@@ -1,5 +1,5 @@
 // An EventSource gives up after an error status, so it gets a stream that ends when a watch must wait
-// (Interface §3, WHATWG HTML §9.2.3).
+// (http-api.md §3, WHATWG HTML §9.2.3).
 import Glibc
 import Testing
 

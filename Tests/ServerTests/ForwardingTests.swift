@@ -1,4 +1,4 @@
-// Three nodes: what a follower does itself, what it forwards, and its response if it cannot (Interface §5).
+// Three nodes: what a follower does itself, what it forwards, and its response if it cannot (http-api.md §5).
 import Glibc
 import RastNetwork
 import Testing

@@ -1,4 +1,4 @@
-// Long polls for lists: answered when a key of the range changes, or when the time is over (Interface §2).
+// Long polls for lists: answered when a key of the range changes, or when the time is over (http-api.md §2).
 import Glibc
 import RastNetwork
 import Testing

@@ -1,4 +1,4 @@
-// Which origins and hosts a node accepts (Interface §11).
+// Which origins and hosts a node accepts (http-api.md §11).
 import Testing
 
 @Suite struct OriginTests {

@@ -1,4 +1,4 @@
-// Slow, silent, too many or too fast clients: limits hold, and all others are served (Interface §10).
+// Slow, silent, too many or too fast clients: limits hold, and all others are served (http-api.md §10).
 import Glibc
 import RastNetwork
 import Testing

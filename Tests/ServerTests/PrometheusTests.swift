@@ -19,7 +19,7 @@ private struct Family: Decodable {
 }
 
 @Suite struct PrometheusTests {
-    /// Every name of Interface §7, and its type.
+    /// Every name of http-api.md §7, and its type.
     private static let documented = [
         "rast_build_info": "gauge", "rast_http_requests_total": "counter",
         "rast_http_request_duration_seconds": "histogram", "rast_disk_sync_duration_seconds": "histogram",

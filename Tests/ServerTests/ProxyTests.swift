@@ -1,4 +1,4 @@
-// Requests as proxies send them: HTTP/1.0, and connections that are kept idle (Interface §3, §8, §10).
+// Requests as proxies send them: HTTP/1.0, and connections that are kept idle (http-api.md §3, §8, §10).
 import Glibc
 import RaftCore
 import RastServer

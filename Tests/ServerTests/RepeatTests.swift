@@ -1,4 +1,4 @@
-// Writes that a client cannot send twice: a follower forwards them instead of redirecting (Interface §5).
+// Writes that a client cannot send twice: a follower forwards them instead of redirecting (http-api.md §5).
 import Glibc
 import RastNetwork
 import Testing

@@ -1,4 +1,4 @@
-// Keys over real sockets: requests in any number of chunks, and their responses (Interface §2, §5).
+// Keys over real sockets: requests in any number of chunks, and their responses (http-api.md §2, §5).
 import Testing
 
 @Suite struct RequestTests {

@@ -1,4 +1,4 @@
-// Long polls over real sockets: answered when the key changes, or when the time is over (Interface §2).
+// Long polls over real sockets: answered when the key changes, or when the time is over (http-api.md §2).
 import Glibc
 import RastNetwork
 import Testing

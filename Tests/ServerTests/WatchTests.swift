@@ -1,5 +1,5 @@
 // Watches over real sockets: every event once and in order, in each format and from each position
-// (Interface §3).
+// (http-api.md §3).
 import Glibc
 import RastNetwork
 import Testing

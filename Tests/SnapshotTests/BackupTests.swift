@@ -1,4 +1,4 @@
-// Backups: round trips, compatibility with other gzip programs, corruption (Interface §8).
+// Backups: round trips, compatibility with other gzip programs, corruption (http-api.md §8).
 import CRastZlib
 import RaftCore
 import RastKeyValue

@@ -122,7 +122,7 @@ struct PackageTests {
     }
 
     @Test("a type name has one meaning in all modules")
-    func duplicateTypeNames() { Allowance.duplicateTypeNames.expect(Rules.duplicateTypeNames(sources)) }
+    func duplicateTypeNames() { expectNone(Rules.duplicateTypeNames(sources)) }
 
     @Test("sentences in comments and pages have clear subjects and common terms")
     func wording() throws {
@@ -130,9 +130,8 @@ struct PackageTests {
         let texts = (sources + tests).map { ($0.path, $0.comments) } + pages.map { ($0.path, $0.textLines) }
         let sentences = texts.map { path, lines in (path: path, sentences: Sentence.all(in: lines)) }
         #expect(sentences.reduce(0) { $0 + $1.sentences.count } > 5_000)
-        Allowance.unclearSubjects.expect(
-            sentences.flatMap { Rules.unclearSubjects($0.sentences, in: $0.path) })
-        Allowance.uncommonTerms.expect(sentences.flatMap { Rules.uncommonTerms($0.sentences, in: $0.path) })
+        expectNone(sentences.flatMap { Rules.unclearSubjects($0.sentences, in: $0.path) })
+        expectNone(sentences.flatMap { Rules.uncommonTerms($0.sentences, in: $0.path) })
     }
 
     @Test("no assignment leaks its old value")

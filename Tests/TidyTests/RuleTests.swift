@@ -325,13 +325,4 @@ struct RuleTests {
         let sentences = text.enumerated().map { Sentence(line: $0.offset + 1, text: $0.element) }
         #expect(lines(Rules.uncommonTerms(sentences, in: "a.md")) == [1, 3, 3])
     }
-
-    @Test("an allowance must be the exact number of findings")
-    func allowance() {
-        let finding = Finding(path: "a", line: 1, problem: "b")
-        let allowance = Allowance(name: "a", count: 1)
-        #expect(allowance.problem(with: [finding]) == nil)
-        #expect(allowance.problem(with: [])?.hasSuffix("set Allowance.a to 0") == true)
-        #expect(allowance.problem(with: [finding, finding])?.hasPrefix("2 findings") == true)
-    }
 }

@@ -1,4 +1,4 @@
-// Embedded files: the dashboard page and the API description (Interface §7).
+// Embedded files: the dashboard page and the API description (http-api.md §7).
 #pragma once
 
 #include <stddef.h>

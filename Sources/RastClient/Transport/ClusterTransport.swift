@@ -1,4 +1,4 @@
-// Sends a call until a node gives a final response: redirects, retries and idempotency (Interface §5, §6).
+// Sends a call until a node gives a final response: redirects, retries and idempotency (http-api.md §5, §6).
 internal import FoundationEssentials
 internal import NIOCore
 internal import NIOHTTP1

@@ -1,4 +1,4 @@
-// Decides by the head of a request whether its sender may use the route (Interface §9, §11).
+// Decides by the head of a request whether its sender may use the route (http-api.md §9, §11).
 internal import RastAPI
 public import RastAccess
 internal import RastHTTP

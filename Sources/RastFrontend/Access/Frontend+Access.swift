@@ -1,4 +1,4 @@
-// Applies access control to connections: before a body is read, and while a stream lasts (Interface §11).
+// Applies access control to connections: before a body is read, and while a stream lasts (http-api.md §11).
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP

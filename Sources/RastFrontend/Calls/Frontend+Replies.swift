@@ -1,4 +1,4 @@
-// Replies of the service become responses on the connections that wait for them (Interface §2, §5).
+// Replies of the service become responses on the connections that wait for them (http-api.md §2, §5).
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess

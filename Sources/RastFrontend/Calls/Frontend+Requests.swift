@@ -1,4 +1,4 @@
-// A request is checked, and becomes a call of its API (Interface §2, §5, §7).
+// A request is checked, and becomes a call of its API (http-api.md §2, §5, §7).
 internal import DequeModule
 internal import RaftCore
 internal import RastAPI

@@ -1,4 +1,4 @@
-// Admits connections, and moves them between frontends (Interface §10, decision 18).
+// Admits connections, and moves them between frontends (http-api.md §10, decision 18).
 internal import RaftCore
 public import RastIO
 internal import Synchronization

@@ -1,4 +1,4 @@
-// Accepted connections: events, flushing, closing, and timeouts (Interface §10).
+// Accepted connections: events, flushing, closing, and timeouts (http-api.md §10).
 internal import DequeModule
 internal import RaftCore
 internal import RastAPI

@@ -1,4 +1,4 @@
-// The memory that all connections hold together, and which ones are closed when it is short (Interface §10).
+// The memory that all connections hold, and which ones are closed when it is short (http-api.md §10).
 internal import RastAPI
 internal import RastHTTP
 internal import RastIO

@@ -1,4 +1,4 @@
-// From a connection's bytes to complete requests: heads, bodies, and limits (RFC 9112, Interface §10).
+// From a connection's bytes to complete requests: heads, bodies, and limits (RFC 9112, http-api.md §10).
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP

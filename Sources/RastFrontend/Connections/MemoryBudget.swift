@@ -1,4 +1,4 @@
-// How the memory for clients is shared between its uses (Interface §10).
+// How the memory for clients is shared between its uses (http-api.md §10).
 
 /// The shares of `--max-connection-memory`, in bytes.
 ///

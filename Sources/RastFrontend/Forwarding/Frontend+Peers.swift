@@ -1,5 +1,5 @@
 // Peers' requests on this node's listener, and clients' requests that members forward to the leader
-// (Interface §9).
+// (http-api.md §9).
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess
@@ -112,7 +112,7 @@ extension Frontend {
         return connections[slot].origin == nil ? service.otherLeader : nil
     }
 
-    /// Has the leader execute a request, once (Interface §5, rule 18).
+    /// Has the leader execute a request, once (http-api.md §5, rule 18).
     mutating func forward(_ slot: Int, to leader: NodeID, _ body: ByteSlice) {
         let milliseconds = connections[slot].call.remainingMilliseconds(at: now)
         let request = connections[slot].forwardedRequest(body)

@@ -1,5 +1,5 @@
 // Responses that another thread makes: backups and lists in chunks, large or compressed ones at once
-// (Interface §2, §5, §7, §8).
+// (http-api.md §2, §5, §7, §8).
 internal import RastAPI
 internal import RastKeyValue
 internal import RastSnapshot

@@ -1,5 +1,5 @@
 // Large responses of transactions, leases and etcd's API: sent in parts, within the memory limit
-// (Interface §10).
+// (http-api.md §10).
 
 internal import RastAPI
 internal import RastIO

@@ -1,4 +1,4 @@
-// Sends streams in chunks, and the responses that another thread makes (Interface §2, §5, §7, §8).
+// Sends streams in chunks, and the responses that another thread makes (http-api.md §2, §5, §7, §8).
 internal import DequeModule
 internal import RastAPI
 internal import RastHTTP

@@ -1,4 +1,4 @@
-// A list that is sent in chunks from a frozen store, and its throttle (Interface §2, GET /kv).
+// A list that is sent in chunks from a frozen store, and its throttle (http-api.md §2, GET /kv).
 internal import DequeModule
 internal import RastAPI
 internal import RastHTTP

@@ -1,4 +1,4 @@
-// Responses from a copy of the store: lists, backups, and reads at a past revision (Interface §2, §8).
+// Responses from a copy of the store: lists, backups, and reads at a past revision (http-api.md §2, §8).
 internal import RastAPI
 internal import RastHTTP
 internal import RastKeyValue

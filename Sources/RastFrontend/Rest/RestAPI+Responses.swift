@@ -1,4 +1,4 @@
-// The results of the service become responses of rast's own API (Interface §2, §5, §7).
+// The results of the service become responses of rast's own API (http-api.md §2, §5, §7).
 internal import RastAPI
 internal import RastAccess
 internal import RastIO

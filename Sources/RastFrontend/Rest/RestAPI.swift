@@ -1,4 +1,4 @@
-// The requests of rast's own API become requests to the service (Interface §2, §5, §7).
+// The requests of rast's own API become requests to the service (http-api.md §2, §5, §7).
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess

@@ -1,4 +1,4 @@
-// Watches that begin with the current keys (Interface §3).
+// Watches that begin with the current keys (http-api.md §3).
 internal import RastAPI
 internal import RastHTTP
 internal import RastIO

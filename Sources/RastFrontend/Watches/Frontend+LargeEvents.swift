@@ -1,4 +1,4 @@
-// Sends large events to watchers, once another thread has encoded them (Interface §3).
+// Sends large events to watchers, once another thread has encoded them (http-api.md §3).
 
 internal import RastAPI
 internal import RastIO

@@ -1,4 +1,4 @@
-// Calls that wait for a change of keys: long polls, and etcd's locks and streams (Interface §2).
+// Calls that wait for a change of keys: long polls, and etcd's locks and streams (http-api.md §2).
 internal import RaftCore
 internal import RastAPI
 internal import RastIO

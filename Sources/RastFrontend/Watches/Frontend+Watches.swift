@@ -1,4 +1,4 @@
-// Watches and long polls: how they catch up, get events, and end (Interface §3, rule 24).
+// Watches and long polls: how they catch up, get events, and end (http-api.md §3, rule 24).
 internal import DequeModule
 internal import RaftCore
 internal import RastAPI

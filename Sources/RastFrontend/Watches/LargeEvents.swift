@@ -1,4 +1,4 @@
-// Large events: another thread encodes them once, and all watchers send the same bytes (Interface §3).
+// Large events: another thread encodes them once, and all watchers send the same bytes (http-api.md §3).
 internal import RastAPI
 internal import RastHTTP
 internal import RastIO

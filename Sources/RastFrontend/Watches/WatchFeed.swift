@@ -1,4 +1,4 @@
-// The events for the live watchers of a topic: encoded once, and taken by each in its turn (Interface §3).
+// The events for the live watchers of a topic: encoded once, and taken by each in its turn (http-api.md §3).
 internal import DequeModule
 internal import RastHTTP
 internal import RastIO

@@ -1,4 +1,4 @@
-// The watched keys and prefixes, so that an event finds its watchers by binary search (Interface §3).
+// The watched keys and prefixes, so that an event finds its watchers by binary search (http-api.md §3).
 internal import RastAPI
 internal import RastIO
 internal import RastKeyValue

@@ -1,4 +1,4 @@
-// All watchers: their positions, and the events that are written for the live ones (Interface §3, rule 24).
+// All watchers: their positions, and the events that are written for the live ones (http-api.md §3, rule 24).
 internal import DequeModule
 internal import RastAPI
 internal import RastIO

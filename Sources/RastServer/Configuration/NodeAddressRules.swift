@@ -1,4 +1,4 @@
-// The addresses that new members may have (Interface §8).
+// The addresses that new members may have (http-api.md §8).
 internal import RaftCore
 internal import RastAPI
 internal import RastNetwork

@@ -1,4 +1,4 @@
-// The operating system's counters of this process, for /metrics (Interface §7).
+// The operating system's counters of this process, for /metrics (http-api.md §7).
 internal import Glibc
 internal import RastAPI
 internal import RastNetwork

@@ -94,7 +94,7 @@ struct ServiceHost: ~Copyable {
     var wakeAt: UInt64 { min(service.wakeAt.nanoseconds, exchanges.wakeAt, peers.timers.next ?? .max) }
 }
 
-/// The measurements for /metrics that need a clock (Interface §7).
+/// The measurements for /metrics that need a clock (http-api.md §7).
 struct HostMeters {
     let startedAtSeconds = wallClockSeconds()
     var diskSyncs = Histogram()

@@ -1,4 +1,4 @@
-// Responses while the node reads its data: it is alive, not ready, and how far it is (Interface §7).
+// Responses while the node reads its data: it is alive, not ready, and how far it is (http-api.md §7).
 internal import RastAPI
 internal import RastHTTP
 internal import RastIO

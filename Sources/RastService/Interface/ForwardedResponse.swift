@@ -1,4 +1,4 @@
-// The leader's response to a forwarded request, parsed once (Interface §9).
+// The leader's response to a forwarded request, parsed once (http-api.md §9).
 public import RastAPI
 internal import RastHTTP
 internal import RastJSON

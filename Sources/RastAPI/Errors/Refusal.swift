@@ -1,0 +1,183 @@
+// Errors of requests, which are sent as problem objects (RFC 9457, http-api.md §5).
+public import RastHTTP
+internal import RastKeyValue
+
+/// The error codes of problem objects, for programs (http-api.md §5).
+public enum ErrorCode: String, Sendable, CaseIterable {
+    case notLeader = "not_leader"
+    case badRequest = "bad_request"
+    case badKey = "bad_key"
+    case badJSON = "bad_json"
+    case unknownParameter = "unknown_parameter"
+    case duplicateKey = "duplicate_key"
+    case answerTooLarge = "answer_too_large"
+    case crossOrigin = "cross_origin"
+    case unauthorized, forbidden
+    case clientCertificateRequired = "client_certificate_required"
+    case tlsRequired = "tls_required"
+    case keyNotFound = "key_not_found"
+    case leaseNotFound = "lease_not_found"
+    case leaseExists = "lease_exists"
+    case memberNotFound = "member_not_found"
+    case noRoute = "no_route"
+    case methodNotAllowed = "method_not_allowed"
+    case requestTimeout = "request_timeout"
+    case notCaughtUp = "not_caught_up"
+    case changeInProgress = "change_in_progress"
+    case formatNotActive = "format_not_active"
+    case memberExists = "member_exists"
+    case quorumAtRisk = "quorum_at_risk"
+    case tooManyMembers = "too_many_members"
+    case tooStale = "too_stale"
+    case wrongCluster = "wrong_cluster"
+    case compacted
+    case futureRevision = "future_revision"
+    case notANumber = "not_a_number"
+    case counterOverflow = "counter_overflow"
+    case lengthRequired = "length_required"
+    case conditionFailed = "condition_failed"
+    case tooLarge = "too_large"
+    case headTooLarge = "head_too_large"
+    case unsupportedEncoding = "unsupported_encoding"
+    case badExpect = "bad_expect"
+    case tooManyKeys = "too_many_keys"
+    case idempotencyKeyReused = "idempotency_key_reused"
+    case overloaded
+    case idempotencyFull = "idempotency_full"
+    case noMethod = "no_method"
+    /// Only nodes of the first release send it.
+    case notImplemented = "not_implemented"
+    case noLeader = "no_leader"
+    case notReady = "not_ready"
+    case shuttingDown = "shutting_down"
+    case tooManyConnections = "too_many_connections"
+    case timeout
+    case badVersion = "bad_version"
+    case diskFull = "disk_full"
+    case storeFull = "store_full"
+}
+
+/// An error that is sent as a problem object.
+public struct Refusal: Error, Equatable, Sendable {
+    public let status: Int
+    public let code: ErrorCode
+    /// A description for people: the problem, and its position.
+    public let detail: String
+    /// The route whose methods are in the Allow field.
+    public let allowing: Route?
+    /// The value of the Retry-After field. Every 429 and 503 has one.
+    public let retryAfterSeconds: Int?
+
+    public init(
+        _ status: Int, _ code: ErrorCode, _ detail: String, allowing: Route? = nil,
+        retryAfterSeconds: Int? = nil
+    ) {
+        self.status = status
+        self.code = code
+        self.detail = detail
+        self.allowing = allowing
+        self.retryAfterSeconds = retryAfterSeconds ?? (status == 429 || status == 503 ? 1 : nil)
+    }
+
+    /// A message that cannot be parsed. Its connection must be closed after the response.
+    ///
+    /// - Parameters:
+    ///   - error: the parser's error.
+    ///   - limits: the limits of its head.
+    ///   - bodyBytesMax: the maximum length of the body.
+    public init(_ error: MessageError, limits: HeadLimits = HeadLimits(), bodyBytesMax: Int? = nil) {
+        let code: ErrorCode =
+            switch error.status {
+            case 413: .tooLarge
+            case 414, 431: .headTooLarge
+            case 505: .badVersion
+            default: .badRequest
+            }
+        let most: String? =
+            switch error.flaw {
+            case .requestLineTooLong: "\(limits.requestLineBytesMax) bytes"
+            case .headTooLarge: "\(limits.fieldBytesMax) bytes"
+            case .tooManyFields: "\(limits.fieldCountMax)"
+            case .contentTooLarge: bodyBytesMax.map { "\($0) bytes" }
+            default: nil
+            }
+        let limit = most.map { " (at most \($0))" } ?? ""
+        self.init(error.status, code, "At byte \(error.offset): \(error.message)\(limit).")
+    }
+
+    /// The message did not arrive in time. Its connection must be closed after the response.
+    public static let requestTimeout = Refusal(408, .requestTimeout, "The request did not arrive in time.")
+    /// A limit of the queue or of memory is reached. The request was not applied.
+    public static let overloaded = Refusal(
+        429, .overloaded, "Too many requests are under way; nothing was applied.")
+    /// The connections together use the maximum memory. The request was not applied.
+    public static let bodyMemoryFull = Refusal(
+        429, .overloaded, "Request and response bodies use the maximum memory; nothing was applied.")
+    /// The maximum number of backups is in progress.
+    public static let tooManyBackups = Refusal(
+        429, .overloaded, "This node is already sending four backups; try again when one has ended.")
+    /// A local read has a limit for its age, and the leader cannot confirm this node's state.
+    public static let tooStale = Refusal(
+        503, .tooStale, "This node's state may be older than max-staleness, and no leader confirms it.")
+
+    /// This node is shutting down.
+    public static let shuttingDown = Refusal(503, .shuttingDown, "This node is shutting down.")
+    /// The maximum number of connections is open.
+    public static let tooManyConnections = Refusal(
+        503, .tooManyConnections, "This node has too many connections.")
+    /// The disk is full. The write was refused before it was proposed.
+    public static let diskFull = Refusal(507, .diskFull, "The disk is full; nothing was applied.")
+
+    /// A range delete or a transaction would change too many keys.
+    public static func tooManyKeys(_ count: Int) -> Refusal {
+        let most = Transaction.changesMax
+        return Refusal(
+            422, .tooManyKeys,
+            "\(count) keys would change at once, and at most \(most) may: delete in parts. "
+                + "Nothing was changed.")
+    }
+    /// A transaction was not applied, because its response would be too large.
+    public static let answerTooLarge = Refusal(
+        400, .answerTooLarge,
+        "The answer would be larger than \(Transaction.answerBytesMax) bytes. Nothing was changed.")
+
+    /// A transaction with an idempotency key was not applied, because its response is too large to store.
+    public static let answerTooLargeToKeep = Refusal(
+        400, .answerTooLarge,
+        """
+        With an Idempotency-Key an answer has at most \(IdempotencyKey.answerBytesMax) bytes. Nothing was \
+        changed.
+        """)
+    /// The lease has the maximum number of keys.
+    public static let leaseFull = Refusal(
+        422, .tooManyKeys, "The lease holds \(Lease.keysMax) keys already; nothing was changed.")
+    /// `409`: the lease that a write names does not exist.
+    public static let noSuchLease = Refusal(
+        409, .leaseNotFound, "There is no such lease: it has expired, or was revoked. Nothing was changed.")
+    /// `404`: the lease in the request's path does not exist.
+    public static let leaseAbsent = Refusal(
+        404, .leaseNotFound, "There is no such lease: it has expired, was revoked, or never was.")
+    public static let leaseExists = Refusal(409, .leaseExists, "There is a lease of this id.")
+    /// The idempotency key was used for another request.
+    public static let keyReused = Refusal(
+        422, .idempotencyKeyReused, "This Idempotency-Key was used for another request; nothing was changed.")
+    /// The maximum number of idempotency keys is stored.
+    public static let keysFull = Refusal(
+        429, .idempotencyFull,
+        "The maximum number of idempotency keys of the last ten minutes is stored; nothing was applied.",
+        retryAfterSeconds: 60)
+
+    /// `413`: the body is too large.
+    public static func tooLarge(bytesMax: Int) -> Refusal {
+        Refusal(413, .tooLarge, "The body is larger than the \(bytesMax) bytes that this node takes.")
+    }
+
+    /// `409`: a peer's message that is meant for another cluster or another receiver.
+    public static func wrongCluster(_ detail: String) -> Refusal { Refusal(409, .wrongCluster, detail) }
+
+    /// `503`: this node cannot answer yet.
+    public static func notReady(_ detail: String) -> Refusal { Refusal(503, .notReady, detail) }
+
+    /// `400`.
+    public static func badRequest(_ detail: String) -> Refusal { Refusal(400, .badRequest, detail) }
+}

@@ -1,0 +1,335 @@
+// The node's metrics, and their text in Prometheus's format 0.0.4 (http-api.md §7).
+internal import RastJSON
+
+/// The metrics of `GET /metrics`. Values that are nil are omitted.
+public struct Metrics: Sendable {
+    /// The response times of a peer.
+    public struct PeerRoundTrips: Sendable {
+        public var id: UInt64
+        public var roundTrips: Histogram
+        public init(id: UInt64, roundTrips: Histogram) {
+            self.id = id
+            self.roundTrips = roundTrips
+        }
+    }
+
+    /// A member as the leader sees it.
+    public struct MemberProgress: Sendable {
+        public var id: UInt64
+        public var isHealthy: Bool
+        /// The number of entries that it lacks; nil: unknown.
+        public var lag: UInt64?
+        public init(id: UInt64, isHealthy: Bool, lag: UInt64?) {
+            self.id = id
+            self.isHealthy = isHealthy
+            self.lag = lag
+        }
+    }
+
+    /// The operating system's numbers about the process.
+    public struct ProcessMetrics: Sendable {
+        public var cpuNanoseconds: UInt64 = 0
+        public var residentBytes: UInt64 = 0
+        public var virtualBytes: UInt64 = 0
+        public var openDescriptors: UInt64?
+        public var descriptorsMax: UInt64 = 0
+        public var startedAtSecondsSince1970: UInt64 = 0
+        public init() {}
+    }
+
+    public var version: String
+    public var requests: RequestCounts
+    public var diskSyncs = Histogram()
+    /// The time from a leader's proposals to their commit.
+    public var commits = Histogram()
+    /// The time to apply the entries of one commit.
+    public var applies = Histogram()
+    /// Iterations of the event loop, without the time in which it waits.
+    public var loops = Histogram()
+    public var peers: [PeerRoundTrips] = []
+    /// The other members; empty on a node that does not lead, since it knows nothing of them.
+    public var members: [MemberProgress] = []
+
+    public var term: UInt64 = 0
+    public var isLeader = false
+    public var hasLeader = false
+    public var leaderChanges: UInt64 = 0
+    public var commitIndex: UInt64 = 0
+    public var appliedIndex: UInt64 = 0
+    public var lastIndex: UInt64 = 0
+
+    public var condition = NodeCondition.healthy
+    public var statesDiffer = false
+
+    public var revision: UInt64 = 0
+    public var keys: UInt64 = 0
+    public var bytes: UInt64 = 0
+    /// The store's memory, its limit, and the maximum memory of the history.
+    public var memoryBytes: UInt64 = 0
+    public var memoryBytesMax: UInt64 = 0
+    public var historyMemoryBytes: UInt64 = 0
+    public var leases: UInt64 = 0
+    public var watchers: UInt64 = 0
+    public var freeBytes: UInt64 = 0
+    public var reserveBytes: UInt64 = 0
+    public var logBytes: UInt64 = 0
+    public var scrub = ScrubMetrics()
+    public var connections: UInt64 = 0
+    public var connectionBytes: UInt64 = 0
+    /// The end of the first certificate of this node, in seconds since 1970.
+    public var certificateExpiry: UInt64 = 0
+    public var process = ProcessMetrics()
+
+    public init(version: String, requests: RequestCounts) {
+        self.version = version
+        self.requests = requests
+    }
+
+    /// Appends the text.
+    public func append(to out: inout [UInt8]) {
+        var text = MetricsText()
+        swap(&text.bytes, &out)
+        text.head("rast_build_info", "Version of this node, as a label.", "gauge")
+        text.bytes.append(literal: "rast_build_info{version=")
+        text.bytes.append(jsonText: version)
+        text.bytes.append(literal: "} 1\n")
+        appendRequests(to: &text)
+        text.histogram(
+            "rast_disk_sync_duration_seconds", "Duration of synced disk writes.", diskSyncs)
+        text.histogram(
+            "rast_raft_commit_duration_seconds", "Time from a leader's proposals to their commit.", commits)
+        text.histogram(
+            "rast_raft_apply_duration_seconds", "Time to apply the entries of one commit.",
+            applies)
+        text.histogram(
+            "rast_loop_seconds", "Duration of iterations of the event loop, without waiting.", loops)
+        appendRoundTrips(to: &text)
+        appendMembers(to: &text)
+        appendCondition(to: &text)
+        appendNumbers(to: &text)
+        append(process, to: &text)
+        swap(&text.bytes, &out)
+    }
+
+    private func appendRequests(to text: inout MetricsText) {
+        let rows = requests.sorted
+        let total: StaticString = "rast_http_requests_total"
+        text.head(total, "Answered requests, without those of peers.", "counter")
+        for row in rows {
+            text.bytes.append(literal: total)
+            text.bytes.append(UInt8(ascii: "{"))
+            text.bytes.append(contentsOf: row.labels)
+            text.bytes.append(literal: "} ")
+            text.bytes.append(decimal: row.durations.count)
+            text.bytes.append(UInt8(ascii: "\n"))
+        }
+        // `rate()` does not see the first event of a series that begins with it, so errors begin with 0.
+        for row in RequestCounts.Series.expectedErrors
+        where !rows.contains(where: { $0.labels == row.labels }) {
+            text.bytes.append(literal: total)
+            text.bytes.append(UInt8(ascii: "{"))
+            text.bytes.append(contentsOf: row.labels)
+            text.bytes.append(literal: "} 0\n")
+        }
+        let durations: StaticString = "rast_http_request_duration_seconds"
+        text.head(durations, "Time from a request's head to its response.", "histogram")
+        for row in rows { text.series(durations, labels: row.labels, row.durations) }
+    }
+
+    private func appendCondition(to text: inout MetricsText) {
+        text.head("rast_condition", "1 for the current condition of this node's disk and state.", "gauge")
+        for each in NodeCondition.allCases {
+            text.bytes.append(literal: "rast_condition{condition=")
+            text.bytes.append(jsonText: each.rawValue)
+            text.bytes.append(literal: each == condition ? "} 1\n" : "} 0\n")
+        }
+        text.gauge(
+            "rast_raft_states_differ", "1 on a leader that finds no majority with equal states.",
+            statesDiffer ? 1 : 0)
+    }
+
+    private func appendRoundTrips(to text: inout MetricsText) {
+        let name: StaticString = "rast_peer_round_trip_seconds"
+        text.head(name, "Time from a heartbeat or a read round to the peer's response.", "histogram")
+        for peer in peers {
+            var labels: [UInt8] = []
+            labels.append(literal: "peer=\"")
+            labels.append(decimal: peer.id)
+            labels.append(UInt8(ascii: "\""))
+            text.series(name, labels: labels, peer.roundTrips)
+        }
+    }
+
+    private func appendMembers(to text: inout MetricsText) {
+        let healthy: StaticString = "rast_member_healthy"
+        text.head(healthy, "On the leader: 1 if the member has answered its last heartbeats.", "gauge")
+        for member in members { text.sample(healthy, peer: member.id, member.isHealthy ? 1 : 0) }
+        let lag: StaticString = "rast_member_lag"
+        text.head(lag, "On the leader: number of log entries that the member lacks.", "gauge")
+        for member in members { if let count = member.lag { text.sample(lag, peer: member.id, count) } }
+    }
+
+    private func appendNumbers(to text: inout MetricsText) {
+        text.gauge("rast_raft_term", "The term this node is in.", term)
+        text.gauge("rast_raft_is_leader", "1 while this node leads.", isLeader ? 1 : 0)
+        text.gauge("rast_raft_has_leader", "1 while this node knows a leader.", hasLeader ? 1 : 0)
+        text.counter(
+            "rast_raft_leader_changes_total", "Changes of the leader that this node has seen.", leaderChanges)
+        text.gauge("rast_raft_commit_index", "The highest index known to be committed.", commitIndex)
+        text.gauge("rast_raft_applied_index", "The highest index that this node has applied.", appliedIndex)
+        text.gauge("rast_raft_last_index", "The last index of this node's log.", lastIndex)
+        text.gauge("rast_store_revision", "The store's revision.", revision)
+        text.gauge("rast_store_keys", "Number of keys.", keys)
+        text.gauge("rast_store_bytes", "The bytes of all keys and values.", bytes)
+        text.gauge(
+            "rast_store_memory_bytes", "Memory of keys, leases and stored replies.", memoryBytes)
+        text.gauge(
+            "rast_store_max_bytes", "Maximum memory of the store; writes beyond it are refused.",
+            memoryBytesMax)
+        text.gauge(
+            "rast_history_memory_bytes", "Maximum memory of the event history.",
+            historyMemoryBytes)
+        text.gauge("rast_leases", "Number of leases.", leases)
+        text.gauge("rast_watchers", "Number of open watches on this node.", watchers)
+        text.gauge("rast_disk_free_bytes", "Free space of the data directory's file system.", freeBytes)
+        text.gauge(
+            "rast_disk_reserve_bytes", "Free space reserved for a snapshot; with less, writes are refused.",
+            reserveBytes)
+        text.gauge("rast_disk_log_bytes", "Size of the log on disk.", logBytes)
+        scrub.append(to: &text)
+        text.gauge(
+            "rast_certificate_expiry_timestamp_seconds",
+            "Time at which a certificate of this node expires; 0 without one.", certificateExpiry)
+        text.gauge("rast_http_connections", "Number of open connections.", connections)
+        text.gauge(
+            "rast_http_connection_bytes", "Memory of bodies, responses, watches and old values.",
+            connectionBytes)
+    }
+
+    private func append(_ process: ProcessMetrics, to text: inout MetricsText) {
+        text.head("process_cpu_seconds_total", "CPU time of the process.", "counter")
+        text.bytes.append(literal: "process_cpu_seconds_total ")
+        text.seconds(process.cpuNanoseconds)
+        text.bytes.append(UInt8(ascii: "\n"))
+        text.gauge("process_resident_memory_bytes", "Resident memory of the process.", process.residentBytes)
+        text.gauge("process_virtual_memory_bytes", "Virtual memory of the process.", process.virtualBytes)
+        if let open = process.openDescriptors {
+            text.gauge("process_open_fds", "Number of open files and sockets.", open)
+        }
+        text.gauge("process_max_fds", "Maximum number of open files and sockets.", process.descriptorsMax)
+        text.gauge(
+            "process_start_time_seconds", "Start time of the process, in seconds since 1970.",
+            process.startedAtSecondsSince1970)
+    }
+}
+
+extension RequestCounts.Series {
+    fileprivate var labels: [UInt8] {
+        var labels: [UInt8] = []
+        labels.append(literal: "method=\"")
+        labels.append(literal: method.name)
+        labels.append(literal: "\",route=\"")
+        labels.append(literal: route?.name ?? "none")
+        labels.append(literal: "\",status=\"")
+        labels.append(decimal: UInt64(status))
+        labels.append(UInt8(ascii: "\""))
+        return labels
+    }
+}
+
+/// The metrics text while it is written.
+struct MetricsText {
+    var bytes: [UInt8] = []
+
+    mutating func head(_ name: StaticString, _ help: StaticString, _ type: StaticString) {
+        bytes.append(literal: "# HELP ")
+        bytes.append(literal: name)
+        bytes.append(UInt8(ascii: " "))
+        bytes.append(literal: help)
+        bytes.append(literal: "\n# TYPE ")
+        bytes.append(literal: name)
+        bytes.append(UInt8(ascii: " "))
+        bytes.append(literal: type)
+        bytes.append(UInt8(ascii: "\n"))
+    }
+
+    mutating func gauge(_ name: StaticString, _ help: StaticString, _ value: UInt64) {
+        head(name, help, "gauge")
+        sample(name, value)
+    }
+
+    mutating func counter(_ name: StaticString, _ help: StaticString, _ value: UInt64) {
+        head(name, help, "counter")
+        sample(name, value)
+    }
+
+    mutating func histogram(_ name: StaticString, _ help: StaticString, _ histogram: Histogram) {
+        head(name, help, "histogram")
+        series(name, labels: [], histogram)
+    }
+
+    /// A sample with the label `peer`.
+    mutating func sample(_ name: StaticString, peer: UInt64, _ value: UInt64) {
+        bytes.append(literal: name)
+        bytes.append(literal: "{peer=\"")
+        bytes.append(decimal: peer)
+        bytes.append(literal: "\"} ")
+        bytes.append(decimal: value)
+        bytes.append(UInt8(ascii: "\n"))
+    }
+
+    private mutating func sample(_ name: StaticString, _ value: UInt64) {
+        bytes.append(literal: name)
+        bytes.append(UInt8(ascii: " "))
+        bytes.append(decimal: value)
+        bytes.append(UInt8(ascii: "\n"))
+    }
+
+    /// The buckets, the sum and the count of one histogram.
+    mutating func series(_ name: StaticString, labels: [UInt8], _ histogram: Histogram) {
+        for index in 0...Histogram.boundsCount {
+            bytes.append(literal: name)
+            bytes.append(literal: "_bucket{")
+            bytes.append(contentsOf: labels)
+            bytes.append(literal: labels.isEmpty ? "le=\"" : ",le=\"")
+            if index < Histogram.boundsCount {
+                seconds(Histogram.bound(index))
+            } else {
+                bytes.append(literal: "+Inf")
+            }
+            bytes.append(literal: "\"} ")
+            bytes.append(decimal: histogram.count(upTo: index))
+            bytes.append(UInt8(ascii: "\n"))
+        }
+        part(name, "_sum", labels: labels)
+        seconds(histogram.sumNanoseconds)
+        bytes.append(UInt8(ascii: "\n"))
+        part(name, "_count", labels: labels)
+        bytes.append(decimal: histogram.count)
+        bytes.append(UInt8(ascii: "\n"))
+    }
+
+    private mutating func part(_ name: StaticString, _ suffix: StaticString, labels: [UInt8]) {
+        bytes.append(literal: name)
+        bytes.append(literal: suffix)
+        if !labels.isEmpty {
+            bytes.append(UInt8(ascii: "{"))
+            bytes.append(contentsOf: labels)
+            bytes.append(UInt8(ascii: "}"))
+        }
+        bytes.append(UInt8(ascii: " "))
+    }
+
+    /// Appends nanoseconds as seconds, without trailing zeros.
+    mutating func seconds(_ nanoseconds: UInt64) {
+        bytes.append(decimal: nanoseconds / 1_000_000_000)
+        var rest = nanoseconds % 1_000_000_000
+        var power: UInt64 = 100_000_000
+        if rest > 0 { bytes.append(UInt8(ascii: ".")) }
+        while rest > 0 {
+            bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest / power))
+            rest %= power
+            power /= 10
+        }
+    }
+}

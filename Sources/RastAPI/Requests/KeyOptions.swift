@@ -1,0 +1,83 @@
+// Rare parameters of a request for one key: a past revision, the previous value, a counter (http-api.md §2).
+internal import RastHTTP
+public import RastKeyValue
+
+/// A class, so that other requests stay small. It is immutable.
+public final class KeyOptions: Sendable {
+    /// The revision that a read asks for (`at`).
+    public let revision: Revision?
+    /// Whether the response to a write has the record before it (`previous`).
+    let hasPrevious: Bool
+    /// The number that is added to a counter (`add`).
+    let amount: Int64?
+
+    /// Nil if the request has none. A failable initializer would allocate first.
+    static func of(_ parameters: ListParameters) -> KeyOptions? {
+        let hasAny = parameters.revision != nil || parameters.hasPrevious || parameters.amount != nil
+        return hasAny ? KeyOptions(parameters) : nil
+    }
+
+    private init(_ parameters: ListParameters) {
+        revision = parameters.revision
+        hasPrevious = parameters.hasPrevious
+        amount = parameters.amount
+    }
+}
+
+extension Request {
+    /// Whether it is `POST /kv/{key}?add=…`. Without that parameter, a key takes no POST.
+    static func isAddition(_ route: Route, _ head: borrowing RequestHead, in bytes: Span<UInt8>) -> Bool {
+        guard route == .key, head.method == .post else { return false }
+        var parameters = Parameters(head.query)
+        while let parameter = parameters.next(in: bytes) {
+            if parameter.isNamed("add", in: bytes) { return true }
+        }
+        return false
+    }
+
+    /// The revision at which a key or a list is read; nil for the present one.
+    public var pastRevision: Revision? { keyOptions?.revision ?? listing?.parameters.revision }
+
+    /// Whether it is a write whose response shows values. The store executes it as a transaction.
+    public var isReadingWrite: Bool {
+        switch details {
+        case .key(let options): options.revision == nil
+        case .listing(let listing): listing.parameters.hasPrevious
+        case .nothing, .watch, .wait: false
+        }
+    }
+
+    /// The transaction for a request that ``isReadingWrite``.
+    public func transaction(key: [UInt8], value: [UInt8], contentType: [UInt8]) -> Transaction {
+        if let listing { return Transaction(then: [.withPrevious(.deleteRange(listing.range))]) }
+        var step = Transaction.Step.delete(key: key)
+        if let amount = keyOptions?.amount {
+            step = .add(key: key, amount: amount, lifetime: lifetime)
+        } else if action == .put {
+            let type = contentType.span.equals(Command.contentTypeDefault) ? [] : contentType
+            step = .put(key: key, value: value, contentType: type, lifetime: lifetime)
+        }
+        if keyOptions?.hasPrevious == true { step = .withPrevious(step) }
+        return Transaction(then: [precondition.isEmpty ? step : .conditional(key: key, precondition, step)])
+    }
+}
+
+extension Refusal {
+    public init(_ failure: OperationFailure) {
+        switch failure {
+        case .keyNotFound, .keyAndLeaseNotFound: self.init(404, .keyNotFound, "The key is absent.")
+        case .notANumber:
+            self.init(409, .notANumber, "The value is not an integer of 64 bits. Nothing was changed.")
+        case .counterOverflow:
+            self.init(409, .counterOverflow, "The sum does not fit into 64 bits. Nothing was changed.")
+        case .compacted: self.init(410, .compacted, "The history does not reach back to that revision.")
+        case .futureRevision: self.init(400, .futureRevision, "The store has not reached that revision.")
+        case .tooManyScans:
+            self.init(
+                422, .tooManyKeys,
+                "The ranges of a transaction cover at most \(Transaction.scansMax) keys, and fewer if they "
+                    + "are read, sorted or of a past revision. Nothing was changed."
+            )
+        }
+    }
+}

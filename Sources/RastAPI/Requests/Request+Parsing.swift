@@ -1,0 +1,257 @@
+// Interprets a request's head: route, query, conditions and body (http-api.md §1, §2, §5).
+public import RastHTTP
+internal import RastJSON
+internal import RastKeyValue
+
+extension Request {
+    /// The maximum size of a JSON body, except for transactions.
+    static let objectBytesMax = 64 << 10
+
+    /// Interprets a request by its head.
+    ///
+    /// The body has not been read yet. If the request is refused or answered before the body arrives, the
+    /// connection can continue only after the body was read and discarded. `scratch` is overwritten.
+    public init(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>, limits: RequestLimits, scratch: inout [UInt8]
+    ) throws(Refusal) {
+        if let originPolicy = limits.originPolicy { try originPolicy.checkHost(head, in: bytes) }
+        if let origin = head[.origin] {
+            try OriginPolicy.checkOrigin(bytes.extracting(origin), head, in: bytes, limits.originPolicy)
+        }
+        let route = try Request.route(head, in: bytes)
+        guard head.method != .other else {
+            throw Refusal(501, .noMethod, "This server does not know the method.", allowing: route)
+        }
+        if !route.takes(head.method), !Request.isAddition(route, head, in: bytes) {
+            throw Refusal(
+                405, .methodNotAllowed, "\(route.name) takes \(route.allow).", allowing: route)
+        }
+        if head.method == .options {
+            self.init(.options(route), route)
+            bodyBytesMax = limits.valueBytesMax
+        } else {
+            self.init(RequestAction(route, head.method), route)
+            try read(head, in: bytes, limits: limits, scratch: &scratch)
+        }
+        try checkContent(head)
+    }
+
+    private static func route(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) -> Route {
+        switch head.form {
+        case .asterisk: return .server
+        case .authority: throw Refusal(501, .noMethod, "This server is not a proxy.", allowing: .server)
+        case .origin, .absolute:
+            guard let route = Route.find(bytes.extracting(head.path)) else {
+                throw Refusal(404, .noRoute, "There is nothing at this path; keys are at /kv/{key}.")
+            }
+            if case .etcd = route, EtcdCall.find(bytes.extracting(head.path)) == nil {
+                throw Refusal(404, .noRoute, "etcd's v3 API has no such path; rast's keys are at /kv/{key}.")
+            }
+            return route
+        }
+    }
+
+    private mutating func read(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>, limits: RequestLimits, scratch: inout [UInt8]
+    ) throws(Refusal) {
+        bodyBytesMax = limits.valueBytesMax
+        switch action {
+        case .read, .put, .delete:
+            try readKey(head, in: bytes, scratch: &scratch)
+            try readConditions(head, in: bytes)
+            mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
+            if head.method == .put {
+                try readContentFields(head, in: bytes)
+            } else if let types = head[.accept], types.count >= 9 {
+                // (The common */* is shorter than text/html.)
+                let accept = Accept(head)
+                prefersHTML =
+                    accept.quality(of: "text/html", in: bytes)
+                    > accept.quality(of: "application/octet-stream", in: bytes)
+            }
+        case .peer:
+            try checkPeerContent(head, in: bytes)
+            bodyBytesMax = limits.peerBytesMax
+        case .list, .members, .transfer, .backup, .leases, .lease, .grant, .revoke, .keepAlive:
+            if route == .lease || route == .keepalive { readLease(head, in: bytes) }
+            try readManyFields(head)
+            mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
+            bodyBytesMax = min(bodyBytesMax, Request.objectBytesMax)
+        case .changeMembers:
+            if route != .members { try readMember(head, in: bytes) }
+            fallthrough
+        case .transaction, .deleteRange:
+            try readManyFields(head)
+            mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
+            let isTransaction = action == .transaction
+            bodyBytesMax = isTransaction ? Request.transactionBytesMax : Request.objectBytesMax
+        case .watch:
+            try readManyFields(head)
+            // Every node serves watches itself.
+            mayRedirect = false
+            bodyBytesMax = min(bodyBytesMax, Request.objectBytesMax)
+        case .etcd: return readEtcd(head, in: bytes, limits: limits)
+        case .snapshot: bodyBytesMax = 0
+        case .metrics, .openapi, .dashboard: coding = ContentCoding(acceptedBy: head, in: bytes)
+        case .live, .ready, .status, .token, .options: break
+        }
+        if let key = head[.idempotencyKey] { try readIdempotencyKey(key, in: bytes) }
+        if action == .list || action == .deleteRange || action == .leases {
+            try readListing(head, in: bytes)
+        } else if action == .watch {
+            try readWatch(head, in: bytes)
+        } else if head.query != nil {
+            var parameters = ListParameters()
+            _ = try readQuery(head, in: bytes, list: &parameters)
+            if let options = KeyOptions.of(parameters) { details = .key(options) }
+        }
+    }
+
+    /// etcd ignores the query and the other fields, and its clients follow no redirect.
+    private mutating func readEtcd(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>, limits: RequestLimits
+    ) {
+        etcdCall = EtcdCall.find(bytes.extracting(head.path))
+        mayRedirect = false
+        timeoutMilliseconds = Request.etcdTimeoutMilliseconds
+        // Base64 adds a third.
+        bodyBytesMax = max(Request.transactionBytesMax, limits.valueBytesMax / 2 * 3)
+        // The other routes need no token.
+        if route != .etcd { bodyBytesMax = Request.objectBytesMax }
+    }
+
+    private mutating func readKey(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>, scratch: inout [UInt8]
+    ) throws(Refusal) {
+        rawKey = (head.path.lowerBound + 4)..<head.path.upperBound
+        isKeyEscaped = hasEscape(rawKey, in: bytes)
+        var count = rawKey.count
+        if isKeyEscaped {
+            scratch.removeAll(keepingCapacity: true)
+            do {
+                try appendDecoded(rawKey, in: bytes, plusIsSpace: false, to: &scratch)
+            } catch {
+                let offset = error.offset - rawKey.lowerBound
+                throw Refusal(400, .badKey, "At byte \(offset) of the key: \(error.message).")
+            }
+            guard isUTF8(scratch.span) else { throw Refusal(400, .badKey, "The key is not UTF-8.") }
+            count = scratch.count
+        }
+        guard count > 0 else { throw Refusal(400, .badKey, "The key is empty.") }
+        guard count <= Command.keyBytesMax else {
+            throw Refusal(
+                400, .badKey, "The key has \(count) bytes; at most \(Command.keyBytesMax) are taken.")
+        }
+    }
+
+    private mutating func readConditions(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>
+    ) throws(Refusal) {
+        if head[.ifMatch] == nil, head[.ifNoneMatch] == nil { return }
+        do {
+            if var tags = EntityTags(.ifMatch, of: head) {
+                while let tag = try tags.next(in: bytes) {
+                    switch tag {
+                    case .any: precondition.ifMatch = .any
+                    case .strong(let range):
+                        precondition.addIfMatch(tag: bytes.extracting(range), isWeak: false)
+                    case .weak(let range): precondition.addIfMatch(tag: bytes.extracting(range), isWeak: true)
+                    }
+                }
+            }
+            if var tags = EntityTags(.ifNoneMatch, of: head) {
+                while let tag = try tags.next(in: bytes) {
+                    switch tag {
+                    case .any: precondition.ifNoneMatch = .any
+                    case .strong(let range):
+                        precondition.addIfNoneMatch(tag: bytes.extracting(range), isWeak: false)
+                    case .weak(let range):
+                        precondition.addIfNoneMatch(tag: bytes.extracting(range), isWeak: true)
+                    }
+                }
+            }
+        } catch {
+            throw Refusal(error)
+        }
+    }
+
+    /// Reads the parameters and the format of a list. The cursor comes last, because it depends on the
+    /// others.
+    private mutating func readListing(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>
+    ) throws(Refusal) {
+        var parameters = ListParameters()
+        let cursor = try readQuery(head, in: bytes, list: &parameters)
+        parameters.consistency = consistency
+        // Cursors of leases are not valid for keys.
+        if action == .leases { parameters.prefix = Array("/leases/".utf8) }
+        if action == .deleteRange {
+            try parameters.checkDeletion()
+            details = .listing(ListRequest(parameters, isStream: false, position: nil))
+            return
+        }
+        guard !parameters.isCount || cursor == nil && parameters.limit == nil && parameters.delimiter.isEmpty
+        else {
+            throw Refusal.badRequest("count is of the whole range: leave out limit, cursor and delimiter.")
+        }
+        var position: ListPosition?
+        if let cursor {
+            position = Cursor.position(cursor.span, of: parameters)
+            guard position != nil else {
+                throw Refusal.badRequest(
+                    "The cursor does not belong to a list with these parameters.")
+            }
+        }
+        let accept = Accept(head)
+        let isStream =
+            action == .list && !parameters.isCount
+            && accept.quality(of: "application/x-ndjson", in: bytes)
+                > accept.quality(of: "application/json", in: bytes)
+        if action == .list || action == .leases { coding = ContentCoding(acceptedBy: head, in: bytes) }
+        let list = ListRequest(parameters, isStream: isStream, position: position, wait: wait)
+        details = .listing(head[.ifNoneMatch] == nil ? list : list.with(copiesNamedBy: head, in: bytes))
+    }
+
+    private mutating func readLease(_ head: borrowing RequestHead, in bytes: Span<UInt8>) {
+        var end = head.path.lowerBound + 8
+        while end < head.path.upperBound, bytes[end] != UInt8(ascii: "/") { end += 1 }
+        expiryBits = Lease.storedID(decimal: bytes.extracting(head.path.lowerBound + 8..<end)) ?? 0
+    }
+
+    private mutating func readMember(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
+        let rest = bytes.extracting(head.path).extracting(droppingFirst: "/cluster/members/".utf8.count)
+        guard let id = Lease.id(decimal: rest.extracting(first: rest.prefixWithoutSlash)) else {
+            throw Refusal(404, .memberNotFound, "A member's id is an integer from 1.")
+        }
+        expiryBits = id
+    }
+
+    /// Reads the idempotency key. Quotes around it do not count.
+    private mutating func readIdempotencyKey(
+        _ field: Range<Int>, in bytes: Span<UInt8>
+    ) throws(Refusal) {
+        guard action.traits.contains(.keyed) else { throw .badRequest("Idempotency-Key is only for writes.") }
+        var key = field
+        let quote = UInt8(ascii: "\"")
+        if key.count >= 2, bytes[key.lowerBound] == quote, bytes[key.upperBound - 1] == quote {
+            key = key.lowerBound + 1..<key.upperBound - 1
+        }
+        var isPrintable = true
+        for offset in key where bytes[offset] < 0x20 || bytes[offset] > 0x7E { isPrintable = false }
+        guard (1...IdempotencyKey.keyBytesMax).contains(key.count), isPrintable else {
+            throw Refusal.badRequest(
+                "Idempotency-Key has 1 to \(IdempotencyKey.keyBytesMax) printable ASCII characters.")
+        }
+        idempotencyKeyStart = UInt32(key.lowerBound)
+        idempotencyKeyCount = UInt32(key.count)
+    }
+
+    private func checkContent(_ head: borrowing RequestHead) throws(Refusal) {
+        guard head.expectation != .other else {
+            throw Refusal(417, .badExpect, "The only expectation that is known is 100-continue.")
+        }
+        if case .length(let length) = head.framing, length > bodyBytesMax {
+            throw Refusal.tooLarge(bytesMax: bodyBytesMax)
+        }
+    }
+}

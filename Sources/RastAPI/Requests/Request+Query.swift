@@ -1,0 +1,365 @@
+// Parses query parameters. Each must be known, valid, and given once (http-api.md §1, §2).
+internal import RastHTTP
+internal import RastJSON
+internal import RastKeyValue
+
+/// The query parameters of all routes.
+private enum QueryParameter: UInt8, CaseIterable {
+    case timeout, redirect, format, consistency, verbose
+    case ttl, lease, wait, after, minRevision, maxStaleness, force
+    case prefix, start, end, limit, keys, delimiter, reverse, cursor, all
+    case key, since, initial
+    case at, previous, add, count
+
+    var text: StaticString {
+        switch self {
+        case .timeout: "timeout"
+        case .redirect: "redirect"
+        case .format: "format"
+        case .consistency: "consistency"
+        case .verbose: "verbose"
+        case .ttl: "ttl"
+        case .lease: "lease"
+        case .wait: "wait"
+        case .after: "after"
+        case .minRevision: "min-revision"
+        case .maxStaleness: "max-staleness"
+        case .force: "force"
+        case .prefix: "prefix"
+        case .start: "start"
+        case .end: "end"
+        case .limit: "limit"
+        case .keys: "keys"
+        case .delimiter: "delimiter"
+        case .reverse: "reverse"
+        case .cursor: "cursor"
+        case .all: "all"
+        case .key: "key"
+        case .since: "since"
+        case .initial: "initial"
+        case .at: "at"
+        case .previous: "previous"
+        case .add: "add"
+        case .count: "count"
+        }
+    }
+
+    func belongs(to action: RequestAction) -> Bool {
+        switch self {
+        case .timeout where action == .watch: true
+        case .timeout, .redirect: action.traits.contains(.timed)
+        case .force: action == .changeMembers
+        case .consistency, .minRevision, .maxStaleness:
+            action == .read || action == .list || action == .backup
+        case .format: action == .read
+        case .previous: action == .put || action == .delete || action == .deleteRange || action == .watch
+        case .wait, .after, .at: action == .read || action == .list
+        case .ttl, .lease, .add: action == .put
+        case .verbose: if case .ready = action { true } else { false }
+        case .prefix where action == .watch: true
+        case .key, .since, .initial: action == .watch
+        case .prefix, .start, .end: action == .list || action == .deleteRange
+        case .limit, .cursor: action == .list || action == .leases
+        case .keys, .delimiter, .reverse, .count: action == .list
+        case .all: action == .deleteRange
+        }
+    }
+
+    /// Whether it is a property of the request itself. Its value is then read without a copy.
+    var isRequestProperty: Bool {
+        switch self {
+        case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .minRevision, .maxStaleness,
+            .force:
+            true
+        case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
+            .since, .initial, .at, .previous, .add, .count:
+            false
+        }
+    }
+
+    /// Whether its value is a byte string. A name without a value is then empty, not `true`.
+    var isByteString: Bool {
+        switch self {
+        case .prefix, .start, .end, .delimiter, .cursor, .key: true
+        case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .wait, .after, .minRevision,
+            .maxStaleness, .force,
+            .limit, .keys, .reverse, .all, .since, .initial, .at, .previous, .add, .count:
+            false
+        }
+    }
+}
+
+extension Request {
+    /// Parses all parameters. Those of lists are stored in `list`. Returns the cursor.
+    mutating func readQuery(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>, list: inout ListParameters
+    ) throws(Refusal) -> [UInt8]? {
+        var parameters = Parameters(head.query)
+        var seen: UInt32 = 0
+        var cursor: [UInt8]?
+        var (wait, after): (UInt64?, Revision?)
+        while let parameter = parameters.next(in: bytes) {
+            guard let name = find(parameter, in: bytes) else {
+                throw Refusal(
+                    400, .unknownParameter,
+                    "\(route.name) has no parameter \"\(excerpt(parameter.name, in: bytes))\".")
+            }
+            let bit: UInt32 = 1 << UInt32(name.rawValue)
+            guard seen & bit == 0 else {
+                throw Refusal(400, .unknownParameter, "The parameter \"\(name.text)\" is given twice.")
+            }
+            seen |= bit
+            if name.isRequestProperty, let range = parameter.value, isPlain(range, in: bytes) {
+                try read(name, bytes.extracting(range))
+                continue
+            }
+            let value = try decodedValue(parameter, of: name, in: bytes)
+            switch name {
+            case .cursor: cursor = value
+            case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial,
+                .at, .previous, .add, .count:
+                try read(name, value, into: &list)
+            case .wait:
+                guard let time = milliseconds(value.span), time <= WaitRequest.millisecondsMax else {
+                    throw Refusal.badRequest("wait is a time up to 10m, as in wait=30s.")
+                }
+                wait = time
+            case .after:
+                guard let revision = unsignedInteger(0..<value.count, in: value.span) else {
+                    throw Refusal.badRequest("after is a revision, a number up to 9007199254740991.")
+                }
+                after = Revision(revision)
+            case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .minRevision,
+                .maxStaleness, .force:
+                try read(name, value.span)
+            }
+        }
+        try checkCombination(list, waits: wait != nil, head.method)
+        if let wait {
+            details = .wait(WaitRequest(milliseconds: wait, after: after))
+        } else if after != nil {
+            throw Refusal.badRequest("after goes with wait, as in wait=30s&after=7.")
+        }
+        return cursor
+    }
+
+    private func checkCombination(_ list: ListParameters, waits: Bool, _ method: Method) throws(Refusal) {
+        if stalenessMax != nil, consistency != .local {
+            throw Refusal.badRequest("max-staleness goes with consistency=local.")
+        }
+        if waits, list.revision != nil { throw Refusal.badRequest("at or wait is given, not both.") }
+        if list.amount != nil, method != .post {
+            throw Refusal(400, .unknownParameter, "add goes with POST.")
+        }
+    }
+
+    private func find(_ parameter: Parameter, in bytes: Span<UInt8>) -> QueryParameter? {
+        for name in QueryParameter.allCases
+        where name.belongs(to: action) && parameter.isNamed(name.text, in: bytes) {
+            return name
+        }
+        return nil
+    }
+
+    /// A part of a query for error messages, limited to 64 bytes.
+    private func excerpt(_ range: Range<Int>, in bytes: Span<UInt8>) -> String {
+        var text: [UInt8] = []
+        for offset in range.prefix(64) { text.append(bytes[offset]) }
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    /// Whether the value needs no decoding.
+    private func isPlain(_ range: Range<Int>, in bytes: Span<UInt8>) -> Bool {
+        for offset in range where bytes[offset] == UInt8(ascii: "%") || bytes[offset] == UInt8(ascii: "+") {
+            return false
+        }
+        return true
+    }
+
+    /// The decoded value. A name without a value means `true`.
+    private func decodedValue(
+        _ parameter: Parameter, of name: QueryParameter, in bytes: Span<UInt8>
+    ) throws(Refusal) -> [UInt8] {
+        guard let range = parameter.value else { return name.isByteString ? [] : Array("true".utf8) }
+        var value: [UInt8] = []
+        do {
+            try appendDecoded(range, in: bytes, plusIsSpace: true, to: &value)
+        } catch {
+            throw Refusal.badRequest("In the parameter \"\(name.text)\": \(error.message).")
+        }
+        return value
+    }
+
+    private mutating func read(_ name: QueryParameter, _ value: Span<UInt8>) throws(Refusal) {
+        switch name {
+        case .timeout:
+            guard let time = milliseconds(value), time >= 1, time <= Request.timeoutMillisecondsMax else {
+                throw Refusal.badRequest("timeout is a time from 1ms to 60s, as in timeout=2s.")
+            }
+            timeoutMilliseconds = time
+        case .redirect:
+            let isAllowed = try flag(value, of: name)
+            mayRedirect = mayRedirect && isAllowed
+        case .format:
+            guard value.equals("json") else { throw Refusal.badRequest("format is json, or left out.") }
+            wantsJSON = true
+        case .consistency:
+            if value.equals("local") {
+                consistency = .local
+            } else if !value.equals("linearizable") {
+                throw Refusal.badRequest("consistency is linearizable or local.")
+            }
+        case .force: isForced = try flag(value, of: name)
+        case .maxStaleness:
+            guard let time = milliseconds(value) else {
+                throw Refusal.badRequest("max-staleness is a time up to 24h, as in max-staleness=500ms.")
+            }
+            stalenessBits = UInt32(time)
+        case .verbose:
+            self = replacing(.ready(isVerbose: try flag(value, of: name)))
+        case .minRevision:
+            guard let revision = unsignedInteger(0..<value.count, in: value) else {
+                throw Refusal.badRequest("min-revision is a revision, a number up to 9007199254740991.")
+            }
+            revisionMin = Revision(revision)
+        case .ttl:
+            guard let time = milliseconds(value, atMost: Lifetime.ttlMilliseconds.upperBound),
+                Lifetime.ttlMilliseconds.contains(time)
+            else { throw Refusal.badRequest("ttl is a time from 1s to ten years, as in ttl=30s.") }
+            try setExpiry(time | Request.ttlBit)
+        case .lease:
+            guard let id = Lease.id(decimal: value) else {
+                throw Refusal.badRequest("lease is a lease's id, as returned by POST /leases.")
+            }
+            try setExpiry(id)
+        case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .wait, .after, .key,
+            .since, .initial, .at, .previous, .add, .count:
+            break
+        }
+    }
+
+    private func read(
+        _ name: QueryParameter, _ value: [UInt8], into list: inout ListParameters
+    ) throws(Refusal) {
+        if name == .prefix || name == .start || name == .end {
+            list.hasBounds = true
+            list.hasEmptyBound = list.hasEmptyBound || value.isEmpty
+        }
+        switch name {
+        case .prefix:
+            list.prefix = value
+            list.hasPrefix = true
+        case .key:
+            guard isUTF8(value.span), !value.isEmpty, value.count <= Command.keyBytesMax else {
+                throw Refusal(
+                    400, .badKey, "key is UTF-8 of 1 to \(Command.keyBytesMax) bytes.")
+            }
+            list.watchedKey = value
+        case .since:
+            guard let id = EventID(text: value.span) else {
+                throw Refusal.badRequest(
+                    "since is a revision, or an id that a watch has sent, as 11 or 11.0.")
+            }
+            list.since = id
+        case .at:
+            list.revision = Revision(tag: value.span)
+            if list.revision == nil { throw Refusal.badRequest("at is a revision, a number from 1.") }
+        case .add:
+            list.amount = counterValue(value.span)
+            if list.amount == nil { throw Refusal.badRequest("add is an integer of 64 bits, as in add=-5.") }
+        case .previous: list.hasPrevious = try flag(value.span, of: name)
+        case .count: list.isCount = try flag(value.span, of: name)
+        case .start: list.start = value
+        case .end: list.end = value
+        case .all:
+            // As with empty bounds: a script's unset variable must not delete everything.
+            guard !value.isEmpty else {
+                throw Refusal.badRequest("all is empty; to delete all keys, say all=true.")
+            }
+            list.isForAll = try flag(value.span, of: name)
+        case .limit:
+            guard let limit = unsignedInteger(0..<value.count, in: value.span), limit >= 1,
+                limit <= UInt64(ListRequest.limitMax)
+            else { throw Refusal.badRequest("limit is a number from 1 to \(ListRequest.limitMax).") }
+            list.limit = Int(limit)
+        case .keys: list.hasValues = !(try flag(value.span, of: name))
+        case .reverse: list.isReverse = try flag(value.span, of: name)
+        case .initial: list.isInitial = try flag(value.span, of: name)
+        case .delimiter:
+            guard !value.isEmpty, isUTF8(value.span) else {
+                throw Refusal.badRequest("delimiter is text of at least one character, such as /.")
+            }
+            list.delimiter = value
+        case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .wait, .after, .minRevision,
+            .maxStaleness, .force,
+            .cursor:
+            break
+        }
+    }
+
+    private mutating func setExpiry(_ expiryBits: UInt64) throws(Refusal) {
+        guard self.expiryBits == 0 else { throw Refusal.badRequest("ttl or lease is given, not both.") }
+        self.expiryBits = expiryBits
+    }
+
+    /// The value of a flag as clients write it. An empty one means `true`: some libraries write `keys=` for a
+    /// name without a value.
+    private func flag(_ value: Span<UInt8>, of name: QueryParameter) throws(Refusal) -> Bool {
+        if value.isEmpty { return true }
+        for yes in ["true", "yes", "1", "on"] as [StaticString] where value.equalsIgnoringCase(yes) {
+            return true
+        }
+        for no in ["false", "no", "0", "off"] as [StaticString] where value.equalsIgnoringCase(no) {
+            return false
+        }
+        throw Refusal.badRequest("\(name.text) is true, yes, on or 1, or else false, no, off or 0.")
+    }
+
+    private func replacing(_ action: RequestAction) -> Request {
+        var request = Request(action, route)
+        request.bodyBytesMax = bodyBytesMax
+        return request
+    }
+}
+
+/// Parses a duration to milliseconds: `30s`, `500ms`, `2m`, `1.5s`, or a number of seconds. Returns nil if it
+/// is malformed or longer than `most`, which is one day by default.
+func milliseconds(_ text: Span<UInt8>, atMost most: UInt64 = 86_400_000) -> UInt64? {
+    var index = 0
+    var number: UInt64 = 0
+    // `number` is in units of 1/`scale`.
+    var scale: UInt64 = 1
+    while index < text.count, text[index] &- 0x30 < 10 {
+        number = number * 10 + UInt64(text[index] &- 0x30)
+        guard number < 1_000_000_000 else { return nil }
+        index += 1
+    }
+    guard index > 0 else { return nil }
+    if index < text.count, text[index] == UInt8(ascii: ".") {
+        let point = index
+        index += 1
+        while index < text.count, text[index] &- 0x30 < 10 {
+            number = number * 10 + UInt64(text[index] &- 0x30)
+            scale *= 10
+            guard scale <= 1_000_000 else { return nil }
+            index += 1
+        }
+        guard index > point + 1 else { return nil }
+    }
+    let unit = text.extracting(index..<text.count)
+    let factor: UInt64
+    if unit.isEmpty || unit.equals("s") {
+        factor = 1_000
+    } else if unit.equals("ms") {
+        factor = 1
+    } else if unit.equals("m") {
+        factor = 60_000
+    } else if unit.equals("h") {
+        factor = 3_600_000
+    } else {
+        return nil
+    }
+    guard number <= UInt64.max / factor else { return nil }
+    let time = number * factor / scale
+    return time <= most ? time : nil
+}

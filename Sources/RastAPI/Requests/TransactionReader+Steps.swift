@@ -1,0 +1,220 @@
+// Parses the operations of a transaction (http-api.md §2, POST /txn).
+internal import RastJSON
+internal import RastKeyValue
+
+extension TransactionReader {
+    /// Parses an operation, after the start of its object.
+    mutating func step(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
+        var seen = SeenNames()
+        var step: Transaction.Step?
+        while let name = try nextName(body, of: ["put", "get", "list", "delete", "add", "count"], &seen) {
+            guard step == nil else { throw bad("an operation has one name; this is its second") }
+            switch name {
+            case 0: step = try put(body)
+            case 1: step = try get(body)
+            case 2: step = try list(body)
+            case 3: step = try delete(body)
+            case 4: step = try add(body)
+            default: step = try count(body)
+            }
+            endMember()
+        }
+        guard let step else { throw bad("an operation was expected: put, get, list, delete, add or count") }
+        return step
+    }
+
+    private mutating func put(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
+        var seen = SeenNames()
+        var key: [UInt8]?
+        var value: [UInt8]?
+        var contentType: [UInt8] = []
+        var lifetime = Lifetime.unbounded
+        var hasPrevious = false
+        try expectObject(body, "{\"key\":\"a\",\"value\":\"x\"}")
+        while let name = try nextName(
+            body, of: ["key", "value", "base64", "contentType", "ttl", "lease", "previous"], &seen)
+        {
+            switch name {
+            case 0: key = try self.key(body)
+            case 1, 2:
+                guard value == nil else { throw bad("value or base64 is given, not both") }
+                value = name == 1 ? try text(body) : try base64(body)
+                try checkValue(value?.count ?? 0)
+            case 3: contentType = try self.contentType(body)
+            case 6: hasPrevious = try boolean(body)
+            default:
+                if lifetime != .unbounded { throw bad("ttl or lease is given, not both") }
+                lifetime = try self.lifetime(body, isLease: name == 5)
+            }
+            endMember()
+        }
+        guard let key else { throw bad("the key is missing") }
+        guard let value else { throw bad("value or base64 is missing") }
+        let step = Transaction.Step.put(key: key, value: value, contentType: contentType, lifetime: lifetime)
+        return hasPrevious ? .withPrevious(step) : step
+    }
+
+    private mutating func add(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
+        var seen = SeenNames()
+        var key: [UInt8]?
+        var amount: Int64 = 1
+        var lifetime = Lifetime.unbounded
+        try expectObject(body, "{\"key\":\"a\",\"by\":5}")
+        while let name = try nextName(body, of: ["key", "by", "ttl", "lease"], &seen) {
+            switch name {
+            case 0: key = try self.key(body)
+            case 1:
+                guard case .number(let digits) = try next(body),
+                    let number = counterValue(body.extracting(digits))
+                else { throw bad("an integer of 64 bits was expected") }
+                amount = number
+            default:
+                if lifetime != .unbounded { throw bad("ttl or lease is given, not both") }
+                lifetime = try self.lifetime(body, isLease: name == 3)
+            }
+            endMember()
+        }
+        guard let key else { throw bad("the key is missing") }
+        return .add(key: key, amount: amount, lifetime: lifetime)
+    }
+
+    private mutating func count(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
+        var seen = SeenNames()
+        var range = KeyRange.all
+        try expectObject(body, "{\"prefix\":\"a/\"}")
+        while let name = try nextName(body, of: ["prefix", "start", "end"], &seen) {
+            range = try narrow(range, by: name, body)
+            endMember()
+        }
+        return .count(range)
+    }
+
+    /// Parses a value that is given as a string.
+    private mutating func text(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
+        let token = try next(body, atMost: valueBytesMax, orElse: .tooLarge, status: 413)
+        guard case .string(let text) = token else { throw bad("a string was expected") }
+        // Refuse a value that is too large before it is copied.
+        if !text.isEscaped { try checkValue(text.range.count) }
+        var bytes: [UInt8] = []
+        text.append(from: body, to: &bytes)
+        return bytes
+    }
+
+    private func checkValue(_ count: Int) throws(Refusal) {
+        guard count > valueBytesMax else { return }
+        throw bad(
+            "the value has \(count) bytes; at most \(valueBytesMax) are taken", .tooLarge, status: 413)
+    }
+
+    private mutating func lifetime(
+        _ body: Span<UInt8>, isLease: Bool
+    ) throws(Refusal) -> Lifetime {
+        if isLease {
+            let id = try leaseID(body)
+            return .lease(id)
+        }
+        let token = try next(body)
+        guard let time = duration(token, in: body, in: Lifetime.ttlMilliseconds) else {
+            throw bad("a time from 1s to ten years was expected, as \"30s\", or a number of seconds")
+        }
+        return .ttl(milliseconds: time)
+    }
+
+    mutating func leaseID(_ body: Span<UInt8>) throws(Refusal) -> UInt64 {
+        let text = try string(body)
+        guard let id = Lease.id(decimal: text.span) else {
+            throw bad("a lease's id was expected: a string of digits")
+        }
+        return id
+    }
+
+    private mutating func contentType(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
+        let type = try string(body)
+        guard isMediaType(type.span) else {
+            throw bad(
+                "this is not a media type of at most \(Command.contentTypeBytesMax) ASCII characters",
+                .badRequest)
+        }
+        return type.span.equals(Command.contentTypeDefault) ? [] : type
+    }
+
+    private mutating func get(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
+        var seen = SeenNames()
+        var key: [UInt8]?
+        try expectObject(body, "{\"key\":\"a\"}")
+        while try nextName(body, of: ["key"], &seen) != nil {
+            key = try self.key(body)
+            endMember()
+        }
+        guard let key else { throw bad("the key is missing") }
+        return .get(key: key)
+    }
+
+    private mutating func list(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
+        var seen = SeenNames()
+        var prefix: [UInt8]?
+        var limit = ListRequest.limitDefault
+        try expectObject(body, "{\"prefix\":\"a/\",\"limit\":10}")
+        while let name = try nextName(body, of: ["prefix", "limit"], &seen) {
+            if name == 0 {
+                prefix = try blob(body)
+            } else {
+                guard case .number(let digits) = try next(body),
+                    let number = integer(digits, in: body), number >= 1,
+                    number <= UInt64(Transaction.listMax)
+                else { throw bad("an integer from 1 to \(Transaction.listMax) was expected") }
+                limit = Int(number)
+            }
+            endMember()
+        }
+        guard let prefix else { throw bad("the prefix is missing; an empty one lists all keys") }
+        return .list(prefix: prefix, limit: limit)
+    }
+
+    private mutating func delete(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
+        var seen = SeenNames()
+        var step: Transaction.Step?
+        try expectObject(body, "{\"key\":\"a\"}")
+        var hasPrevious = false
+        while let name = try nextName(body, of: ["key", "prefix", "previous"], &seen) {
+            guard step == nil || name == 2 else { throw bad("key or prefix is given, not both") }
+            if name == 2 {
+                hasPrevious = try boolean(body)
+            } else if name == 0 {
+                step = .delete(key: try key(body))
+            } else {
+                let prefix = try blob(body)
+                guard !prefix.isEmpty else {
+                    throw bad(
+                        "an empty prefix would delete all keys; use DELETE /kv?prefix=&all=true for that",
+                        .badRequest)
+                }
+                step = .deleteAll(prefix: prefix)
+            }
+            endMember()
+        }
+        guard let step else { throw bad("key or prefix is missing") }
+        return hasPrevious ? .withPrevious(step) : step
+    }
+
+    /// Parses bytes: a string, or an object with base64.
+    mutating func blob(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
+        switch try next(body, atMost: .max) {
+        case .string(let text):
+            var bytes: [UInt8] = []
+            text.append(from: body, to: &bytes)
+            return bytes
+        case .objectStart:
+            var seen = SeenNames()
+            var bytes: [UInt8]?
+            while try nextName(body, of: ["base64"], &seen) != nil {
+                bytes = try base64(body)
+                endMember()
+            }
+            guard let bytes else { throw bad("base64 is missing") }
+            return bytes
+        case .objectEnd, .arrayStart, .arrayEnd, .name, .number, .boolean, .null, .end:
+            throw bad("a string or {\"base64\":\"…\"} was expected")
+        }
+    }
+}

@@ -1,0 +1,262 @@
+// Writes errors as problem objects, and redirects to the leader (RFC 9457, http-api.md §5).
+public import RastHTTP
+internal import RastJSON
+public import RastKeyValue
+
+/// The reason why no leader is known (http-api.md §5).
+public enum NoLeaderReason: String, Sendable, CaseIterable {
+    case noQuorum = "no_quorum"
+    case election, starting
+    case diskFailed = "disk_failed"
+    /// This node has lost its data, or its term and vote, while its peers have a history.
+    case lostData = "wiped"
+    /// This node's log is corrupted, and not repaired yet.
+    case corrupted = "damaged"
+    /// This node's state differs from that of a majority.
+    case divergedState = "wrong_state"
+    /// No majority of the members has the same state.
+    case statesDiffer = "states_differ"
+    /// Configured peers of this node have the data of another cluster.
+    case otherCluster = "other_cluster"
+    /// This node does not lead, and the request was forwarded already or must not be redirected.
+    case notLeading = "not_leading"
+    /// The leader is known, but this node cannot reach it.
+    case unreachable = "leader_unreachable"
+    /// This node is no longer a member.
+    case removed
+}
+
+/// The content of a `no_leader` error. The request was not applied.
+public struct NoLeader: Sendable, Equatable {
+    public var reason: NoLeaderReason
+    /// The ids of the members that this node can reach, and of those that it cannot.
+    public var reachable: [UInt64]
+    public var missing: [UInt64]
+    /// The id of the last leader that this node knew.
+    public var lastLeader: UInt64?
+
+    public init(reason: NoLeaderReason, reachable: [UInt64], missing: [UInt64], lastLeader: UInt64?) {
+        self.reason = reason
+        self.reachable = reachable
+        self.missing = missing
+        self.lastLeader = lastLeader
+    }
+
+    /// Whether this node and those that it can reach may be a majority.
+    public var hasQuorum: Bool { reachable.count + 1 > missing.count }
+}
+
+extension NoLeader {
+    /// The members that a majority lacks. If this node reaches one, the others may not reach this node.
+    fileprivate var quorumDetail: String {
+        if hasQuorum {
+            return """
+                No leader contacts this node, though a majority of the members answers it: --peers of the \
+                other nodes may lack its address. Nothing was applied.
+                """
+        }
+        let names = missing.map(String.init).joined(separator: ", ")
+        let subject = missing.count == 1 ? "node \(names) does" : "nodes \(names) do"
+        return "No majority of the members can be reached: \(subject) not answer; nothing was applied."
+    }
+}
+
+extension ResponseWriter {
+    /// Writes an error as a problem object.
+    public func append(_ refusal: Refusal, storeRevision: Revision? = nil, to out: inout [UInt8]) {
+        append(refusal, storeRevision: storeRevision, fields: [UInt8]().span, to: &out)
+    }
+
+    /// `307` to the leader.
+    ///
+    /// - Parameters:
+    ///   - leader: the leader's id.
+    ///   - url: the leader's URL for clients, `http://host:port`, without a path.
+    ///   - head: the request.
+    ///   - bytes: the bytes that contain the head. Path and query are returned as received.
+    ///   - out: receives the response.
+    public func appendRedirect(
+        leader: UInt64, url: Span<UInt8>, head: borrowing RequestHead, in bytes: Span<UInt8>,
+        to out: inout [UInt8]
+    ) {
+        var fields: [UInt8] = []
+        fields.append(literal: "Location: ")
+        fields.append(bytes: url)
+        if head.path.isEmpty { fields.append(UInt8(ascii: "/")) }
+        fields.append(bytes: bytes.extracting(head.path.lowerBound..<head.target.upperBound))
+        fields.append(literal: "\r\nRast-Leader: ")
+        fields.append(decimal: leader)
+        fields.append(literal: "; url=\"")
+        fields.append(bytes: url)
+        fields.append(literal: "\"\r\n")
+        append(
+            Refusal(
+                307, .notLeader,
+                """
+                Node \(leader) is the leader. Follow the redirect, as curl -L does, or add ?redirect=no, and \
+                this node forwards the request.
+                """),
+            fields: fields.span,
+            to: &out)
+    }
+
+    /// `503`: no leader is known, and the request was not applied.
+    public func append(_ noLeader: NoLeader, to out: inout [UInt8]) {
+        var members: [UInt8] = []
+        members.append(literal: ",\"reason\":\"")
+        members.append(text: noLeader.reason.rawValue)
+        members.append(literal: "\",\"reachable\":")
+        members.append(ids: noLeader.reachable)
+        members.append(literal: ",\"missing\":")
+        members.append(ids: noLeader.missing)
+        if let last = noLeader.lastLeader {
+            members.append(literal: ",\"lastLeader\":")
+            members.append(decimal: last)
+        }
+        let detail =
+            switch noLeader.reason {
+            case .noQuorum: noLeader.quorumDetail
+            case .election: "A leader is being elected; nothing was applied."
+            case .starting:
+                "The cluster starts after all members in --peers have answered; nothing was applied."
+            case .diskFailed: "A write to this node's disk has failed; restart the node. Nothing was applied."
+            case .lostData:
+                "This node has lost its data, and its leader has not readmitted it yet; nothing was applied."
+            case .corrupted:
+                "This node's log is corrupted. It needs a leader or `rast recover`; nothing was applied."
+            case .divergedState:
+                "This node's state differs from the majority's, and is being repaired; nothing was applied."
+            case .statesDiffer: "No majority of the members has the same state; nothing was applied."
+            case .otherCluster:
+                "Configured peers have the data of another cluster; nothing was applied. See /readyz."
+            case .unreachable: "The leader cannot be reached from this node; nothing was applied."
+            case .removed: "This node was removed from the cluster: ask another one. Nothing was applied."
+            case .notLeading: "This node does not lead; nothing was applied."
+            }
+        append(Refusal(503, .noLeader, detail), members: members.span, to: &out)
+    }
+
+    /// `504`: the request has timed out. For a write, `outcome` says whether it may still take effect.
+    public func appendTimeout(_ outcome: WriteOutcome?, to out: inout [UInt8]) {
+        var members: [UInt8] = []
+        if let outcome {
+            members.append(literal: ",\"outcome\":\"")
+            members.append(text: outcome.rawValue)
+            members.append(literal: "\"")
+        }
+        let detail =
+            switch outcome {
+            case .unknown: "The write was not confirmed in time; it may yet be applied."
+            case .notApplied: "The write was not applied, and will not be."
+            case nil: "The read could not be confirmed in time."
+            }
+        append(Refusal(504, .timeout, detail), members: members.span, to: &out)
+    }
+
+    /// `507`: the store has no memory left for the write, which was not applied.
+    ///
+    /// - Parameters:
+    ///   - bytes: the memory that the store takes.
+    ///   - bytesMax: the maximum memory of the store.
+    ///   - out: receives the response.
+    public func appendStoreFull(bytes: UInt64, bytesMax: UInt64, to out: inout [UInt8]) {
+        var members: [UInt8] = []
+        members.append(literal: ",\"memoryBytes\":")
+        members.append(decimal: bytes)
+        members.append(literal: ",\"maxBytes\":")
+        members.append(decimal: bytesMax)
+        let detail = """
+            The store uses \(bytes) of at most \(bytesMax) bytes of memory, and this write does not fit; \
+            nothing was applied. Delete keys, or raise --max-store-bytes on nodes that have more memory.
+            """
+        append(Refusal(507, .storeFull, detail), members: members.span, to: &out)
+    }
+
+    /// Appends a problem object. `fields` are additional header lines. `members` are additional members of
+    /// the object, each with a leading comma.
+    func append(
+        _ refusal: Refusal, storeRevision: Revision? = nil, fields: Span<UInt8>, to out: inout [UInt8]
+    ) {
+        append(refusal, storeRevision: storeRevision, fields: fields, members: [UInt8]().span, to: &out)
+    }
+
+    func append(_ refusal: Refusal, members: Span<UInt8>, to out: inout [UInt8]) {
+        append(refusal, storeRevision: nil, fields: [UInt8]().span, members: members, to: &out)
+    }
+
+    func append(
+        _ refusal: Refusal, storeRevision: Revision?, fields: Span<UInt8> = Span(), members: Span<UInt8>,
+        to out: inout [UInt8]
+    ) {
+        if options.isForEtcd { return append(forEtcd: refusal, to: &out) }
+        if options.isForEventSource, refusal.isTemporary {
+            appendRetry(after: refusal, to: &out)
+            return
+        }
+        MessageWriter.appendStatusLine(refusal.status, to: &out)
+        begin("Cache-Control: no-store\r\nContent-Type: application/problem+json\r\n", to: &out)
+        out.append(bytes: fields)
+        if let route = refusal.allowing {
+            out.append(literal: "Allow: ")
+            out.append(literal: route.allow)
+            out.append(literal: "\r\n")
+        }
+        if let seconds = refusal.retryAfterSeconds {
+            field("Retry-After: ", UInt64(max(seconds, 0)), to: &out)
+        }
+        if refusal.code == .unsupportedEncoding { out.append(literal: "Accept-Encoding: identity\r\n") }
+        if let storeRevision { field("Rast-Revision: ", storeRevision.rawValue, to: &out) }
+        var body: [UInt8] = []
+        body.append(literal: "{\"type\":\"about:blank\",\"title\":\"")
+        body.append(literal: MessageWriter.title(of: refusal.status))
+        body.append(literal: "\",\"status\":")
+        body.append(decimal: UInt64(refusal.status))
+        body.append(literal: ",\"detail\":")
+        body.append(jsonString: Array(refusal.detail.utf8).span)
+        body.append(literal: ",\"code\":\"")
+        body.append(text: refusal.code.rawValue)
+        body.append(UInt8(ascii: "\""))
+        body.append(bytes: members)
+        body.append(literal: "}\n")
+        end(body.span, to: &out)
+    }
+}
+
+extension [UInt8] {
+    /// Appends the text without escapes.
+    mutating func append(text: String) { append(contentsOf: text.utf8) }
+
+    /// Appends the text as a JSON string.
+    mutating func append(jsonText text: String) { append(jsonString: Array(text.utf8).span) }
+
+    /// Appends a key as a JSON string. Only etcd's clients can write bytes that are not UTF-8. They are
+    /// replaced.
+    ///
+    /// - Returns: whether the string is exact.
+    @discardableResult
+    mutating func append(keyText key: Span<UInt8>) -> Bool {
+        if append(jsonString: key, countMax: .max) { return true }
+        var bytes: [UInt8] = []
+        bytes.append(bytes: key)
+        append(jsonText: String(decoding: bytes, as: UTF8.self))
+        return false
+    }
+
+    /// Appends the value of the member `key`. If that is not exact, `keyBase64` follows.
+    mutating func append(keyOf record: Record) {
+        if record.withKey({ append(keyText: $0) }) { return }
+        append(literal: ",\"keyBase64\":\"")
+        record.withKey { append(base64: $0) }
+        append(UInt8(ascii: "\""))
+    }
+
+    /// Appends an array of numbers.
+    mutating func append(ids: [UInt64]) {
+        append(UInt8(ascii: "["))
+        for (index, id) in ids.enumerated() {
+            if index > 0 { append(UInt8(ascii: ",")) }
+            append(decimal: id)
+        }
+        append(UInt8(ascii: "]"))
+    }
+}

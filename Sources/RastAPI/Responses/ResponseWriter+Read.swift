@@ -1,0 +1,237 @@
+// Writes responses to reads of a key (http-api.md §2).
+internal import RastHTTP
+internal import RastJSON
+public import RastKeyValue
+
+/// How current a local read is.
+public struct Staleness: Sendable, Equatable {
+    /// The last entry that this node has applied.
+    public var appliedIndex: UInt64
+    /// The milliseconds since this node's last contact with a leader; nil if it had none.
+    public var leaderContactMilliseconds: UInt64?
+
+    public init(appliedIndex: UInt64, leaderContactMilliseconds: UInt64?) {
+        self.appliedIndex = appliedIndex
+        self.leaderContactMilliseconds = leaderContactMilliseconds
+    }
+}
+
+extension ResponseWriter {
+    /// Writes the response to a read of one key: `200`, `304`, `404` or `412`.
+    ///
+    /// - Parameters:
+    ///   - record: the key's record, if it exists.
+    ///   - request: the read, with its conditions and format.
+    ///   - storeRevision: the revision of the store.
+    ///   - staleness: for a local read, how current it is; nil for a linearizable one.
+    ///   - out: receives the response.
+    public func appendRead(
+        _ record: Record?, for request: borrowing Request, storeRevision: Revision,
+        staleness: Staleness? = nil,
+        to out: inout [UInt8]
+    ) {
+        // Conditions apply only if the response would be 200 without them (RFC 9110 §13.2.1).
+        guard let record else {
+            appendAbsent(storeRevision: storeRevision, staleness: staleness, to: &out)
+            return
+        }
+        guard request.precondition.ifMatchHolds(current: record.revision) else {
+            appendConditionFailed(
+                current: record.revision, storeRevision: storeRevision, staleness: staleness, to: &out)
+            return
+        }
+        guard request.precondition.ifNoneMatchHolds(current: record.revision) else {
+            begin("HTTP/1.1 304 Not Modified\r\nCache-Control: no-cache\r\n", to: &out)
+            out.append(capacity: Self.fieldsBytesMax + 16) {
+                writeFields(
+                    of: record, isWeak: request.wantsJSON, storeRevision: storeRevision, staleness: staleness,
+                    to: &$0)
+                if record.contentTypeCount == 0, !request.wantsJSON { $0.write("Vary: Accept\r\n") }
+                $0.write("\r\n")
+            }
+            return
+        }
+        if request.wantsJSON {
+            begin(Self.value, to: &out)
+            out.append(capacity: Self.fieldsBytesMax) {
+                writeFields(
+                    of: record, isWeak: true, storeRevision: storeRevision, staleness: staleness, to: &$0)
+            }
+            appendObject(record, to: &out)
+            return
+        }
+        let bodyBytes = options.isHead ? 0 : record.valueCount
+        let capacity = Self.value.utf8CodeUnitCount + beginBytesMax + Self.fieldsBytesMax
+        // (The fields of a value without a type have up to 55 bytes, Content-Length 40.)
+        out.append(capacity: capacity + 96 + record.contentTypeCount + bodyBytes) { out in
+            begin(Self.value, to: &out)
+            writeFields(
+                of: record, isWeak: false, storeRevision: storeRevision, staleness: staleness, to: &out)
+            write(record, prefersHTML: request.prefersHTML, to: &out)
+        }
+    }
+
+    /// The first fields of a value. The sandbox keeps a stored page from acting as the dashboard.
+    private static let value: StaticString = """
+        HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nAccept-Ranges: none\r\n\
+        X-Content-Type-Options: nosniff\r\nContent-Security-Policy: sandbox\r\n
+        """
+
+    /// The maximum size of ``writeFields(of:isWeak:storeRevision:staleness:to:)``: 148 bytes of names, and
+    /// eight numbers.
+    private static let fieldsBytesMax = 148 + 8 * 20
+
+    private func writeFields(
+        of record: Record, isWeak: Bool, storeRevision: Revision, staleness: Staleness?,
+        to out: inout BufferWriter
+    ) {
+        out.write(isWeak ? "ETag: W/\"" : "ETag: \"")
+        out.write(decimal: record.revision.rawValue)
+        out.write("\"\r\n")
+        field("Rast-Revision: ", storeRevision.rawValue, to: &out)
+        field("Rast-Created-Revision: ", record.createdRevision.rawValue, to: &out)
+        field("Rast-Version: ", record.version, to: &out)
+        if record.lease != 0 { field("Rast-Lease: ", record.lease, to: &out) }
+        if let end = record.expiry.end { field("Rast-TTL: ", end.seconds(from: now), to: &out) }
+        guard let staleness else { return }
+        field("Rast-Applied-Index: ", staleness.appliedIndex, to: &out)
+        if let contact = staleness.leaderContactMilliseconds {
+            field("Rast-Leader-Contact: ", contact, to: &out)
+        }
+    }
+
+    func appendFields(of staleness: Staleness?, to out: inout [UInt8]) {
+        guard let staleness else { return }
+        field("Rast-Applied-Index: ", staleness.appliedIndex, to: &out)
+        if let contact = staleness.leaderContactMilliseconds {
+            field("Rast-Leader-Contact: ", contact, to: &out)
+        }
+    }
+
+    /// Writes the content type, the length and the body. A browser shows a text without a type, and would
+    /// download it with the default type.
+    private func write(_ record: Record, prefersHTML: Bool, to out: inout BufferWriter) {
+        if record.contentTypeCount > 0 {
+            out.write("Content-Type: ")
+            record.withContentType { out.write(bytes: $0) }
+            out.write("\r\n")
+        } else if prefersHTML, record.withValue({ isText($0) }) {
+            out.write("Content-Type: text/plain; charset=utf-8\r\nVary: Accept\r\n")
+        } else {
+            out.write("Content-Type: application/octet-stream\r\nVary: Accept\r\n")
+        }
+        end(bodyBytes: record.valueCount, to: &out)
+        if !options.isHead { record.withValue { out.write(bytes: $0) } }
+    }
+
+    private func appendObject(_ record: Record, to out: inout [UInt8]) {
+        out.append(literal: "Content-Type: application/json\r\n")
+        // The body is written in place, because a second large buffer costs more than its escapes. It moves
+        // only if its length has more digits than the value's.
+        let start = out.count
+        end(bodyBytes: record.valueCount, to: &out)
+        let estimate = start..<out.count
+        out.append(record: record, now: now)
+        out.append(UInt8(ascii: "\n"))
+        var length: [UInt8] = []
+        end(bodyBytes: out.count - estimate.upperBound, to: &length)
+        out.replaceSubrange(options.isHead ? start..<out.count : estimate, with: length)
+    }
+
+    /// `410` or `400`: the keys cannot be read at the requested revision.
+    public func appendUnreadable(
+        _ failure: OperationFailure, of store: borrowing Store, to out: inout [UInt8]
+    ) {
+        let members = Array(",\"oldest\":\(store.oldestReadable)".utf8)
+        var refusal = Refusal(failure)
+        if failure == .compacted, store.history.previousFloor == nil {
+            refusal = Refusal(
+                410, .compacted, "Past revisions are kept once format 3 is active: see /status.")
+        }
+        append(refusal, storeRevision: store.revision, members: members.span, to: &out)
+    }
+
+    /// `404`: the key is absent.
+    private func appendAbsent(storeRevision: Revision, staleness: Staleness?, to out: inout [UInt8]) {
+        begin(
+            "HTTP/1.1 404 Not Found\r\nCache-Control: no-store\r\nContent-Type: application/problem+json\r\n",
+            to: &out)
+        field("Rast-Revision: ", storeRevision.rawValue, to: &out)
+        appendFields(of: staleness, to: &out)
+        let body: StaticString = """
+            {"type":"about:blank","title":"Not Found","status":404,"detail":"The key is absent.",\
+            "code":"key_not_found"}
+
+            """
+        end(bodyBytes: body.utf8CodeUnitCount, to: &out)
+        if !options.isHead { out.append(literal: body) }
+    }
+}
+
+/// Whether a browser can show the value: UTF-8 without binary control characters, as far as its first
+/// 1,024 bytes tell.
+private func isText(_ value: Span<UInt8>) -> Bool {
+    var end = min(value.count, 1_024)
+    for offset in 0..<end where value[offset] < 0x20 {
+        switch value[offset] {
+        // Tab, line feed, form feed, carriage return, and escape in the output of terminals.
+        case 0x09, 0x0A, 0x0C, 0x0D, 0x1B: continue
+        default: return false
+        }
+    }
+    // The last character may be cut: its first byte is at most three bytes before the end.
+    let first = end - 3
+    while end < value.count, end > first, value[end] & 0xC0 == 0x80 { end -= 1 }
+    return isUTF8(value.extracting(0..<end))
+}
+
+extension [UInt8] {
+    /// Appends a key as a JSON object, as for `format=json`, with or without its value.
+    mutating func append(record: Record, hasValue: Bool = true, now: ClusterTime) {
+        append(literal: "{\"key\":")
+        append(keyOf: record)
+        if hasValue { append(valueOf: record) }
+        append(contentTypeOf: record)
+        append(literal: ",\"revision\":")
+        append(decimal: record.revision.rawValue)
+        append(literal: ",\"createdRevision\":")
+        append(decimal: record.createdRevision.rawValue)
+        append(literal: ",\"version\":")
+        append(decimal: record.version)
+        append(holdOf: record, now: now)
+        append(UInt8(ascii: "}"))
+    }
+
+    mutating func append(contentTypeOf record: Record) {
+        append(literal: ",\"contentType\":")
+        if record.contentTypeCount == 0 {
+            append(literal: "\"application/octet-stream\"")
+        } else {
+            record.withContentType { append(jsonString: $0) }
+        }
+    }
+
+    mutating func append(holdOf record: Record, now: ClusterTime) {
+        if record.lease != 0 {
+            append(literal: ",\"lease\":\"")
+            append(decimal: record.lease)
+            append(UInt8(ascii: "\""))
+        } else if let end = record.expiry.end {
+            append(literal: ",\"ttl\":")
+            append(decimal: end.seconds(from: now))
+        }
+    }
+
+    mutating func append(valueOf record: Record) {
+        append(literal: ",\"value\":")
+        record.withValue { value in
+            if append(jsonString: value, countMax: .max) {
+                append(literal: ",\"encoding\":\"utf-8\"")
+            } else {
+                append(UInt8(ascii: "\""))
+                append(base64: value)
+                append(literal: "\",\"encoding\":\"base64\"")
+            }
+        }
+    }
+}

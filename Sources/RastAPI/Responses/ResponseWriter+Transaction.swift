@@ -1,0 +1,179 @@
+// Writes responses to transactions and range deletes (http-api.md §2).
+internal import RastHTTP
+internal import RastJSON
+public import RastKeyValue
+
+extension ResponseWriter {
+    /// `200` with the result of each operation in the branch that was taken.
+    public func append(_ reply: TransactionReply, to out: inout [UInt8]) {
+        append(object: PartedText(reply).joined, revision: reply.revision, to: &out)
+    }
+
+    /// The response to a request that ``Request/isReadingWrite``. `key` is empty for a range.
+    func append(single reply: TransactionReply, key: Span<UInt8>, to out: inout [UInt8]) {
+        appendHead(ofSingle: reply, to: &out)
+        let body = PartedText(single: reply, key: key).joined
+        end(body.span, to: &out)
+    }
+
+    /// The response that ``appendReply(_:key:route:storeRevision:isKeyed:to:)`` writes, in parts.
+    public func parts(of reply: Reply, key: Span<UInt8>, route: Route, storeRevision: Revision) -> PartedText
+    {
+        var head: [UInt8] = []
+        guard case .transacted(let transaction) = reply else {
+            appendReply(reply, key: key, route: route, storeRevision: storeRevision, to: &head)
+            return PartedText(head)
+        }
+        if key.isEmpty, route != .list {
+            return parts(object: PartedText(transaction), revision: transaction.revision)
+        }
+        appendHead(ofSingle: transaction, to: &head)
+        return parts(head: head, body: PartedText(single: transaction, key: key))
+    }
+
+    private func appendHead(ofSingle reply: TransactionReply, to out: inout [UInt8]) {
+        let written = reply.results.first?.written
+        MessageWriter.appendStatusLine(written?.version == 1 ? 201 : 200, to: &out)
+        begin("Cache-Control: no-store\r\nContent-Type: application/json\r\n", to: &out)
+        if let written { out.append(text: "ETag: \"\(written.revision)\"\r\n") }
+        field("Rast-Revision: ", reply.revision.rawValue, to: &out)
+    }
+
+    /// `200` with the number of deleted keys.
+    public func appendDeleted(count: UInt64, revision: Revision, to out: inout [UInt8]) {
+        var body: [UInt8] = []
+        body.append(literal: "{\"deleted\":")
+        body.append(decimal: count)
+        body.append(literal: ",\"revision\":")
+        body.append(decimal: revision.rawValue)
+        body.append(literal: "}\n")
+        append(object: body, revision: revision, to: &out)
+    }
+
+    func append(object body: [UInt8], revision: Revision, to out: inout [UInt8]) {
+        begin(ResponseWriter.object, to: &out)
+        field("Rast-Revision: ", revision.rawValue, to: &out)
+        end(body.span, to: &out)
+    }
+
+    /// `200` with a JSON object.
+    public func parts(object body: PartedText, revision: Revision?) -> PartedText {
+        var head: [UInt8] = []
+        begin(ResponseWriter.object, to: &head)
+        if let revision { field("Rast-Revision: ", revision.rawValue, to: &head) }
+        return parts(head: head, body: body)
+    }
+}
+
+extension PartedText {
+    fileprivate init(_ reply: TransactionReply) {
+        self.init()
+        bytes.reserveCapacity(min(reply.answerBytes, 128 * (1 + reply.results.count)))
+        bytes.append(literal: reply.succeeded ? "{\"succeeded\":true" : "{\"succeeded\":false")
+        bytes.append(literal: ",\"revision\":")
+        bytes.append(decimal: reply.revision.rawValue)
+        bytes.append(literal: ",\"results\":[")
+        for (index, result) in reply.results.enumerated() {
+            if index > 0 { bytes.append(UInt8(ascii: ",")) }
+            append(result, now: reply.at)
+        }
+        bytes.append(literal: "]}\n")
+    }
+
+    fileprivate init(single reply: TransactionReply, key: Span<UInt8>) {
+        self.init(Array("{".utf8))
+        if reply.results.first?.written == nil {
+            if !key.isEmpty {
+                bytes.append(literal: "\"key\":")
+                bytes.append(jsonString: key)
+                bytes.append(UInt8(ascii: ","))
+            }
+            bytes.append(text: "\"revision\":\(reply.revision),")
+        }
+        for result in reply.results { append(membersOf: result, isOneKey: !key.isEmpty, now: reply.at) }
+        bytes.append(literal: "}\n")
+    }
+
+    private mutating func append(_ records: [Record], now: ClusterTime) {
+        append(records: records) { $1.append(record: $0, now: now) }
+    }
+
+    private mutating func append(_ result: TransactionReply.Result, now: ClusterTime) {
+        switch result {
+        case .put, .added, .deleted, .withPrevious:
+            bytes.append(literal: result.opening)
+            append(membersOf: result, isOneKey: false, now: now)
+            bytes.append(literal: "}}")
+        case .got(let record?):
+            bytes.append(literal: "{\"get\":")
+            append([record], now: now)
+            bytes.append(UInt8(ascii: "}"))
+        case .got(nil): bytes.append(literal: "{\"get\":null}")
+        case .listed(let listed, let isMore):
+            bytes.append(literal: "{\"list\":{\"count\":")
+            bytes.append(decimal: UInt64(listed.count))
+            bytes.append(literal: ",\"entries\":[")
+            // The list itself would keep all other keys of its tree alive.
+            var records: [Record] = []
+            records.reserveCapacity(listed.count)
+            listed.visit { records.append($0) }
+            append(records, now: now)
+            bytes.append(literal: isMore ? "],\"more\":true}}" : "],\"more\":false}}")
+        case .counted(let count): bytes.append(text: "{\"count\":{\"count\":\(count)}}")
+        // Only etcd's API has these operations.
+        case .selected, .nested: bytes.append(literal: "{}")
+        }
+    }
+
+    /// Appends the members of a write's result. In a transaction, a deletion has an array of previous
+    /// records.
+    private mutating func append(membersOf result: TransactionReply.Result, isOneKey: Bool, now: ClusterTime)
+    {
+        switch result {
+        case .put(let record), .added(let record):
+            bytes.append(literal: "\"key\":")
+            bytes.append(keyOf: record)
+            if case .added = result {
+                bytes.append(literal: ",\"value\":")
+                record.withValue { bytes.append(bytes: $0) }
+            }
+            bytes.append(literal: ",\"revision\":")
+            bytes.append(decimal: record.revision.rawValue)
+            bytes.append(literal: ",\"createdRevision\":")
+            bytes.append(decimal: record.createdRevision.rawValue)
+            bytes.append(literal: ",\"version\":")
+            bytes.append(decimal: record.version)
+        case .deleted(let count):
+            bytes.append(literal: "\"deleted\":")
+            bytes.append(decimal: UInt64(count))
+        case .withPrevious(let write, let records):
+            append(membersOf: write, isOneKey: isOneKey, now: now)
+            let isArray = !isOneKey && write.written == nil
+            bytes.append(literal: isArray ? ",\"previous\":[" : ",\"previous\":")
+            append(records, now: now)
+            bytes.append(literal: isArray ? "]" : records.isEmpty ? "null" : "")
+        case .got, .listed, .counted, .selected, .nested: return
+        }
+    }
+}
+
+extension TransactionReply.Result {
+    /// The new record of a write.
+    fileprivate var written: Record? {
+        switch self {
+        case .put(let record), .added(let record): record
+        case .withPrevious(let write, _): write.written
+        case .got, .listed, .deleted, .counted, .selected, .nested: nil
+        }
+    }
+
+    /// The beginning of a write's result.
+    fileprivate var opening: StaticString {
+        switch self {
+        case .put: "{\"put\":{"
+        case .added: "{\"add\":{"
+        case .withPrevious(let write, _): write.opening
+        case .got, .listed, .deleted, .counted, .selected, .nested: "{\"delete\":{"
+        }
+    }
+}

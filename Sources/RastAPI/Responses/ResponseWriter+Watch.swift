@@ -1,0 +1,172 @@
+// Writes watches: events as a stream in two formats, or an error if they are trimmed (http-api.md §3).
+internal import RastHTTP
+internal import RastJSON
+public import RastKeyValue
+
+extension ResponseWriter {
+    /// `200` and the head of a watch. Events follow in chunks, without an end.
+    public func appendWatchHead(_ form: WatchFormat, storeRevision: Revision, to out: inout [UInt8]) {
+        switch form {
+        case .events, .eventsWithPrevious:
+            beginStream(
+                """
+                HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: text/event-stream\r\n\
+                Vary: Accept\r\nX-Accel-Buffering: no\r\n
+                """, to: &out)
+        case .lines, .linesWithPrevious:
+            beginStream(
+                """
+                HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/x-ndjson\r\n\
+                Vary: Accept\r\nX-Accel-Buffering: no\r\n
+                """, to: &out)
+        }
+        field("Rast-Revision: ", storeRevision.rawValue, to: &out)
+        endStreamHead(to: &out)
+    }
+
+    /// `410`: the requested events are no longer in the history. `oldest` is the smallest `since` that is
+    /// possible.
+    public func appendCompacted(oldest: Revision, storeRevision: Revision, to out: inout [UInt8]) {
+        var members: [UInt8] = []
+        members.append(literal: ",\"oldest\":")
+        members.append(decimal: oldest.rawValue)
+        append(
+            Refusal(
+                410, .compacted,
+                "Events up to revision \(oldest) are gone: list the keys, and watch from the list's revision."
+            ),
+            storeRevision: storeRevision, members: members.span, to: &out)
+    }
+
+    /// `410`: the client has received an event after the last revision of this cluster. `oldest` is the
+    /// smallest `since` that is possible.
+    public func appendUnknownEvent(
+        _ id: EventID, oldest: Revision, storeRevision: Revision, to out: inout [UInt8]
+    ) {
+        var members: [UInt8] = []
+        members.append(literal: ",\"oldest\":")
+        members.append(decimal: oldest.rawValue)
+        var text: [UInt8] = []
+        id.append(to: &text)
+        let event = String(decoding: text, as: UTF8.self)
+        append(
+            Refusal(
+                410, .compacted,
+                """
+                Event \(event) is after revision \(storeRevision), the last of this cluster: Last-Event-ID \
+                is of another cluster, or of the time before a restore. List the keys, and watch from the \
+                list's revision.
+                """),
+            storeRevision: storeRevision, members: members.span, to: &out)
+    }
+}
+
+extension WatchFormat {
+    /// Appends an event.
+    ///
+    /// - Parameters:
+    ///   - event: the event.
+    ///   - isLast: whether it is the last event of its revision in this stream. Its id is then the revision
+    ///     alone.
+    ///   - now: the cluster time, to calculate the remaining TTL.
+    ///   - out: receives the event.
+    public func append(_ event: Event, isLast: Bool, now: ClusterTime, to out: inout [UInt8]) {
+        let kind: StaticString =
+            switch event.kind {
+            case .put: "put"
+            case .delete: "delete"
+            case .expire: "expire"
+            }
+        let id = isLast ? .end(of: event.revision) : event.id
+        append(
+            kind, id, event.revision, event.record, hasValue: event.kind == .put, now: now, to: &out)
+        if hasPrevious, let previous = event.previous {
+            out.append(literal: ",\"previous\":")
+            out.append(record: previous, now: now)
+        }
+        end(to: &out)
+    }
+
+    /// Appends a current key as the put that wrote it.
+    ///
+    /// Its id is 0. A client that continues after it has not received all current keys, and gets them again.
+    public func append(current record: Record, now: ClusterTime, to out: inout [UInt8]) {
+        append("put", .end(of: Revision(0)), record.revision, record, hasValue: true, now: now, to: &out)
+        end(to: &out)
+    }
+
+    private func append(
+        _ kind: StaticString, _ id: EventID, _ revision: Revision, _ record: Record, hasValue: Bool,
+        now: ClusterTime, to out: inout [UInt8]
+    ) {
+        begin(kind, id, hasID: true, to: &out)
+        out.appendStart(of: kind, id, revision)
+        out.append(literal: ",\"key\":")
+        out.append(keyOf: record)
+        if hasValue { out.append(restOf: record, now: now) }
+    }
+
+    /// Appends the time after which a client reconnects, where the format has it. An event must follow.
+    public func appendRetry(to out: inout [UInt8]) {
+        if isEventStream { out.append(literal: "retry: 1000\n") }
+    }
+
+    /// Appends a `progress` event: the client has received everything up to `id`.
+    ///
+    /// The first one, with `isOpening`, also tells the client how long to wait before it reconnects.
+    public func appendProgress(_ id: EventID, isOpening: Bool, to out: inout [UInt8]) {
+        if isOpening { appendRetry(to: &out) }
+        begin("progress", id, hasID: true, to: &out)
+        out.appendStart(of: "progress", id, id.completeRevision)
+        end(to: &out)
+    }
+
+    /// Appends a `lagging` event: the client was too slow, and missed the events after `id`. It keeps its
+    /// last id.
+    public func appendLagging(_ id: EventID, oldest: Revision, to out: inout [UInt8]) {
+        begin("lagging", id, hasID: false, to: &out)
+        out.appendStart(of: "lagging", id, id.completeRevision)
+        out.append(literal: ",\"oldest\":")
+        out.append(decimal: oldest.rawValue)
+        end(to: &out)
+    }
+
+    private func begin(_ kind: StaticString, _ id: EventID, hasID: Bool, to out: inout [UInt8]) {
+        guard isEventStream else { return }
+        if hasID {
+            out.append(literal: "id: ")
+            id.append(to: &out)
+            out.append(UInt8(ascii: "\n"))
+        }
+        out.append(literal: "event: ")
+        out.append(literal: kind)
+        out.append(literal: "\ndata: ")
+    }
+
+    private func end(to out: inout [UInt8]) {
+        out.append(literal: isEventStream ? "}\n\n" : "}\n")
+    }
+}
+
+extension [UInt8] {
+    /// `{"event":"put","id":"11","revision":11`
+    fileprivate mutating func appendStart(of kind: StaticString, _ id: EventID, _ revision: Revision) {
+        append(literal: "{\"event\":\"")
+        append(literal: kind)
+        append(literal: "\",\"id\":\"")
+        id.append(to: &self)
+        append(literal: "\",\"revision\":")
+        append(decimal: revision.rawValue)
+    }
+
+    /// Appends the members of `format=json`, except key and revision.
+    fileprivate mutating func append(restOf record: Record, now: ClusterTime) {
+        append(valueOf: record)
+        append(contentTypeOf: record)
+        append(literal: ",\"createdRevision\":")
+        append(decimal: record.createdRevision.rawValue)
+        append(literal: ",\"version\":")
+        append(decimal: record.version)
+        append(holdOf: record, now: now)
+    }
+}

@@ -1,0 +1,158 @@
+// Writes responses to writes of a key (http-api.md §2).
+internal import RastHTTP
+internal import RastJSON
+public import RastKeyValue
+
+extension ResponseWriter {
+    /// Writes the response for a reply of the store.
+    ///
+    /// - Parameters:
+    ///   - reply: the store's reply.
+    ///   - key: the decoded key; empty for requests about several keys.
+    ///   - route: the request's route.
+    ///   - revision: the revision of the store after the write.
+    ///   - isKeyed: whether the request had an idempotency key.
+    ///   - out: receives the response.
+    public func appendReply(
+        _ reply: Reply, key: Span<UInt8>, route: Route = .key, storeRevision revision: Revision,
+        isKeyed: Bool = false, to out: inout [UInt8]
+    ) {
+        let hasKey = !key.isEmpty
+        var isTransaction: Bool { !hasKey && route != .list }
+        switch reply {
+        case .written(let created, let revision, let createdRevision, let version):
+            appendWritten(
+                key: key, isNew: created, revision: revision, createdRevision: createdRevision,
+                version: version,
+                to: &out)
+        case .deleted(let count, let revision):
+            if key.isEmpty {
+                appendDeleted(count: UInt64(count), revision: revision, to: &out)
+            } else {
+                appendDeleted(key: key, count: UInt64(count), revision: revision, to: &out)
+            }
+        case .conditionFailed(let current):
+            appendConditionFailed(current: current, storeRevision: revision, to: &out)
+        case .transacted(let transaction) where isTransaction: append(transaction, to: &out)
+        case .transacted(let transaction): append(single: transaction, key: key, to: &out)
+        case .failed(let failure, let position):
+            append(Refusal(failure).at(position?.text, if: isTransaction), storeRevision: revision, to: &out)
+        case .tooManyKeys(let count, let position):
+            appendTooMany(
+                .tooManyKeys(count).at(position?.keysPointer, if: isTransaction), count: count, revision,
+                to: &out)
+        case .leaseFull(let position):
+            appendTooMany(
+                .leaseFull.at(position?.leasePointer, if: isTransaction), count: Lease.keysMax + 1, revision,
+                to: &out)
+        case .answerTooLarge(let position):
+            let refusal: Refusal = isKeyed ? .answerTooLargeToKeep : .answerTooLarge
+            append(refusal.at(position.text, if: isTransaction), storeRevision: revision, to: &out)
+        case .granted(let lease, let ttl): appendGranted(lease, ttlMilliseconds: ttl, revision, to: &out)
+        case .leaseExists: append(.leaseExists, storeRevision: revision, to: &out)
+        case .leaseNotFound(let position):
+            let refusal: Refusal = route == .lease ? .leaseAbsent : .noSuchLease
+            append(refusal.at(position?.leasePointer, if: isTransaction), storeRevision: revision, to: &out)
+        case .revoked(let lease, let count, let revision):
+            appendRevoked(lease, deleted: count, revision, to: &out)
+        case .replayed(let reply, let then):
+            var again = self
+            again.isReplay = true
+            again.appendReply(
+                reply, key: key, route: route, storeRevision: then, isKeyed: isKeyed, to: &out)
+        case .leaseForbidden:
+            let detail = "The lease has keys that this token may not write; nothing was changed."
+            append(Refusal(403, .forbidden, detail), storeRevision: revision, to: &out)
+        case .keyReused: append(.keyReused, storeRevision: revision, to: &out)
+        case .keysFull: append(.keysFull, storeRevision: revision, to: &out)
+        case .none, .malformed:
+            // No request of this API leads to these replies.
+            append(.badRequest("The command was not understood, and nothing was changed."), to: &out)
+        }
+    }
+
+    /// `201` or `200`: the value was stored.
+    public func appendWritten(
+        key: Span<UInt8>, isNew: Bool, revision: Revision, createdRevision: Revision, version: UInt64,
+        to out: inout [UInt8]
+    ) {
+        guard isPlain(key) else {
+            var escaped: [UInt8] = []
+            escaped.append(jsonString: key)
+            return appendWritten(
+                name: escaped.span.extracting(1..<escaped.count - 1), isNew: isNew, revision: revision,
+                createdRevision: createdRevision, version: version, to: &out)
+        }
+        appendWritten(
+            name: key, isNew: isNew, revision: revision, createdRevision: createdRevision, version: version,
+            to: &out)
+    }
+
+    /// Writes the same response. `name` is the key, escaped for a JSON string.
+    private func appendWritten(
+        name: Span<UInt8>, isNew: Bool, revision: Revision, createdRevision: Revision, version: UInt64,
+        to out: inout [UInt8]
+    ) {
+        let first: StaticString =
+            isNew
+            ? "HTTP/1.1 201 Created\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
+            : "HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
+        let (numbers, literals) = (6 * 20, 134)
+        let capacity = first.utf8CodeUnitCount + beginBytesMax + name.count + numbers + literals
+        out.append(capacity: capacity) { out in
+            begin(first, to: &out)
+            out.write("ETag: \"")
+            out.write(decimal: revision.rawValue)
+            out.write("\"\r\n")
+            field("Rast-Revision: ", revision.rawValue, to: &out)
+            // {"key":…,"revision":…,"createdRevision":…,"version":…} and a newline.
+            let count =
+                53 + name.count + digits(revision.rawValue) + digits(createdRevision.rawValue)
+                + digits(version)
+            end(bodyBytes: count, to: &out)
+            out.write("{\"key\":\"")
+            out.write(bytes: name)
+            out.write("\",\"revision\":")
+            out.write(decimal: revision.rawValue)
+            out.write(",\"createdRevision\":")
+            out.write(decimal: createdRevision.rawValue)
+            out.write(",\"version\":")
+            out.write(decimal: version)
+            out.write("}\n")
+        }
+    }
+
+    /// `200` with the number of deleted keys.
+    public func appendDeleted(key: Span<UInt8>, count: UInt64, revision: Revision, to out: inout [UInt8]) {
+        begin("HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n", to: &out)
+        field("Rast-Revision: ", revision.rawValue, to: &out)
+        var name: [UInt8] = []
+        name.append(jsonString: key)
+        // {"key":…,"deleted":…,"revision":…} and a newline.
+        end(bodyBytes: 32 + name.count + digits(count) + digits(revision.rawValue), to: &out)
+        out.append(literal: "{\"key\":")
+        out.append(bytes: name.span)
+        out.append(literal: ",\"deleted\":")
+        out.append(decimal: count)
+        out.append(literal: ",\"revision\":")
+        out.append(decimal: revision.rawValue)
+        out.append(literal: "}\n")
+    }
+
+    /// `412`: If-Match or If-None-Match failed.
+    public func appendConditionFailed(
+        current: Revision?, storeRevision: Revision, staleness: Staleness? = nil, to out: inout [UInt8]
+    ) {
+        let detail = current.map { "The key's revision is \($0)." } ?? "The key is absent."
+        var fields: [UInt8] = []
+        if let current {
+            fields.append(literal: "ETag: \"")
+            fields.append(decimal: current.rawValue)
+            fields.append(literal: "\"\r\n")
+        }
+        appendFields(of: staleness, to: &fields)
+        append(
+            Refusal(412, .conditionFailed, detail), storeRevision: storeRevision, fields: fields.span,
+            to: &out)
+    }
+}

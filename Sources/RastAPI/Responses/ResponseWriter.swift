@@ -1,0 +1,133 @@
+// Writes complete HTTP responses to a connection's output (http-api.md §5).
+public import RastHTTP
+public import RastJSON
+public import RastKeyValue
+
+/// Writes the responses to one request.
+///
+/// It has the properties that all of them share. Each function appends one complete response to `out`. The
+/// responses to common PUTs and GETs allocate nothing, except to extend `out`.
+public struct ResponseWriter: Sendable {
+    @usableFromInline let commonFields: CommonFields
+    @usableFromInline let options: ResponseOptions
+    /// The cluster time, to calculate remaining TTLs.
+    @usableFromInline let now: ClusterTime
+    /// Whether the response is repeated, because of an idempotency key (http-api.md §6).
+    @usableFromInline var isReplay = false
+
+    @inlinable public init(_ commonFields: CommonFields, _ options: ResponseOptions, now: ClusterTime = .zero)
+    {
+        self.commonFields = commonFields
+        self.options = options
+        self.now = now
+    }
+
+    /// Appends the status line and first fields in `first`, and then the fields that all responses have.
+    @inlinable
+    func begin(_ first: StaticString, to out: inout [UInt8]) {
+        out.append(capacity: first.utf8CodeUnitCount + beginBytesMax) { begin(first, to: &$0) }
+    }
+
+    /// The maximum size of the fields that ``begin(_:to:)`` appends after `first`.
+    @inlinable var beginBytesMax: Int { 56 + commonFields.lines.count }
+
+    @inlinable
+    func begin(_ first: StaticString, to out: inout BufferWriter) {
+        out.write(first)
+        out.write(bytes: commonFields.lines.span)
+        if !options.keepAlive {
+            out.write("Connection: close\r\n")
+        } else if options.isVersion10 {
+            out.write("Connection: keep-alive\r\n")
+        }
+        if isReplay { out.write("Idempotency-Replayed: true\r\n") }
+    }
+
+    /// Appends a field whose value is a number.
+    @inlinable
+    func field(_ name: StaticString, _ value: UInt64, to out: inout [UInt8]) {
+        out.append(literal: name)
+        out.append(decimal: value)
+        out.append(literal: "\r\n")
+    }
+
+    @inlinable
+    func field(_ name: StaticString, _ value: UInt64, to out: inout BufferWriter) {
+        out.write(name)
+        out.write(decimal: value)
+        out.write("\r\n")
+    }
+
+    @inlinable
+    func end(bodyBytes count: Int, to out: inout BufferWriter) {
+        out.write("Content-Length: ")
+        out.write(decimal: UInt64(count))
+        out.write("\r\n\r\n")
+    }
+
+    /// Appends Content-Length and the end of the head.
+    @inlinable
+    func end(bodyBytes count: Int, to out: inout [UInt8]) {
+        out.append(literal: "Content-Length: ")
+        out.append(decimal: UInt64(count))
+        out.append(literal: "\r\n\r\n")
+    }
+
+    /// Appends Content-Length and the end of the head. The body follows, unless the request was a HEAD.
+    @inlinable
+    func end(_ body: Span<UInt8>, to out: inout [UInt8]) {
+        end(bodyBytes: body.count, to: &out)
+        if !options.isHead { out.append(bytes: body) }
+    }
+}
+
+extension ResponseWriter {
+    /// `200`: the process is running.
+    public func appendLive(to out: inout [UInt8]) {
+        begin(ResponseWriter.plainText, to: &out)
+        end(Array("ok\n".utf8).span, to: &out)
+    }
+
+    /// `204` with the methods of the route. etcd's routes answer `200`, as etcd does.
+    public func appendOptions(_ route: Route, to out: inout [UInt8]) {
+        if route.isEtcd {
+            begin("HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nAllow: ", to: &out, after: route.allow)
+            return end(bodyBytes: 0, to: &out)
+        }
+        begin("HTTP/1.1 204 No Content\r\nCache-Control: no-store\r\nAllow: ", to: &out, after: route.allow)
+        out.append(literal: "\r\n")
+    }
+
+    /// `200` to a peer's request. `body` was encoded by Wire.
+    public func appendPeerResponse(
+        _ body: Span<UInt8>, contentType: StaticString = "application/json", to out: inout [UInt8]
+    ) {
+        begin("HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: ", to: &out, after: contentType)
+        end(body, to: &out)
+    }
+
+    /// The status line and fields of a plain text.
+    static let plainText: StaticString =
+        "HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: text/plain; charset=utf-8\r\n"
+    /// The status line and fields of a JSON object.
+    static let object: StaticString =
+        "HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
+
+    /// As ``begin(_:to:)``, with a value for the last field of `first`.
+    func begin(_ first: StaticString, to out: inout [UInt8], after value: StaticString) {
+        out.append(literal: first)
+        out.append(literal: value)
+        begin("\r\n", to: &out)
+    }
+}
+
+/// The number of decimal digits.
+func digits(_ number: UInt64) -> Int {
+    var count = 1
+    var bound: UInt64 = 10
+    while number >= bound, count < 19 {
+        bound *= 10
+        count += 1
+    }
+    return count
+}

@@ -1,0 +1,64 @@
+// Events: single changes of keys, for watches (http-api.md §3, rule 24).
+
+/// An event's id, the same on every node: its revision, and its position in the revision, from 0.
+///
+/// An id also marks a position in the history: after its event, or after all events of a revision.
+public struct EventID: Hashable, Comparable, Sendable {
+    public let revision: Revision
+    public let place: UInt32
+
+    @inlinable public init(_ revision: Revision, place: UInt32) {
+        self.revision = revision
+        self.place = place
+    }
+
+    /// The position after all events of a revision, and before all of the next.
+    @inlinable public static func end(of revision: Revision) -> EventID {
+        EventID(revision, place: endPosition)
+    }
+
+    /// A position that no event has.
+    @usableFromInline static let endPosition = UInt32.max
+
+    /// Whether this is the position after all events of its revision.
+    @inlinable public var isEnd: Bool { place == Self.endPosition }
+
+    /// The last revision whose events are all at or before this position.
+    public var completeRevision: Revision {
+        isEnd || revision.rawValue == 0 ? revision : Revision(revision.rawValue - 1)
+    }
+
+    @inlinable public static func < (a: Self, b: Self) -> Bool {
+        a.revision == b.revision ? a.place < b.place : a.revision < b.revision
+    }
+}
+
+/// A key was put, deleted, or has expired.
+public struct Event: Sendable {
+    /// The kind of change.
+    public enum Kind: UInt8, CaseIterable, Sendable {
+        case put, delete, expire
+    }
+
+    /// The record that was put, shared with the store. For a deleted or expired key, it has only the key.
+    public let record: Record
+    /// The record that was replaced or removed. Nil for a new key, and up to ``EventHistory/previousFloor``.
+    public internal(set) var previous: Record?
+    public let revision: Revision
+    /// The position in the revision, and the kind in the two lowest bits. So an event takes 32 bytes.
+    private let positionAndKind: UInt32
+    /// The record's bytes, which count towards the history's limit.
+    let bytes: UInt32
+
+    init(_ kind: Kind, _ record: Record, previous: Record?, at revision: Revision, place: UInt32) {
+        self.previous = previous
+        self.record = record
+        self.revision = revision
+        positionAndKind = place &<< 2 | UInt32(kind.rawValue)
+        bytes = UInt32(clamping: record.keyCount + record.contentTypeCount + record.valueCount)
+    }
+
+    public var place: UInt32 { positionAndKind &>> 2 }
+    public var kind: Kind { Kind(rawValue: UInt8(truncatingIfNeeded: positionAndKind & 3)) ?? .put }
+    public var id: EventID { EventID(revision, place: place) }
+}

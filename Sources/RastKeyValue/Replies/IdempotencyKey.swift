@@ -1,0 +1,69 @@
+// Idempotency keys: a repeated write takes effect only once (http-api.md §6).
+internal import RastJSON
+
+/// An idempotency key, and the request that it belongs to.
+public struct IdempotencyKey: Hashable, Sendable {
+    /// The client's key for the write: 1 to 128 bytes of printable ASCII.
+    public var key: [UInt8]
+    /// A hash of the request. Another request with the same key is refused.
+    public var request: Fingerprint
+    /// A hash of the name of the client's token; 0 without a token. Only the leader knows it: it is not part
+    /// of a command.
+    public private(set) var owner: UInt64 = 0
+
+    /// Sets ``owner``.
+    public mutating func setOwner(_ name: [UInt8]) {
+        var hash = StateHash()
+        hash.mix(name.span)
+        owner = max(hash.value, 1)
+    }
+
+    /// 128 bits that differ for different requests.
+    public struct Fingerprint: Hashable, Sendable {
+        public var high: UInt64
+        public var low: UInt64
+        public init(high: UInt64, low: UInt64) {
+            self.high = high
+            self.low = low
+        }
+    }
+
+    public init(key: [UInt8], request: Fingerprint) {
+        self.key = key
+        self.request = request
+    }
+
+    /// The maximum length of a key in bytes.
+    public static let keyBytesMax = 128
+    /// How long a reply is stored: ten minutes of cluster time.
+    public static let storedMilliseconds: UInt64 = 600_000
+    /// The maximum number of stored replies, and of their accounted bytes.
+    public static let countMax = 1_000_000
+    public static let bytesMax = 256 << 20
+    /// The maximum size of a transaction's reply that can be stored, in bytes of JSON.
+    public static let answerBytesMax = 64 << 10
+}
+
+/// A reply that is stored under an idempotency key.
+public struct StoredReply: Sendable {
+    /// The index of the write's entry.
+    public let index: UInt64
+    /// The cluster time when the write was applied.
+    public let at: ClusterTime
+    public let request: IdempotencyKey.Fingerprint
+    /// The store's revision after it.
+    public let revision: Revision
+    /// The reply as JSON.
+    public let reply: [UInt8]
+
+    public init(
+        index: UInt64, at: ClusterTime, request: IdempotencyKey.Fingerprint, revision: Revision,
+        reply: [UInt8]
+    ) {
+        self.index = index
+        self.at = at
+        self.request = request
+        self.revision = revision
+        self.reply = reply
+    }
+}

@@ -1,0 +1,194 @@
+// Leases, and the indexes of the keys that expire (http-api.md §4, rules 21 and 22).
+
+/// A lease in the store. Only the leader knows its deadline.
+public struct Lease: Hashable, Sendable {
+    /// See ``isValid(id:)``.
+    public let id: UInt64
+    /// How long it lives without a keepalive.
+    public let ttlMilliseconds: UInt64
+    /// The number of keys attached to it.
+    public let keyCount: Int
+
+    /// The maximum number of keys per lease (rule 22).
+    public static let keysMax = 10_000
+    /// The allowed times to live: one second to one day.
+    public static let ttlMilliseconds: ClosedRange<UInt64> = 1_000...86_400_000
+    /// The largest id.
+    public static let idMax = UInt64(Int64.max)
+    /// The times to live that etcd's clients may request, from format 3 on.
+    public static let longTTLMilliseconds: ClosedRange<UInt64> = 1_000...9_000_000_000_000
+
+    /// Ids are 1 to ``idMax``. From format 3 on, the negative ids of etcd's clients are stored as their bits,
+    /// except for the lowest 2^54, which ``KeyExpiry`` needs for times.
+    public static func isValid(id: UInt64) -> Bool { KeyExpiry(lease: id).lease != 0 }
+
+    public static func needsThirdFormat(_ id: UInt64?, ttlMilliseconds ttl: UInt64) -> Bool {
+        id ?? 0 > idMax || ttl > ttlMilliseconds.upperBound
+    }
+}
+
+/// All leases, and all keys that expire.
+///
+/// These are trees, so that copies of the store share them.
+struct Leases: Sendable {
+    /// By id: time to live, and number of keys.
+    private var leasesByID = Tree()
+    /// Lease id and key, for each key with a lease.
+    private var keysByLease = Tree()
+    /// Expiry time and key, for each key with a TTL.
+    private var keysByExpiry = Tree()
+
+    var count: Int { leasesByID.count }
+    /// The memory of the trees, and of the leader's deadlines for these leases, in bytes.
+    var memoryBytes: Int {
+        leasesByID.memoryBytes + keysByLease.memoryBytes + keysByExpiry.memoryBytes + leasesByID.count
+            * MemoryUse.leaseDeadlineBytes
+    }
+
+    func lease(_ id: UInt64) -> Lease? { leasesByID.record(Leases.bytes(id).span).map(Leases.lease) }
+
+    /// Calls `body` with the leases after `id`, in the order of their ids, until it returns false.
+    func forEach(after id: UInt64, _ body: (Lease) -> Bool) {
+        let start = KeyRange.all.after(Leases.bytes(id))
+        leasesByID.forEach(in: id == 0 ? .all : start) { body(Leases.lease($0)) }
+    }
+
+    /// The keys attached to a lease, in byte order.
+    func keys(of id: UInt64) -> [[UInt8]] {
+        var keys: [[UInt8]] = []
+        keysByLease.forEach(in: KeyRange(prefix: Leases.bytes(id))) {
+            keys.append([UInt8]($0.key.dropFirst(8)))
+            return true
+        }
+        return keys
+    }
+
+    /// The keys with a TTL that have expired at `now`, earliest first, at most `limit`.
+    func expired(by now: ClusterTime, limit: Int) -> [[UInt8]] {
+        var keys: [[UInt8]] = []
+        let end = Leases.bytes(now.milliseconds + 1)
+        keysByExpiry.forEach(in: KeyRange(start: [], end: end), limit: limit) {
+            keys.append([UInt8]($0.key.dropFirst(8)))
+            return true
+        }
+        return keys
+    }
+
+    /// The earliest expiry time of a key with a TTL.
+    var nextExpiry: ClusterTime? {
+        var first: ClusterTime?
+        keysByExpiry.forEach(in: .all, limit: 1) {
+            first = ClusterTime(milliseconds: Leases.number($0.key.prefix(8)))
+            return false
+        }
+        return first
+    }
+
+    static let treeCount = 3
+
+    /// See ``Tree/relocate(_:)``.
+    mutating func relocate(tree number: Int, _ range: KeyRange) -> KeyRange? {
+        if number == 0 { return leasesByID.relocate(range) }
+        return number == 1 ? keysByLease.relocate(range) : keysByExpiry.relocate(range)
+    }
+
+    /// Why a write cannot attach its key to a lease.
+    enum AttachError: Error { case leaseNotFound, leaseFull }
+
+    /// The expiry for a key's next record, from the lifetime that a write requests.
+    func expiry(
+        _ lifetime: Lifetime, for current: Record?, now: ClusterTime
+    ) -> Result<KeyExpiry, AttachError> {
+        switch lifetime {
+        case .unbounded: return .success(.none)
+        case .ttl(let milliseconds):
+            return .success(KeyExpiry(end: ClusterTime(milliseconds: now.milliseconds + milliseconds)))
+        case .lease(let id):
+            guard let lease = lease(id) else { return .failure(.leaseNotFound) }
+            guard lease.keyCount < Lease.keysMax || current?.lease == id else {
+                return .failure(.leaseFull)
+            }
+            return .success(KeyExpiry(lease: id))
+        }
+    }
+
+    /// Adds a lease without keys.
+    mutating func grant(_ id: UInt64, ttlMilliseconds: UInt64) { set(id, ttlMilliseconds, keyCount: 0) }
+
+    /// Removes a lease, but not its keys.
+    mutating func remove(_ id: UInt64) { leasesByID.remove(Leases.bytes(id).span) }
+
+    /// Updates the indexes after a key's record was added, replaced or removed.
+    mutating func updateIndexes(from old: Record?, to new: Record?) {
+        let (before, after) = (old?.expiry ?? .none, new?.expiry ?? .none)
+        if before == after { return }
+        if let old { removeEntry(old, before) }
+        if let new { addEntry(new, after) }
+    }
+
+    private mutating func addEntry(_ record: Record, _ expiry: KeyExpiry) {
+        if let end = expiry.end {
+            keysByExpiry.put(Leases.entry(end.milliseconds, record))
+        } else if expiry != .none {
+            keysByLease.put(Leases.entry(expiry.lease, record))
+            count(expiry.lease, by: 1)
+        }
+    }
+
+    private mutating func removeEntry(_ record: Record, _ expiry: KeyExpiry) {
+        if let end = expiry.end {
+            Leases.entry(end.milliseconds, record).withKey { _ = keysByExpiry.remove($0) }
+        } else if expiry != .none {
+            Leases.entry(expiry.lease, record).withKey { _ = keysByLease.remove($0) }
+            count(expiry.lease, by: -1)
+        }
+    }
+
+    /// Adds `change` to the number of a lease's keys, if the lease exists.
+    mutating func count(_ id: UInt64, by change: Int) {
+        guard let lease = lease(id) else { return }
+        set(id, lease.ttlMilliseconds, keyCount: lease.keyCount + change)
+    }
+
+    private mutating func set(_ id: UInt64, _ ttlMilliseconds: UInt64, keyCount: Int) {
+        let value = Leases.bytes(ttlMilliseconds) + Leases.bytes(UInt64(keyCount))
+        leasesByID.put(Leases.record(Leases.bytes(id), value))
+    }
+}
+
+extension Leases {
+    private static func lease(_ record: Record) -> Lease {
+        let value = record.value
+        return Lease(
+            id: number(record.key[...]), ttlMilliseconds: number(value.prefix(8)),
+            keyCount: Int(number(value.suffix(8))))
+    }
+
+    /// An entry of `keysByLease` or `keysByExpiry`.
+    private static func entry(_ number: UInt64, _ record: Record) -> Record {
+        Leases.record(bytes(number) + record.key, [])
+    }
+
+    private static func record(_ key: [UInt8], _ value: [UInt8]) -> Record {
+        Record(
+            key: key.span, value: value.span, contentType: Span(), revision: .empty,
+            createdRevision: .empty, version: 1)
+    }
+
+    /// The number in big-endian bytes, which sort as the numbers do.
+    static func bytes(_ number: UInt64) -> [UInt8] {
+        var bytes: [UInt8] = []
+        append(number, to: &bytes)
+        return bytes
+    }
+
+    static func append(_ number: UInt64, to bytes: inout [UInt8]) {
+        bytes.append(addingCapacity: 8) { out in
+            for shift in 1...8 { out.append(UInt8(truncatingIfNeeded: number >> UInt64(64 - 8 * shift))) }
+        }
+    }
+
+    private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {
+        bytes.reduce(0) { $0 << 8 | UInt64($1) }
+    }
+}

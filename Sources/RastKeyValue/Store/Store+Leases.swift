@@ -1,0 +1,73 @@
+// Applies commands that grant, revoke and expire leases, and expires keys (http-api.md §4, rules 21 to 23).
+
+extension Store {
+    /// Grants a lease with the requested id, or with the first free one, beginning with the entry's index.
+    mutating func grant(_ requestedID: UInt64?, ttlMilliseconds: UInt64, _ at: ClusterTime) -> Reply {
+        advance(to: at)
+        var id = requestedID ?? appliedIndex
+        if requestedID == nil {
+            // A client may have chosen this id for its lease.
+            while leases.lease(id) != nil, id < Lease.idMax { id += 1 }
+        }
+        guard leases.lease(id) == nil else { return finish(.refused, .leaseExists) }
+        leases.grant(id, ttlMilliseconds: ttlMilliseconds)
+        if Lease.needsThirdFormat(id, ttlMilliseconds: ttlMilliseconds) { needsThirdFormat = true }
+        stateHash.mix(.grant, index: appliedIndex, at: clusterTime)
+        stateHash.mix(id)
+        stateHash.mix(ttlMilliseconds)
+        return .granted(lease: id, ttlMilliseconds: ttlMilliseconds)
+    }
+
+    /// Revokes a lease, and deletes its keys at one revision.
+    mutating func revoke(_ id: UInt64, within prefixes: [[UInt8]]?, _ at: ClusterTime) -> Reply {
+        guard revision < .largest else { return malformed() }
+        advance(to: at)
+        guard leases.lease(id) != nil else { return finish(.refused, .leaseNotFound(at: nil)) }
+        if let prefixes,
+            !leases.keys(of: id).allSatisfy({ key in prefixes.contains { key.starts(with: $0) } })
+        {
+            return finish(.refused, .leaseForbidden)
+        }
+        var changeSet = ChangeSet(revision: revision.next, now: clusterTime)
+        exchangeTrees(with: &changeSet)
+        let keys = changeSet.leases.keys(of: id)
+        // Remove the lease first, so that its number of keys is not updated for each key.
+        changeSet.leases.remove(id)
+        for key in keys { changeSet.delete(key) }
+        exchangeTrees(with: &changeSet)
+        commit(changeSet, .revoke)
+        stateHash.mix(id)
+        return .revoked(lease: id, deleted: changeSet.changes.count, revision: revision)
+    }
+
+    /// Removes the keys whose TTL is over at this command's time, and the leases that have expired by the
+    /// leader's clock, with their keys. All changes have one revision.
+    ///
+    /// If the keys of a lease do not fit into this revision, the lease stays. The leader then proposes the
+    /// next command. The same applies to keys with a TTL.
+    mutating func expire(_ ids: [UInt64], _ at: ClusterTime) -> Reply {
+        guard revision < .largest else { return malformed() }
+        advance(to: at)
+        var changeSet = ChangeSet(revision: revision.next, now: clusterTime)
+        exchangeTrees(with: &changeSet)
+        for key in changeSet.leases.expired(by: clusterTime, limit: Transaction.changesMax) {
+            changeSet.expire(key)
+        }
+        var ended: [UInt64] = []
+        for id in ids {
+            guard let lease = changeSet.leases.lease(id),
+                changeSet.changes.count + lease.keyCount <= Transaction.changesMax
+            else { continue }
+            let keys = changeSet.leases.keys(of: id)
+            changeSet.leases.remove(id)
+            for key in keys { changeSet.expire(key) }
+            ended.append(id)
+        }
+        exchangeTrees(with: &changeSet)
+        commit(changeSet, .expire)
+        // A key leaves two trees, and leases count too: a follower may apply many such entries at once.
+        effort += changeSet.changes.count + 2 * ended.count
+        for id in ended { stateHash.mix(id) }
+        return .none
+    }
+}

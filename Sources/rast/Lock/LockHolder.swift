@@ -1,0 +1,289 @@
+// Acquires and keeps a lock with a lease and a queue (http-api.md §4).
+internal import Glibc
+internal import RastBlockingClient
+internal import RastNetwork
+internal import RastServer
+
+/// The times of a lock's lease, in nanoseconds.
+struct LeaseTerm {
+    let ttlMilliseconds: UInt64
+    var ttl: UInt64 { ttlMilliseconds * 1_000_000 }
+    /// The time between keepalives: while a client waits, and while it holds the lock.
+    var waitingInterval: UInt64 { ttl / 3 }
+    var holdingInterval: UInt64 { ttl / 6 }
+    /// How long before the end of the lease the command gets SIGTERM, so that it has ended by then.
+    var grace: UInt64 { min(ttl / 4, 10_000_000_000) }
+    /// How long before the end of the lease the rest of the processes get SIGKILL.
+    var killMargin: UInt64 { ttl / 20 }
+}
+
+/// A client that acquires a lock and keeps it alive.
+///
+/// Each client creates a key in a queue, with its own lease. The client whose queue key has the lowest
+/// created revision creates the lock's key. The others each wait for their predecessor only, so a released
+/// lock wakes one client. The lock's key has the same lease, so both keys disappear at one revision when the
+/// lease ends.
+struct LockHolder: ~Copyable {
+    private var client: ClusterClient
+    private let key: [UInt8]
+    private let queue: [UInt8]
+    let term: LeaseTerm
+    let signals: SignalInbox
+    /// Nil if this is the only process of `rast lock`.
+    let parent: ParentProcess?
+    /// Nil after the lease has ended, because its id can be reused.
+    private(set) var lease: String?
+    /// The lease is valid at least until this time of ``bootNanoseconds()``. It counts from the sending of
+    /// the last keepalive that succeeded.
+    private(set) var leaseValidUntil: UInt64 = 0
+    /// The revision at which this client created the lock's key.
+    private var held: UInt64?
+    /// Why keepalives fail. A denied one is retried too, because the token's file may be about to change.
+    /// Only a response replaces a denial, because the last attempt can have too little time to get one.
+    private(set) var keepAliveError = LockError.noAnswer
+
+    init(
+        _ client: ClusterClient, key: [UInt8], queue: [UInt8], _ term: LeaseTerm,
+        signals: consuming SignalInbox, parent: ParentProcess?
+    ) {
+        self.client = client
+        self.key = key
+        self.queue = queue
+        self.term = term
+        self.signals = signals
+        self.parent = parent
+    }
+
+    /// The lease has ended on the server.
+    struct LeaseEnded: Error {}
+
+    /// A key that must be deleted before this client can get the lock.
+    private struct Predecessor {
+        let key: [UInt8]
+        /// The revision at which the key was created, which identifies it. Nil matches any.
+        let created: UInt64?
+        /// The store's revision when the key was last seen. A long poll from here notices its deletion.
+        var seen: UInt64
+    }
+
+    private enum PutResult {
+        case done(revision: UInt64)
+        /// The key exists already, at this revision of the store.
+        case refused(at: UInt64)
+        case leaseEnded
+    }
+
+    /// Waits for the lock.
+    ///
+    /// A client whose lease ends while it waits, as after a suspend of its machine, joins the queue again.
+    ///
+    /// - Parameter timeout: nanoseconds to wait; nil waits forever.
+    /// - Returns: the lock's revision; nil after the timeout.
+    /// - Throws: `LockError` after a signal, and `ClientError` if no node answers.
+    mutating func acquire(within timeout: UInt64?) throws -> UInt64? {
+        let start = bootNanoseconds()
+        while true {
+            do {
+                return try waitInQueue(from: start, within: timeout)
+            } catch is LeaseEnded {
+                lease = nil
+            }
+        }
+    }
+
+    /// After the predecessor's key has gone, the queue is read again, because the predecessor may have given
+    /// up while others are still before it.
+    private mutating func waitInQueue(from start: UInt64, within timeout: UInt64?) throws -> UInt64? {
+        func left() -> UInt64 { timeout.map { $0 - min($0, bootNanoseconds() - start) } ?? .max }
+        let queueRevision = try enqueue()
+        var predecessor = try findPredecessor(of: queueRevision)
+        while true {
+            try checkSignals()
+            if predecessor == nil {
+                switch try put(key) {
+                case .done(let revision):
+                    held = revision
+                    return revision
+                // A client outside the queue holds the lock.
+                case .refused(let revision): predecessor = Predecessor(key: key, created: nil, seen: revision)
+                case .leaseEnded: throw LeaseEnded()
+                }
+            }
+            let timeout = left()
+            if timeout == 0 { return nil }
+            if let awaited = predecessor {
+                predecessor = try waitForDeletion(of: awaited, within: timeout)
+                if predecessor == nil, awaited.key != key {
+                    predecessor = try findPredecessor(of: queueRevision)
+                }
+            }
+            try keepAlive()
+        }
+    }
+
+    /// Throws if the user ends the wait, or has killed the other process.
+    private func checkSignals() throws(LockError) {
+        while let signal = signals.next() {
+            if signal != SIGCHLD { throw LockError(reason: "stopped", status: 128 + signal) }
+        }
+        if parent?.hasEnded == true { throw .abandoned }
+    }
+
+    /// Creates a lease, and a queue key with it. Returns the revision of the queue key.
+    private mutating func enqueue() throws -> UInt64 {
+        while true {
+            try checkSignals()
+            let id = try grant()
+            switch try put(queue + Array(id.utf8)) {
+            case .done(let queueRevision): return queueRevision
+            case .refused: throw LockError(reason: "the queue key exists already")
+            // A retried request returns the same lease, which may have ended meanwhile.
+            case .leaseEnded: continue
+            }
+        }
+    }
+
+    /// Creates a lease, and returns its id.
+    private mutating func grant() throws -> String {
+        let sent = bootNanoseconds()
+        var request = ClientRequest(.post, path: "/leases")
+        request.body = Array("{\"ttl\":\"\(term.ttlMilliseconds)ms\"}".utf8)
+        request.sendsTimeout = true
+        request.addIdempotencyKey()
+        let granted = try client.send(request)
+        guard granted.isSuccess, let id = JSONValue(granted.body)?["id"]?.string else {
+            throw LockError.refused(granted)
+        }
+        lease = id
+        leaseValidUntil = sent + term.ttl
+        return id
+    }
+
+    /// Creates a key with this client's lease.
+    private mutating func put(_ key: [UInt8]) throws -> PutResult {
+        var request = ClientRequest(.put, path: keyPath(key))
+        appendParameter("lease", Array((lease ?? "").utf8), to: &request.query)
+        request.headers.append(ClientRequest.Header("If-None-Match", [UInt8(ascii: "*")]))
+        request.body = Array("\(getpid())".utf8)
+        request.sendsTimeout = true
+        request.addIdempotencyKey()
+        let response = try client.send(request)
+        if response.status == 412 { return .refused(at: response.number("Rast-Revision") ?? 0) }
+        if response.status == 409 {
+            lease = nil
+            return .leaseEnded
+        }
+        guard response.isSuccess, let revision = JSONValue(response.body)?["revision"]?.number else {
+            throw LockError.refused(response)
+        }
+        return .done(revision: revision)
+    }
+
+    /// The queue key with the highest created revision below `queueRevision`.
+    private mutating func findPredecessor(of queueRevision: UInt64) throws -> Predecessor? {
+        var predecessor: Predecessor?
+        var cursor: [UInt8]?
+        repeat {
+            var request = ClientRequest(.get, path: "/kv")
+            appendParameter("prefix", queue, to: &request.query)
+            appendParameter("keys", to: &request.query)
+            if let cursor { appendParameter("cursor", cursor, to: &request.query) }
+            let page = try client.send(request)
+            guard page.isSuccess, let document = JSONValue(page.body),
+                let revision = document["revision"]?.number
+            else {
+                throw LockError.refused(page)
+            }
+            for entry in document["entries"]?.elements ?? [] {
+                // Skip the queue of a lock whose name starts with this one and a slash: only lease ids follow
+                // here.
+                guard let name = entry["key"]?.bytes, let created = entry["createdRevision"]?.number,
+                    created < queueRevision, name.dropFirst(queue.count).allSatisfy({ $0 &- 0x30 < 10 })
+                else { continue }
+                if created > predecessor?.created ?? 0 {
+                    predecessor = Predecessor(key: name, created: created, seen: revision)
+                }
+            }
+            cursor = document["next"]?.bytes
+        } while cursor != nil
+        return predecessor
+    }
+
+    /// Waits until the key is deleted, but at most 1 s, so that signals and the lease are checked.
+    ///
+    /// Returns nil if the key was deleted, or else the key as last seen.
+    private mutating func waitForDeletion(
+        of awaited: Predecessor, within timeout: UInt64
+    ) throws -> Predecessor? {
+        var request = ClientRequest(.get, path: keyPath(awaited.key))
+        appendParameter("after", Array("\(awaited.seen)".utf8), to: &request.query)
+        request.waitNanoseconds = max(1_000_000, min(term.ttl / 4, 1_000_000_000, timeout))
+        let response = try client.send(request)
+        if response.problem?.code == "key_not_found" { return nil }
+        guard response.isSuccess, let seen = response.number("Rast-Revision"),
+            let created = response.number("Rast-Created-Revision")
+        else { throw LockError.refused(response) }
+        guard created == awaited.created ?? created else { return nil }
+        return Predecessor(key: awaited.key, created: awaited.created, seen: max(seen, awaited.seen))
+    }
+
+    /// Extends the lease if it is time to.
+    ///
+    /// - Throws: ``LeaseEnded`` if the lease has ended, `LockError` if the lock's key is no longer this
+    ///   client's, and `ClientError` if no node answers and the lease may end.
+    mutating func keepAlive() throws {
+        let now = bootNanoseconds()
+        let interval = held == nil ? term.waitingInterval : term.holdingInterval
+        guard now + term.ttl - interval > leaseValidUntil, let lease else { return }
+        var request = ClientRequest(.post, path: "/leases/\(lease)/keepalive")
+        request.sendsTimeout = true
+        var quick = client
+        // Do not wait for a node beyond the time at which the command must be ended. After that, the lease
+        // may still exist, so keep trying.
+        let end = leaseValidUntil - min(leaseValidUntil, held == nil ? 0 : term.grace)
+        let next = [end, leaseValidUntil].first { $0 > now } ?? now + term.ttl
+        quick.timeoutNanoseconds = min(
+            client.timeoutNanoseconds, max(term.ttl / 4, 500_000_000), next - now)
+        let kept: ClientResponse
+        do throws(ClientError) {
+            kept = try quick.send(request)
+        } catch {
+            // Retry while there is time.
+            if bootNanoseconds() < end { return }
+            throw error
+        }
+        keepAliveError = kept.isDenied ? LockError(reason: "the lock is lost: \(kept.errorText)") : .noAnswer
+        if kept.isSuccess {
+            leaseValidUntil = now + term.ttl
+            if let held { try checkKey(held, by: &quick) }
+        } else if kept.status == 404 {
+            self.lease = nil
+            throw LeaseEnded()
+        }
+    }
+
+    /// Checks that nobody deleted or replaced the lock's key.
+    private func checkKey(_ held: UInt64, by client: inout ClusterClient) throws {
+        // If no node answers, the lease decides.
+        guard let response = try? client.send(ClientRequest(.get, path: keyPath(key))) else { return }
+        let isOurs =
+            response.number("Rast-Created-Revision") == held
+            && response.number("Rast-Lease").map { "\($0)" } == lease
+        guard response.isSuccess && !isOurs || response.problem?.code == "key_not_found" else { return }
+        throw LockError(reason: "the key \(quoted(key)) was deleted or replaced: the lock is lost.")
+    }
+
+    /// Releases the lock and the queue key, if the cluster can be reached.
+    mutating func release() {
+        guard let lease else { return }
+        self.lease = nil
+        var request = ClientRequest(.delete, path: "/leases/\(lease)")
+        request.sendsTimeout = true
+        request.addIdempotencyKey()
+        // A lease that has ended needs no release, but it may exist for a while after a change of leader.
+        if bootNanoseconds() + term.grace >= leaseValidUntil {
+            client.timeoutNanoseconds = min(client.timeoutNanoseconds, 1_000_000_000)
+        }
+        _ = try? client.send(request)
+    }
+}

@@ -157,8 +157,7 @@ let package = Package(
             "Frontend",
             [
                 "RastFrontend", "RastSimulation", "RastService", "RastAPI", "RastAccess", "RastHTTP",
-                "RastWire",
-                "RastKeyValue", "RaftCore",
+                "RastWire", "RastKeyValue", "RastReplica", "RaftCore",
             ]),
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),

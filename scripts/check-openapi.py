@@ -57,20 +57,15 @@ def check_routes():
     """Compares paths and methods with the router. OPTIONS works everywhere, and is in the description only."""
     route = (root / "Sources/RastAPI/Route.swift").read_text()
 
-    def cases(name):
-        body = route[route.index(f"public var {name}: StaticString"):]
-        body = body[: body.index("\n    }\n")]
-        found = re.findall(r"case ((?:[^:]|\n)*?):\s*\"([^\"]*)\"", body)
-        return {each: text for names, text in found for each in re.findall(r"\.(\w+)", names)}
-
-    names, allowed = cases("name"), cases("allow")
+    allowed = dict(re.findall(r'case \.(\w+): "([A-Z, ]+)"', route))
     routed = {
         (name, method)
-        for each, name in names.items()
-        if name != "*"
-        for method in allowed[each].split(", ")
+        for name, methods in re.findall(r': \("(/[^"]*)", \.(\w+), \d+\)', route)
+        for method in allowed[methods].split(", ")
         if method != "OPTIONS"
     }
+    # Allow does not name it, because it needs the parameter `add`.
+    routed.add(("/kv/{key}", "POST"))
     methods = {"get", "head", "put", "post", "delete"}
     # Nodes answer 501 to reserved operations, and do not name them in Allow.
     described = {
@@ -112,7 +107,8 @@ def check_references():
         if name not in components.get(kind, {}):
             errors.append(f"missing: {kind}/{name}")
     for kind, parts in components.items():
-        errors.extend(f"unused: {kind}/{name}" for name in parts if f"#/components/{kind}/{name}'" not in text)
+        reference = "{{ {}: [] }}" if kind == "securitySchemes" else f"#/components/{kind}/{{}}'"
+        errors.extend(f"unused: {kind}/{name}" for name in parts if reference.format(name) not in text)
 
 
 validate(document)

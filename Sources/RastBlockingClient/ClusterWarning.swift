@@ -39,8 +39,8 @@ extension ClusterView {
         return (mostInformed?.warnings ?? []) + removed.flatMap(\.warnings).filter { $0.code == "removed" }
     }
 
-    /// Nil if only nodes of the first release responded.
-    public var format: FormatSummary? { mostInformed?.format }
+    /// Nil if only nodes of 0.1.0 responded. A corrupted node may have lost its record of the format.
+    public var format: FormatSummary? { mostInformed?.condition == "damaged" ? nil : mostInformed?.format }
 
     /// During an upgrade, the leader may be too old to report formats and warnings.
     private var mostInformed: NodeStatus? {

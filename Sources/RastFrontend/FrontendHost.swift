@@ -16,6 +16,8 @@ public protocol Transport: AnyObject {
     /// Whether the other end sees an error when the connection is closed, even by the death of this process.
     func resetWhenClosed(_ resets: Bool)
     var localPort: UInt16? { get }
+    /// The sent bytes that have not reached the other machine yet, with the overhead of TLS.
+    var unacknowledgedBytes: Int { get }
 }
 
 /// A change of a ``Transport``. Each is reported once.

@@ -107,7 +107,8 @@ extension Batch {
         head = BatchHead(
             segment: head.segment, sequence: head.sequence, bytes: UInt64(entries.count), term: .zero,
             commit: .zero, durable: 0)
-        guard dropped.allSatisfy({ bytes[$0] >= 0x08 }) else { return .some(nil) }
+        // A flipped bit can make one such byte from a quote.
+        guard dropped.count(where: { bytes[$0] < 0x08 }) <= 1 else { return .some(nil) }
         // A flipped bit cannot hide both the end of a line and the beginning of the next.
         return max(dropped.count { bytes[$0] == 0x0A }, dropped.count { beginsEntry(bytes, at: $0) })
     }

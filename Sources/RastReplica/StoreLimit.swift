@@ -62,8 +62,8 @@ struct StoreLimit: Sendable {
         let taken = store.storedReplyBytes + proposed + reply
         let own = owner == 0 ? 0 : shares.bytes(of: owner) + reply
         if taken + own <= (owner == 0 ? pool : min(pool, IdempotencyKey.bytesMax)) { return true }
-        // Keys may have taken the free memory after replies got their share of it. The margin for this case is
-        // for tokens with few replies. Without tokens, it is for a store that keys have filled in this way.
+        // Keys may have taken the free memory after replies got their share of it. The margin for this case
+        // is for tokens with few replies, or without tokens for a store that keys have filled in this way.
         let isFilled = store.storedReplyBytes > pool && countedBytes(of: store) >= bytesMax - bytesMax / 16
         return (owner == 0 ? isFilled : own <= replyBytes / 64)
             && store.storedReplyMemoryBytes + proposed + reply <= free + replyBytes / 4 * 5

@@ -35,10 +35,8 @@ extension Service {
                     ticket: ticket, leader: leader, header: header, request: request, timeout: timeout)))
     }
 
-    /// The leader has answered `/raft/propose`. With status 200, the bytes are its response to the client.
-    public mutating func forwarded(status: Int, _ bytes: ByteSlice, for ticket: SlotToken) {
-        // Any other status refuses the message itself: the request was not executed.
-        guard status == 200 else { return notForwarded(ticket, wasSent: false) }
+    /// The leader has answered `/raft/propose` with status 200. The bytes are its response to the client.
+    public mutating func forwarded(_ bytes: ByteSlice, for ticket: SlotToken) {
         guard let response = ForwardedResponse(bytes) else { return notForwarded(ticket, wasSent: true) }
         forwardedRevision = max(forwardedRevision, response.revision ?? .empty)
         reply(.leaderResponse(response), to: ticket)

@@ -37,6 +37,9 @@ extension Service {
                 wasStale: true)
             replica.read(
                 for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline, onFollower: true)
+        case .local where replica.raft.votingStatus == .corrupted && replica.store.revision == .empty:
+            // Without its snapshot, the node would report every key as absent.
+            fail(ticket, .noLeader(.corrupted))
         case .local(let revision), .bounded(let revision, _):
             if replica.stateIntegrity == .trusted, revision <= replica.store.revision {
                 answer(query, isLocal: true, for: ticket)

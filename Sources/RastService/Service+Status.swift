@@ -175,7 +175,7 @@ extension NodeCondition {
         case .healthy: ""
         case .corrupted:
             """
-            the log lacks entries that were durable; a leader repairs it. If none can be elected, stop all \
+            the log or the snapshot is corrupted; a leader repairs it. If none can be elected, stop all \
             members, and compare them by `rast recover`
             """
         case .lostData: "the data were lost; this node votes again once the leader has readmitted it"

@@ -103,6 +103,15 @@ extension Failures {
             try #require(access("x", F_OK) != 0, "a directory was created")
         }
 
+        @Test("a timeout that is probably meant in milliseconds gets a warning, unless it has a unit")
+        func timeoutWithoutUnit() throws {
+            try withCluster(of: 1, isStarted: false) { cluster in
+                try cluster.start(1, ["--heartbeat", "100s", "--election-timeout", "1000"])
+                try #require(cluster.logs(1, "--election-timeout 1000 means 1000 seconds"))
+                #expect(!cluster.log(1).contains("--heartbeat"))
+            }
+        }
+
         @Test("rast dev reports when it is ready, and Ctrl-C removes its processes and data")
         func dev() throws {
             let folder = try TemporaryFolder()

@@ -98,9 +98,10 @@ extension Failures {
                 bytes[try #require(bytes.firstRange(of: #"{"put":"old3""#.utf8)).lowerBound + 9] ^= 1
                 try Data(bytes).write(to: URL(fileURLWithPath: file))
                 // Only the snapshot has the older keys.
-                try flip("old3", in: data + "/log/1.ndjson")
+                try flip("old1", in: data + "/log/1.ndjson")
                 try cluster.start(1)
                 try #require(cluster.logs(1, "it is kept as"))
+                #expect(cluster.get(1, "/kv/old1?consistency=local")?.status == 503)
                 try stop(cluster)
 
                 let before = try files(data)

@@ -101,6 +101,18 @@ struct CorruptionEnumerationTests {
         return lines
     }
 
+    @Test("no bit of a last entry that the snapshot covers is needed")
+    func everyBit() throws {
+        let good = try Scene(snapshot: .atEnd, voters: 3, isStoppedCleanly: false).written().disk
+        let bytes = try #require(good.files[.segment(4)])
+        let key = try #require(bytes.firstRange(of: #""key":"new8""#.utf8))
+        for (offset, bit) in key.flatMap({ offset in (0..<8).map { (offset, $0) } }) {
+            var disk = good
+            disk.files[.segment(4)]?[offset] ^= 1 << bit
+            #expect(try WritingNode(disk).recovered.log.corruption == nil, "byte \(offset), bit \(bit)")
+        }
+    }
+
     @Test("no start hides a loss, or adds one", arguments: Scene.all)
     func everyRegion(scene: Scene) throws {
         let node = try scene.written()
@@ -111,7 +123,7 @@ struct CorruptionEnumerationTests {
         }
         .max().map(File.segment)
         var (count, refused, waiting) = (0, 0, 0)
-        for (file, bytes) in good.files {
+        for (file, bytes) in good.files.sorted(by: { "\($0.key)" < "\($1.key)" }) {
             for damage in damages(of: bytes, file, covered: covered) {
                 var disk = good
                 var region = Region.other

@@ -123,7 +123,7 @@ extension ResponseWriter {
             case .lostData:
                 "This node has lost its data, and its leader has not readmitted it yet; nothing was applied."
             case .corrupted:
-                "This node's log is corrupted. It needs a leader or `rast recover`; nothing was applied."
+                "This node's data are corrupted. It needs a leader or `rast recover`; nothing was applied."
             case .divergedState:
                 "This node's state differs from the majority's, and is being repaired; nothing was applied."
             case .statesDiffer: "No majority of the members has the same state; nothing was applied."

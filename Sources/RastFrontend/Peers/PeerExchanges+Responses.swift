@@ -23,7 +23,7 @@ extension PeerExchanges {
             case .received(_, let mayHaveMore):
                 if !mayHaveMore && !links[link].isEnding { links[link].mayRead = false }
                 if !parseResponses(link, &service) {
-                    disconnect(link)
+                    if links[link].isOpen { disconnect(link) }
                     return
                 }
             case .nothing: links[link].mayRead = false
@@ -49,10 +49,11 @@ extension PeerExchanges {
                     return false
                 }
                 guard let flight = links[link].takeFlight(at: now) else { return false }
-                if !links[link].isIdentified { identify(link, response.head) }
-                take(response.head.status, response.body, to: flight.owner, link, &service)
+                let isStranger = !links[link].isIdentified && identify(link, response.head)
+                take(response.head, response.body, to: flight.owner, link, &service)
                 links[link].consume(response.body.upperBound)
-                if !response.head.keepAlive { return false }
+                if isStranger { disconnect(fromStrangerOn: link) }
+                if isStranger || !response.head.keepAlive { return false }
             } catch {
                 log(.warning, "node \(links[link].peer) sent a response that is not HTTP: \(error.message)")
                 return false
@@ -62,19 +63,23 @@ extension PeerExchanges {
     }
 
     private mutating func take(
-        _ status: Int, _ body: Range<Int>, to owner: PeerLink.Flight.FlightOwner, _ link: Int,
+        _ head: ResponseHead, _ body: Range<Int>, to owner: PeerLink.Flight.FlightOwner, _ link: Int,
         _ service: inout Service
     ) {
-        let bytes = links[link].inbound.bytes
+        let (status, bytes) = (head.status, links[link].inbound.bytes)
         let start = links[link].inbound.unread.lowerBound
         let range = start + body.lowerBound..<start + body.upperBound
         switch owner {
         case .none: return
+        case .client(let ticket) where status != 200:
+            // A node refuses the message before it executes the request. A proxy may fail afterwards.
+            let isRefusal = links[link].respondingNode(head) != nil && (status / 100 == 4 || status == 503)
+            service.notForwarded(ticket, wasSent: !isRefusal)
         case .client(let ticket):
             // To copy a small response costs less than another buffer for the link.
             let isSmall = range.count <= 4 << 10
             service.forwarded(
-                status: status, isSmall ? ByteSlice(Array(bytes[range])) : ByteSlice(bytes, range),
+                isSmall ? ByteSlice(Array(bytes[range])) : ByteSlice(bytes, range),
                 for: ticket)
         case .replica(.announce) where status == 404:
             service.replica.announcementNotUnderstood(by: links[link].peer)
@@ -93,10 +98,12 @@ extension PeerExchanges {
         }
     }
 
-    private mutating func identify(_ link: Int, _ head: ResponseHead) {
+    /// Returns whether the response comes from another node than the peer.
+    private mutating func identify(_ link: Int, _ head: ResponseHead) -> Bool {
+        // A proxy has no id, and a node that waits to join has none yet.
+        guard let found = links[link].respondingNode(head), found != NodeID(0) else { return false }
         links[link].isIdentified = true
-        // A node that waits to join has no id yet.
-        guard let found = links[link].respondingNode(head), found != NodeID(0) else { return }
         events.append(.identified(link: link, found))
+        return found != links[link].peer
     }
 }

@@ -143,6 +143,17 @@ public struct PeerExchanges: ~Copyable {
         if hadRequests, case .replica = links[link].purpose { reportLoss(link, at: retryAt(link)) }
     }
 
+    /// Another node has responded on this link. The peer's idle connections probably lead there too, and new
+    /// ones look its name up again.
+    mutating func disconnect(fromStrangerOn link: Int) {
+        let first = link - link % Self.linksPerPeer
+        for other in first..<first + Self.linksPerPeer
+        where other == link || links[other].isOpen && links[other].isIdle {
+            links[other].backOffLong()
+            disconnect(other)
+        }
+    }
+
     /// Ends the connections that rest on another secret than these.
     public mutating func disconnect(unlessSecuredBy secrets: [[UInt8]]) {
         for link in 0..<links.count {
@@ -261,16 +272,18 @@ public struct PeerExchanges: ~Copyable {
         }
     }
 
-    /// Sets a timer for the moment at which the response takes too long.
+    /// Sets a timer for the moment at which the response takes too long, or for an earlier look at the
+    /// progress of the request.
     private mutating func watchForSilence(_ link: Int) {
         guard links[link].silenceTimerAt == nil, let since = links[link].waitsSince else { return }
-        let moment = since + patience(link)
+        let moment = min(since + patience(link), now + patience(link) / 4)
         links[link].silenceTimerAt = moment
         timers.set(moment, for: LinkTimer.silence.name(link))
     }
 
     private mutating func checkSilence(_ link: Int) {
         links[link].silenceTimerAt = nil
+        links[link].noteProgress(at: now)
         guard let since = links[link].waitsSince else { return }
         if now < since + patience(link) { return watchForSilence(link) }
         log(.debug, "node \(links[link].peer) has been silent for too long: disconnecting")

@@ -71,6 +71,8 @@ struct PeerLink: ~Copyable {
     private var outbound = SendBuffer()
     /// All bytes that were queued on this connection, sent or not.
     private var queued = 0
+    /// Those of them that are known to have reached the peer's machine.
+    private var delivered = 0
     private var responses = PeerResponseReader()
     /// Requests without a response, oldest first. The first `written` of them are in `outbound` or sent.
     private var flights: Deque<Flight> = []
@@ -94,6 +96,8 @@ struct PeerLink: ~Copyable {
         var lastResponseAt: UInt64?
         /// When the last bytes came, of whatever response.
         var lastBytesAt: UInt64 = 0
+        /// When a request was last seen to advance, or to get its turn behind a large one.
+        var progressAt: UInt64 = 0
     }
 
     private static let backOffMin: UInt64 = 50_000_000
@@ -232,13 +236,16 @@ struct PeerLink: ~Copyable {
         isEnding = false
     }
 
+    /// Makes the next back-off the longest: connections succeed, but to no purpose.
+    mutating func backOffLong() { timing.backOff = Self.backOffMax }
+
     /// The connection is lost, or could not be made. Answers whether requests were in flight or waiting.
     mutating func disconnect(at now: UInt64, jitter: UInt64) -> Bool {
         let hadRequests = !flights.isEmpty
         transport = nil
         session = nil
         outbound = SendBuffer()
-        queued = 0
+        (queued, delivered) = (0, 0)
         inbound = ReceiveBuffer()
         responses = PeerResponseReader()
         flights.removeAll()
@@ -253,8 +260,19 @@ struct PeerLink: ~Copyable {
 
     // Responses -------------------------------------------------------------------------------------------
 
-    /// When the oldest request without a response was sent.
-    var waitsSince: UInt64? { isOpen ? flights.first?.sentAt : nil }
+    /// When the oldest request without a response was sent, or has last advanced.
+    var waitsSince: UInt64? { isOpen ? flights.first.map { max($0.sentAt, timing.progressAt) } : nil }
+
+    /// Notes whether the oldest request is still on its way, and has advanced since the last call. Later
+    /// requests do not count, because the kernel of a hanging peer acknowledges them too.
+    mutating func noteProgress(at now: UInt64) {
+        guard written > 0, let transport else { return }
+        let (start, end) = (flights[0].start, written > 1 ? flights[1].start : queued)
+        let arrived = min(end, queued - outbound.count - transport.unacknowledgedBytes)
+        guard arrived > max(start, delivered) else { return }
+        if arrived < end || delivered > start { timing.progressAt = now }
+        delivered = arrived
+    }
 
     /// Whether nothing has come for this long, though the oldest response was due.
     func isSilent(for patience: UInt64, at now: UInt64) -> Bool {
@@ -320,6 +338,7 @@ struct PeerLink: ~Copyable {
         guard written > 0, let flight = flights.popFirst() else { return nil }
         written -= 1
         timing.roundTrip = now - flight.sentAt
+        if purpose == .replica(.appends) || purpose == .replica(.snapshots) { timing.progressAt = now }
         return flight
     }
 

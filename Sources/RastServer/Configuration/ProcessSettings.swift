@@ -10,6 +10,8 @@ public struct ProcessSettings: Sendable {
     public var drainTime = Interval.milliseconds(0)
     /// The number of threads that serve clients. With 0, the main thread does. Nil: automatic.
     public var ioThreads: Int?
+    /// Remarks about the options, which the node logs at its start.
+    package var warnings: [String] = []
 
     public init() {}
 

@@ -58,4 +58,5 @@ final class SocketTransport: Transport, @unchecked Sendable {
     func shutDownWriting() { socket.shutDownWriting() }
     func resetWhenClosed(_ resets: Bool) { socket.resetWhenClosed(resets) }
     var localPort: UInt16? { socket.ownAddress()?.port }
+    var unacknowledgedBytes: Int { socket.unacknowledgedBytes }
 }

@@ -10,13 +10,14 @@ extension PeerDialer {
     mutating func take(_ event: LinkEvent, _ exchanges: inout PeerExchanges) {
         switch event {
         case .connect(let attempt): connect(attempt, &exchanges)
-        case .identified(let link, let node): identify(node, at: place(ofLink: link))
+        case .identified(let link, let node): identify(node, on: link)
         case .refused(let link, let status):
             guard locations[place(ofLink: link)].otherNode == nil else { return }
             locations[place(ofLink: link)].requestFailed("it responds with status \(status)")
         case .mute(let link, let since):
             locations[place(ofLink: link)].requestFailed("it accepts connections, but does not respond")
             locations[place(ofLink: link)].muteSince = since
+            hasNews = true
         case .log(let message): log.log(message)
         }
     }
@@ -147,11 +148,15 @@ extension PeerDialer {
     }
 
     /// Reports another node than `--peers` names.
-    private mutating func identify(_ found: NodeID, at place: Int) {
-        let peer = members[place].id
+    private mutating func identify(_ found: NodeID, on link: Int) {
+        let place = place(ofLink: link)
+        let (peer, before) = (members[place].id, locations[place].otherNode)
         locations[place].otherNode = found == peer ? nil : found
+        hasNews = hasNews || before != locations[place].otherNode
         if found == peer { return }
         locations[place].requestFailed("node \(found) responds at its address")
+        locations[place].tryLast(dials[link].address)
+        if before == found { return }
         log.warning(
             """
             node \(found) responds at \(members[place].peerURL), which is the address of node \(peer) \

@@ -79,6 +79,11 @@ package struct PeerLocation {
     /// A request was not answered as it should be.
     package mutating func requestFailed(_ reason: String) { failure = reason }
 
+    /// Another node responds at this address.
+    mutating func tryLast(_ address: SocketAddress?) {
+        addresses = addresses.filter { $0 != address } + addresses.filter { $0 == address }
+    }
+
     /// A connection to this address is open.
     package mutating func connected(to address: SocketAddress?) {
         isAccepting = true

@@ -90,7 +90,7 @@ extension DataDirectory {
         warnings.logger?.warning(
             """
             \(path)/\(file) \(reason): it is kept as \(path)/\(Self.keptName)/\(other), and may be removed \
-            once this node is ready
+            while this node is ready
             """)
         try trim(in: folder)
     }

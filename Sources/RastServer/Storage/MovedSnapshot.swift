@@ -13,7 +13,7 @@ struct MovedSnapshot: Storage {
     private let kept: KeptFile
     private var keptPath: String { "\(DataDirectory.keptName)/\(kept.name)" }
 
-    /// Nil unless the node still waits for its repair, and the snapshot that was moved last is of its cluster.
+    /// Nil unless the node still waits for its repair, and the last moved snapshot is of its cluster.
     init?(in directory: DataDirectory, of cluster: ClusterID?) throws(DiskFailure) {
         guard directory.isCorrupted else { return nil }
         let snapshots = try directory.kept().filter { $0.origin?.folder == "snapshot" }

@@ -86,14 +86,18 @@ public struct LinearizabilityChecker {
             guard steps < stepsMax else { return .undecided }
             if position < rows.count, rows[position].isInvocation {
                 let at = rows[position].call
-                if (calls[at].outcome == .unknown) == triesUnknown,
-                    let after = Self.apply(calls[at], to: state)
-                {
+                let isUnknown = calls[at].outcome == .unknown
+                // A call without a response can always take effect later, or never. So it is tried only
+                // before a call that needs its effect.
+                let isFutile = taken.last.map {
+                    calls[$0.call].outcome == .unknown && Self.apply(calls[at], to: $0.before) != nil
+                }
+                if isUnknown == triesUnknown, isFutile != true, let after = Self.apply(calls[at], to: state) {
                     done[at / 64] |= 1 << UInt64(at % 64)
-                    if seen.insert(VisitedState(done: done, state: after.state)).inserted {
+                    if isUnknown || seen.insert(VisitedState(done: done, state: after.state)).inserted {
                         taken.append((at, state))
                         state = after.state
-                        if calls[at].outcome != .unknown { waiting -= 1 }
+                        if !isUnknown { waiting -= 1 }
                         takeOut(at)
                         (position, triesUnknown) = (next[0], false)
                         continue

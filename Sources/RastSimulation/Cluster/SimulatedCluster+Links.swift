@@ -35,7 +35,7 @@ extension SimulatedCluster {
         process.exchanges.flush()
         for case .connect(let attempt) in exchange(&process.exchanges.events, with: []) {
             let link = SimulatedLink(from: node.index, generation: node.generation, attempt: attempt)
-            let to = attempt.link / PeerExchanges.linksPerPeer
+            let to = destination(of: attempt, from: node)
             let isSilent = isCut(node.index, to) || isCut(to, node.index)
             let time = isSilent ? process.exchanges.dialTime : 2 * random.longTailed(profile.messageTime)
             queue.add(.dialed(SimulatedConnection(.peer(link), to: to), isSilent: isSilent), at: after(time))
@@ -46,6 +46,18 @@ extension SimulatedCluster {
             if link.pipe.hasNodeEnded { close(connection) }
             return link.pipe.hasNodeEnded
         }
+    }
+
+    /// The node that a connection reaches. A stale name leads to another one.
+    private func destination(of attempt: LinkAttempt, from node: SimulatedNode) -> Int {
+        let peer = attempt.link / PeerExchanges.linksPerPeer
+        guard hasPeerConnections, hasFaults, plan.faults.contains(.staleName), random.happens(100_000) else {
+            return peer
+        }
+        let other = random.index(nodes.count)
+        guard other != peer, other != node.index else { return peer }
+        counts.count(.staleName)
+        return other
     }
 
     func dialed(_ connection: SimulatedConnection, isSilent: Bool, _ event: SimulationEvent) throws(Violation)
@@ -89,12 +101,25 @@ extension SimulatedCluster {
         else { return }
         connection.isDeliveryDue = false
         updateClock(of: node)
-        link.pipe.unread += exchange(&connection.pipe.written, with: [])
+        let responses = exchange(&connection.pipe.written, with: [])
+        link.pipe.unread += !responses.isEmpty && isProxyFailing(link) ? Self.proxyError : responses
         link.pipe.hasClientEnded = connection.pipe.hasNodeEnded
         process.heardAt[connection.node] = node.clock(at: now)
         process.exchanges.take(link.pipe.event, of: link.attempt.link, for: &process.service)
         try endIterationSoon(node)
     }
+
+    /// Whether a proxy that has passed forwarded requests on answers in place of the leader.
+    private func isProxyFailing(_ link: SimulatedLink) -> Bool {
+        let isForwarding = link.attempt.link % PeerExchanges.linksPerPeer == PeerChannel.allCases.count
+        guard isForwarding, hasFaults, !availability.isActive, plan.faults.contains(.proxyFailed),
+            random.happens(30_000)
+        else { return false }
+        counts.count(.proxyFailed)
+        return true
+    }
+    private static let proxyError = Array(
+        "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n".utf8)
 
     /// Records a request that a frontend has read from a peer, for the checks of its response.
     func note(_ call: PeerCall, _ body: ByteSlice, _ number: PeerRequestNumber, on node: SimulatedNode) {

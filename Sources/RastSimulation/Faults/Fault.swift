@@ -49,6 +49,10 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case memberMoved
     /// A node is upgraded or downgraded.
     case versionChanged
+    /// The name of a peer leads to another node.
+    case staleName
+    /// A proxy passes forwarded requests on, and answers with an error in place of the leader.
+    case proxyFailed
     /// Not faults, but counted too, to show that runs contain them.
     case snapshotTaken, snapshotInstalled
     /// A client received the stored reply of its idempotency key.

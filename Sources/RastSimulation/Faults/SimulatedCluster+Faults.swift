@@ -50,7 +50,8 @@ extension SimulatedCluster {
         case .leadershipTransferred: transfer()
         case .messageDropped, .messageDuplicated, .messageDelayed, .messageReordered, .messageCorrupted,
             .laneLost, .crashedInOperation, .sectorLost, .sectorTorn, .nameLost, .syncFailed, .syncSlow,
-            .readFailed, .diskFull, .clientMessageLost, .snapshotTaken, .writeReplayed, .requestForwarded,
+            .readFailed, .diskFull, .clientMessageLost, .staleName, .proxyFailed, .snapshotTaken,
+            .writeReplayed, .requestForwarded,
             .lockAcquired, .crashedInSnapshot,
             .segmentReused, .fileRepaired,
             .snapshotInstalled, .membersChanged, .memberMoved, .versionChanged:

@@ -24,9 +24,9 @@ public final class MemoryPipe {
     public init() {}
 
     /// The node's end. The pipe has ended when it is released.
-    var transport: any Transport { NodeEnd(self) }
+    public var transport: any Transport { NodeEnd(self) }
 
-    var event: TransportEvent {
+    public var event: TransportEvent {
         TransportEvent(
             isReadable: !unread.isEmpty || hasClientEnded,
             isWritable: capacity == 0 || written.count < capacity,
@@ -73,6 +73,7 @@ private final class NodeEnd: Transport {
     }
 
     func shutDownWriting() { pipe.hasNodeEnded = true }
+    var unacknowledgedBytes: Int { pipe.written.count }
     func announceEnd() {}
     func resetWhenClosed(_ resets: Bool) {}
     var localPort: UInt16? { nil }

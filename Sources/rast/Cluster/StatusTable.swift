@@ -80,7 +80,7 @@ struct StatusTable {
     }
 
     private var cluster: String {
-        guard let id = latest?.clusterID else { return "No cluster yet" }
+        guard let id = latest?.clusterID else { return latest == nil ? "Cluster unknown" : "No cluster yet" }
         return clean("Cluster \(id)" + (view.format.map { ", \($0)" } ?? ""))
     }
 

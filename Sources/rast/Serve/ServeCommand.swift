@@ -201,6 +201,13 @@ struct ServeCommand: ParsableCommand {
             security: try security.settings())
         configuration.heartbeat = try time(heartbeat, for: "--heartbeat")
         configuration.electionTimeout = try time(electionTimeout, for: "--election-timeout")
+        // etcd's flags of these names count milliseconds.
+        for (flag, text) in [("--heartbeat", heartbeat), ("--election-timeout", electionTimeout)]
+        where UInt64(text) ?? 0 >= 30 {
+            configuration.process.warnings.append(
+                "\(flag) \(text) means \(text) seconds, which delays elections: perhaps write \(text)ms"
+            )
+        }
         configuration.headTime = try time(headTime, for: "--head-time")
         configuration.idleTime = try time(idleTime, for: "--idle-time")
         configuration.valueBytesMax = maxValueSize

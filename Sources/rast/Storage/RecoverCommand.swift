@@ -45,7 +45,7 @@ struct RecoverCommand: ParsableCommand {
         let kept = keepAfterGaps ? survivor.contents.salvaged : survivor.contents.intact
         for line in report(of: survivor, keeping: kept) { try writeLine(line) }
         guard let kept else {
-            throw failed("Nothing was changed. No data lie before the first gap: add --keep-after-gaps.")
+            throw failed("Nothing was changed. No complete state is left: add --keep-after-gaps.")
         }
         guard yes else {
             throw failed(
@@ -74,10 +74,12 @@ struct RecoverCommand: ParsableCommand {
     private func report(of survivor: SurvivorDirectory, keeping kept: Survivor.AppliedState?) -> [String] {
         let contents = survivor.contents
         let title = "\(data): node \(survivor.node) of cluster \(survivor.cluster)"
-        guard let kept else { return [title] + report(gapsIn: survivor) }
+        let last = (kept ?? contents.salvaged).last
+        let position = "Its last entry has term \(last.term) and index \(last.index)."
+        guard let kept else { return [title, position] + report(gapsIn: survivor) }
         var lines = [
             "\(title), \(keyCount(UInt64(kept.store.count))) at revision \(kept.store.revision)",
-            "Its last entry has term \(kept.last.term) and index \(kept.last.index).",
+            position,
         ]
         let others = (kept.members?.all ?? []).filter { $0 != survivor.node }.map(\.description)
         if !others.isEmpty { lines.append("The other members were: \(others.joined(separator: ", ")).") }

@@ -224,6 +224,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case lateResponseGoesToNext
     /// A connection to a silent peer is never given up (rule 16).
     case silentPeerKept
+    /// A connection stays although another node responds on it (rule 16).
+    case strangerKept
+    /// A proxy's error counts as the leader's refusal of a forwarded write (rule 18).
+    case proxyErrorTakenForRefusal
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

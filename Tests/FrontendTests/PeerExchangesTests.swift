@@ -1,0 +1,97 @@
+// Connections to a peer end when it is silent or another node responds, and not while a request advances.
+import RaftCore
+import RastFrontend
+import RastReplica
+import RastService
+import RastSimulation
+import RastWire
+import Testing
+
+/// The exchanges of node 1 with node 2, whose end is a pipe.
+private final class PeerEnd {
+    let pipe = MemoryPipe()
+    private let node: LocalNode
+    private var exchanges = PeerExchanges(electionTimeout: .milliseconds(500), seed: 1)
+    private var link = 0
+
+    /// Connects, and begins to send appends of these sizes.
+    init(appends sizes: [Int], capacity: Int = .max) throws {
+        node = try LocalNode(of: 3)
+        pipe.capacity = capacity
+        exchanges.assign(0, to: NodeID(2), at: "two")
+        for size in sizes { append(bytes: size) }
+        for case .connect(let attempt) in exchange(&exchanges.events, with: []) {
+            link = attempt.link
+            let isNeeded = exchanges.opened(attempt, pipe.transport, nil)
+            #expect(isNeeded)
+        }
+        exchanges.flush()
+    }
+
+    func append(bytes: Int) {
+        let body = [UInt8](repeating: 0x20, count: bytes)
+        exchanges.send(PeerRequest(to: NodeID(2), channel: .appends, route: .append, head: body))
+    }
+
+    /// Lets a tenth of a second pass, in which the network delivers this many bytes.
+    func step(delivering count: Int) {
+        exchanges.now += 100_000_000
+        pipe.written.removeFirst(min(count, pipe.written.count))
+        exchanges.take(pipe.event, of: link, for: &node.service)
+        exchanges.expireTimers(for: &node.service)
+        exchanges.flush()
+    }
+
+    /// The seconds until the connection ends.
+    func lifetime(delivering count: (_ step: Int) -> Int) -> Double? {
+        (1...600).first { number in
+            step(delivering: count(number))
+            return pipe.hasNodeEnded
+        }.map { Double($0) / 10 }
+    }
+
+    func respond(as id: Int) {
+        pipe.unread += "HTTP/1.1 409 Conflict\r\nRast-Node: \(id)\r\nContent-Length: 0\r\n\r\n".utf8
+        step(delivering: .max)
+    }
+}
+
+@Suite("Peer exchanges")
+struct PeerExchangesTests {
+    @Test("an append that takes 20 s has 5 s for its response", arguments: [10_000, .max])
+    func slowNetwork(kernelBuffer: Int) throws {
+        let peer = try PeerEnd(appends: [199_000], capacity: kernelBuffer)
+        // Progress is checked every 1.25 s.
+        #expect((25...26.3).contains(try #require(peer.lifetime { _ in 1_000 })))
+    }
+
+    @Test("an append that stops halfway ends 5 s after its last progress")
+    func stalled() throws {
+        #expect(try PeerEnd(appends: [200_000]).lifetime { $0 <= 100 ? 1_000 : 0 }.map { $0.rounded() } == 15)
+    }
+
+    @Test("further requests that reach the kernel of a hanging peer are no progress")
+    func hanging() throws {
+        let peer = try PeerEnd(appends: [100])
+        let lifetime = peer.lifetime { _ in
+            peer.append(bytes: 100)
+            return .max
+        }
+        #expect(lifetime == 5)
+    }
+
+    @Test("an append behind a slow one has its own time")
+    func queued() throws {
+        let peer = try PeerEnd(appends: [100_000, 100])
+        for _ in 1...99 { peer.step(delivering: 1_000) }
+        peer.respond(as: 2)
+        #expect(peer.lifetime { _ in 0 } == 5)
+    }
+
+    @Test("a connection ends at once if another node responds", arguments: [2, 3])
+    func stranger(responder: Int) throws {
+        let peer = try PeerEnd(appends: [100])
+        peer.respond(as: responder)
+        #expect(peer.pipe.hasNodeEnded == (responder != 2))
+    }
+}

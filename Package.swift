@@ -175,7 +175,7 @@ let package = Package(
                 "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib",
             ],
             exclude: ["malformed.requests"]),
-        tests("Simulation", ["RastSimulation", "RastKeyValue"]),
+        tests("Simulation", ["RastSimulation", "RastKeyValue", "RaftCore"]),
         .testTarget(
             name: "PageTests", dependencies: ["CRastAssets"], swiftSettings: common + [unoptimised]),
         .testTarget(name: "TidyTests", swiftSettings: common),

@@ -1,7 +1,12 @@
 // Both history checkers accept known good histories and reject known bad ones.
+import RaftCore
 import RastKeyValue
 import RastSimulation
 import Testing
+
+extension Random {
+    fileprivate mutating func draw(_ count: Int) -> Int { Int(next() % UInt64(count)) }
+}
 
 /// Builds a history from calls with logical times.
 private struct Script {
@@ -203,6 +208,46 @@ struct CheckerTests {
         script.put(1, 1, 2, at: 3, key: 0)
         script.put(2, 3, 4, at: 2, key: 1)
         #expect(RevisionChecker.problem(in: CallHistory(script.calls)) != nil)
+    }
+
+    @Test("every history of a real register is accepted, whichever responses are lost")
+    func realRegister() {
+        var random = Random(seed: 1)
+        for number in 1...3_000 {
+            var value: UInt64?
+            let calls = (1...10 as ClosedRange<UInt64>).map { step in
+                let action: CallAction = [.put(value: step), .put(value: step), .delete, .read][
+                    random.draw(4)]
+                let seen = value ?? step - 1
+                let condition: CallCondition =
+                    action == .read ? .none : [.none, .isAbsent, .isAt(.empty, value: seen)][random.draw(3)]
+                var outcome = Self.execute(action, if: condition, on: &value)
+                if random.draw(2) == 0 { outcome = .unknown }
+                let moment = 100 * step + 1_000
+                return RecordedCall(
+                    key: 0, action: action, condition: condition, invoked: moment - UInt64(random.draw(300)),
+                    returned: outcome == .unknown ? nil : moment + UInt64(random.draw(300)), outcome: outcome)
+            }
+            #expect(LinearizabilityChecker.verdict(of: calls) == .linearizable, "history \(number)")
+        }
+    }
+
+    private static func execute(
+        _ action: CallAction, if condition: CallCondition, on value: inout UInt64?
+    ) -> CallOutcome {
+        let holds = [.none, value.map { .isAt(.empty, value: $0) } ?? .isAbsent].contains(condition)
+        guard holds else { return .conditionFailed(current: nil, at: .empty) }
+        switch action {
+        case .read:
+            let record = value.map {
+                ObservedRecord(value: $0, revision: .empty, createdRevision: .empty, version: 1)
+            }
+            return .read(record, at: .empty)
+        case .put(let new):
+            let isNew = exchange(&value, with: new) == nil
+            return .written(created: isNew, revision: .empty, createdRevision: .empty, version: 1)
+        case .delete: return .deleted(count: value.take() == nil ? 0 : 1, revision: .empty)
+        }
     }
 
     @Test("a search over its step limit is reported as undecided")

@@ -87,12 +87,9 @@ public struct LinearizabilityChecker {
             if position < rows.count, rows[position].isInvocation {
                 let at = rows[position].call
                 let isUnknown = calls[at].outcome == .unknown
-                // A call without a response can always take effect later, or never. So it is tried only
-                // before a call that needs its effect.
-                let isFutile = taken.last.map {
-                    calls[$0.call].outcome == .unknown && Self.apply(calls[at], to: $0.before) != nil
-                }
-                if isUnknown == triesUnknown, isFutile != true, let after = Self.apply(calls[at], to: state) {
+                if isUnknown == triesUnknown, let after = Self.apply(calls[at], to: state),
+                    !isFutile(at, from: state, to: after.state, following: taken.last)
+                {
                     done[at / 64] |= 1 << UInt64(at % 64)
                     if isUnknown || seen.insert(VisitedState(done: done, state: after.state)).inserted {
                         taken.append((at, state))
@@ -122,6 +119,20 @@ public struct LinearizabilityChecker {
             position = next[invocation[last.call]]
         }
         return .linearizable
+    }
+
+    /// Whether an order with fewer or later calls without a response has the same result. Such a call can
+    /// take effect at any later time, or never. So it is needed only just before a call that depends on it.
+    private func isFutile(
+        _ call: Int, from state: RegisterValue, to after: RegisterValue,
+        following last: (call: Int, before: RegisterValue)?
+    ) -> Bool {
+        let isUnknown = calls[call].outcome == .unknown
+        if isUnknown, after == state { return true }
+        guard let last, calls[last.call].outcome == .unknown,
+            let without = Self.apply(calls[call], to: last.before)
+        else { return false }
+        return !isUnknown || without.state == after
     }
 
     private mutating func takeOut(_ call: Int) {

@@ -27,7 +27,7 @@ extension FuzzTarget {
     private func execute(
         _ request: EtcdRequest, _ call: EtcdCall, _ store: inout Store
     ) throws(Contradiction) -> [[UInt8]] {
-        let header = EtcdHeader(cluster: 1, member: 1, term: 1, revision: store.revision)
+        let header = EtcdResponses(cluster: 1, member: 1, term: 1, revision: store.revision)
         var command: [UInt8] = []
         var expected: Reply?
         switch request {

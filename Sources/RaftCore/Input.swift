@@ -115,10 +115,10 @@ public enum RaftInput: Sendable {
     /// All events of this loop iteration are processed. RaftCore now issues one disk write, and one append
     /// to each peer.
     case iterationEnded
-    /// Answers `.replicate` in the same iteration: the replica sends the entries after the offered position
-    /// up to `through`, at least one.
+    /// Responds to `.replicate` in the same iteration: the replica sends the entries after the offered
+    /// position up to `through`, at least one.
     case sent(to: NodeID, through: LogIndex)
-    /// Answers `.replicate` too: the entries are being read from disk. `fetched` follows.
+    /// Responds to `.replicate` too: the entries are being read from disk. `fetched` follows.
     case fetching(for: NodeID)
     /// The entries for this peer are in memory now, so they are offered again.
     case fetched(for: NodeID)
@@ -141,7 +141,7 @@ public enum RaftInput: Sendable {
     /// This node's log no longer has the entries up to here. They are applied, and a durable snapshot covers
     /// them.
     case compacted(through: LogIndex)
-    /// Answers `.chunk`, now or later: the next byte that the replica needs of that file, or that the
+    /// Responds to `.chunk`, now or later: the next byte that the replica needs of that file, or that the
     /// snapshot is installed and durable.
     case answerChunk(Exchange, Message, next: UInt64, isInstalled: Bool)
     /// A snapshot that ends with this entry is completely received and verified, and contains this

@@ -109,20 +109,20 @@ public struct LogShape: Hashable, Sendable {
         return found
     }
 
-    /// The last entry at or before `place.index` whose term is at most `place.term`.
+    /// The last entry at or before `entryID.index` whose term is at most `entryID.term`.
     ///
-    /// Logs that disagree at `place` cannot agree after that entry. So one rejection skips a whole term
+    /// Logs that disagree at `entryID` cannot agree after that entry. So one rejection skips a whole term
     /// (§5.3).
     ///
     /// ```swift
     /// let hint = raft.log.lastAgreement(before: EntryID(term: Term(2), index: LogIndex(9)))
     /// ```
-    public func lastAgreement(before place: EntryID) -> EntryID {
-        if place.index < base.index { return .zero }
-        var index = min(place.index, lastIndex)
+    public func lastAgreement(before entryID: EntryID) -> EntryID {
+        if entryID.index < base.index { return .zero }
+        var index = min(entryID.index, lastIndex)
         while index > base.index {
             let run = runs[position(of: index)]
-            if run.term <= place.term { return EntryID(term: run.term, index: index) }
+            if run.term <= entryID.term { return EntryID(term: run.term, index: index) }
             index = run.first.previous
         }
         return base

@@ -125,12 +125,12 @@ extension Raft {
             remaining -= run.count
         }
         let last = LogIndex(append.after.index.rawValue &+ append.count)
-        var place = append.after.index
+        var index = append.after.index
         for configuration in append.configurations {
-            guard configuration.index > place, configuration.index <= last,
+            guard configuration.index > index, configuration.index <= last,
                 !configuration.membership.voters.isEmpty
             else { return false }
-            place = configuration.index
+            index = configuration.index
         }
         return true
     }
@@ -154,7 +154,7 @@ extension Raft {
         answer(.rejected(after: after.index, hint: hint), to: message, exchange, into: &out)
     }
 
-    /// Answers the appends whose entries are now durable, in the order in which they arrived.
+    /// Responds to the appends whose entries are now durable, in the order in which they arrived.
     mutating func answerDurable(into out: inout [RaftOutput]) {
         // These entries may restore the vote of a node that lost its data. It persists its restored voting
         // status before it acknowledges them.

@@ -159,7 +159,7 @@ extension Raft {
         maybeFinishRound(into: &out)
     }
 
-    /// Answers all reads up to the highest round that a quorum has answered.
+    /// Completes all reads up to the highest round that a quorum has answered.
     private mutating func maybeFinishRound(into out: inout [RaftOutput]) {
         guard let leadership else { return }
         func round(_ voter: NodeID) -> UInt64 {

@@ -106,21 +106,21 @@ extension Raft {
             if !peer.isRemoved { beginSnapshot(for: at, into: &out) }
             return
         }
-        let place = EntryID(term: afterTerm, index: after)
+        let entryID = EntryID(term: afterTerm, index: after)
         switch peer.state {
         case .probe:
             guard peer.appendsInFlight == 0, peer.match < submitted || !peer.hasSentRecoveryIndex else {
                 return
             }
-            sendAppend(at, after: place, through: after, into: &out)
+            sendAppend(at, after: entryID, through: after, into: &out)
         case .snapshot: return
         case .pipeline:
             if peer.next <= submitted {
                 guard peer.appendsInFlight < settings.appendsInFlightMax else { return }
-                out.append(.replicate(to: peer.id, after: place, through: submitted))
+                out.append(.replicate(to: peer.id, after: entryID, through: submitted))
             } else if !peer.hasSentRecoveryIndex, peer.appendsInFlight == 0 {
                 // There are no new entries, but a corrupted peer needs the recovery index.
-                sendAppend(at, after: place, through: after, into: &out)
+                sendAppend(at, after: entryID, through: after, into: &out)
             }
         }
     }
@@ -132,8 +132,8 @@ extension Raft {
             through >= progress.next, through <= submitted,
             let afterTerm = log.term(at: progress.next.previous)
         else { return }
-        let place = EntryID(term: afterTerm, index: progress.next.previous)
-        sendAppend(at, after: place, through: through, into: &out)
+        let entryID = EntryID(term: afterTerm, index: progress.next.previous)
+        sendAppend(at, after: entryID, through: through, into: &out)
         offer(at, into: &out)
     }
 

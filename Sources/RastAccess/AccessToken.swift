@@ -56,21 +56,16 @@ public final class AccessToken: Sendable {
 
     /// Appends the token as a JSON object. Only the tokens file has the hash.
     public func encode(withHash: Bool, into out: inout [UInt8]) {
-        out.append(literal: "{\"name\":")
-        out.append(jsonString: Array(name.utf8).span)
-        if withHash {
-            out.append(literal: ",\"sha256\":\"")
-            out += Hexadecimal.digits(of: hash)
-            out.append(literal: "\"")
+        out += JSONWriter.object {
+            $0.field("name", name)
+            if withHash { $0.field("sha256", utf8: Hexadecimal.digits(of: hash)) }
+            $0.objects("grants", grants) {
+                $0.field("prefix", utf8: $1.prefix)
+                $0.field("read", $1.mayRead)
+                $0.field("write", $1.mayWrite)
+            }
+            $0.field("admin", isAdmin)
+            $0.field("expires", expires?.description)
         }
-        out.append(literal: ",\"grants\":[")
-        for (index, grant) in grants.enumerated() {
-            out.append(literal: index == 0 ? "{\"prefix\":" : ",{\"prefix\":")
-            out.append(jsonString: grant.prefix.span)
-            out.append(contentsOf: ",\"read\":\(grant.mayRead),\"write\":\(grant.mayWrite)}".utf8)
-        }
-        out.append(contentsOf: "],\"admin\":\(isAdmin)".utf8)
-        if let expires { out.append(contentsOf: ",\"expires\":\"\(expires)\"".utf8) }
-        out.append(literal: "}")
     }
 }

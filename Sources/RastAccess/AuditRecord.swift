@@ -28,24 +28,18 @@ public struct AuditRecord: Sendable {
 
     /// One JSON object and a line feed.
     public var line: [UInt8] {
-        var out = Array("{".utf8)
-        out.reserveCapacity(256)
-        out.append("time", Array(time.utf8))
-        out.append("token", tokenName.map { Array($0.utf8) })
-        out.append("certificate", certificateName.map { Array($0.utf8) })
-        out.append("address", Array(address.utf8))
-        out.append("method", method)
-        out.append("path", path)
-        if let subject { out.append(keysOf: subject) }
-        for (index, operation) in operations.enumerated() {
-            out.append(literal: index == 0 ? ",\"operations\":[{" : ",{")
-            out.append(keysOf: operation)
-            out.append(literal: index == operations.count - 1 ? "}]" : "}")
+        JSONWriter.line {
+            $0.field("time", time)
+            $0.field("token", tokenName)
+            $0.field("certificate", certificateName)
+            $0.field("address", address)
+            $0.field("method", utf8: method)
+            $0.field("path", utf8: path)
+            subject?.write(to: &$0)
+            if !operations.isEmpty { $0.objects("operations", operations) { $1.write(to: &$0) } }
+            $0.field("status", status)
+            $0.field("result", result)
         }
-        if let status { out.append(contentsOf: ",\"status\":\(status)".utf8) }
-        out.append("result", Array(result.utf8))
-        out.append(literal: "}\n")
-        return out
     }
 
     private var result: String {
@@ -60,32 +54,20 @@ public struct AuditRecord: Sendable {
     }
 }
 
-extension [UInt8] {
-    /// Appends a member of an object. Bytes that are not UTF-8 become replacement characters.
-    fileprivate mutating func append(_ name: StaticString, _ text: [UInt8]?) {
-        guard let text else { return }
-        append(literal: last == UInt8(ascii: "{") ? "\"" : ",\"")
-        append(literal: name)
-        append(literal: "\":")
-        let valid = isUTF8(text.span) ? text : Array(String(decoding: text, as: UTF8.self).utf8)
-        append(jsonString: valid.span)
-    }
-
-    fileprivate mutating func append(keysOf permission: Permission) {
-        let use: Permission.KeyUse
-        switch permission {
+extension Permission {
+    fileprivate func write(to json: inout JSONWriter) {
+        switch self {
         case .anyToken, .leases, .admin: return
-        case .key(let key, let keyUse):
-            append("key", key)
-            use = keyUse
-        case .prefix(let prefix, let keyUse):
-            append("prefix", prefix)
-            use = keyUse
-        case .range(let range, let keyUse):
-            append("start", range.start)
-            append("end", range.end)
-            use = keyUse
+        case .key(let key, let use):
+            json.field("key", utf8: key)
+            json.field("access", use.rawValue)
+        case .prefix(let prefix, let use):
+            json.field("prefix", utf8: prefix)
+            json.field("access", use.rawValue)
+        case .range(let range, let use):
+            json.field("start", utf8: range.start)
+            json.field("end", utf8: range.end)
+            json.field("access", use.rawValue)
         }
-        append("access", Array(use.rawValue.utf8))
     }
 }

@@ -27,7 +27,7 @@ public struct EtcdCandidate: Sendable {
     }
 
     /// Takes the reply to ``entry``. etcd changes the value of an existing key in a second step.
-    public mutating func take(entered reply: TransactionReply) {
+    public mutating func entered(_ reply: TransactionReply) {
         enteredAt = reply.revision
         if case .put(let own) = reply.results.first, own.version > 1 {
             enteredAt = Revision(own.revision.rawValue - 1)
@@ -91,7 +91,7 @@ public struct EtcdCandidate: Sendable {
     }
 
     /// Takes the lease and the revision from the leader's ``receipt``.
-    public mutating func take(receipt: Span<UInt8>) throws(EtcdError) {
+    public mutating func received(receipt: Span<UInt8>) throws(EtcdError) {
         var reader = EtcdReader(EtcdLimits(valueBytesMax: 0))
         _ = try reader.nextMessage(receipt)
         var fields = ElectionFields()
@@ -100,7 +100,7 @@ public struct EtcdCandidate: Sendable {
     }
 
     /// The response to the winner.
-    public func victory(_ own: Record, _ header: EtcdHeader) -> [UInt8] {
+    public func victory(_ own: Record, _ header: EtcdResponses) -> [UInt8] {
         (value == nil ? header : header.at(enteredAt)).message { message in
             guard value != nil else { return own.withKey { message.field("key", $0) } }
             message.object("leader") { leader in

@@ -17,7 +17,7 @@ public struct EtcdMessage: Sendable {
 /// A source of messages. Its owner calls ``advance(to:_:token:)`` with newer and newer stores.
 public protocol EtcdStream: Sendable {
     /// Returns the next messages, in a limited time. `token` has the client's present rights.
-    mutating func advance(to store: Store, _ header: EtcdHeader, token: AccessToken?) -> [EtcdMessage]
+    mutating func advance(to store: Store, _ header: EtcdResponses, token: AccessToken?) -> [EtcdMessage]
 
     /// The keys whose next change it waits for. Nil if the last store has further messages.
     var awaitedKeys: WatchedKeys? { get }
@@ -67,8 +67,9 @@ public struct EtcdWatchStream: EtcdStream {
         for index in watches.indices { watches[index].cursor = max(watches[index].cursor, revision) }
     }
 
-    public mutating func advance(to store: Store, _ header: EtcdHeader, token: AccessToken?) -> [EtcdMessage]
-    {
+    public mutating func advance(
+        to store: Store, _ header: EtcdResponses, token: AccessToken?
+    ) -> [EtcdMessage] {
         var messages: [EtcdMessage] = []
         for command in exchange(&commands, with: []) {
             openedAt = store.revision
@@ -96,14 +97,14 @@ public struct EtcdWatchStream: EtcdStream {
     }
 
     /// A request for progress is answered once the client has all events.
-    private mutating func progress(_ header: EtcdHeader) -> [EtcdMessage] {
+    private mutating func progress(_ header: EtcdResponses) -> [EtcdMessage] {
         guard progressRequests > 0, watches.allSatisfy({ $0.cursor >= header.revision }) else { return [] }
         let message = header.streamed { $0.field("watch_id", signed: -1) }
         return Array(repeating: message, count: exchange(&progressRequests, with: 0))
     }
 
     private mutating func execute(
-        _ command: EtcdWatchCommand, _ history: EventHistory, _ header: EtcdHeader, _ token: AccessToken?
+        _ command: EtcdWatchCommand, _ history: EventHistory, _ header: EtcdResponses, _ token: AccessToken?
     ) -> [EtcdMessage] {
         switch command {
         case .progress:
@@ -150,7 +151,7 @@ public struct EtcdWatchStream: EtcdStream {
 
     /// Ends the watches whose events are gone, or whose grant is.
     private mutating func cancelImpossible(
-        _ floor: Revision, _ header: EtcdHeader, _ token: AccessToken?
+        _ floor: Revision, _ header: EtcdResponses, _ token: AccessToken?
     ) -> [EtcdMessage] {
         var messages: [EtcdMessage] = []
         let changedToken = token === checkedToken ? nil : token
@@ -197,8 +198,9 @@ public struct EtcdObserver: EtcdStream {
         if let cursor = leader?.cursor { leader?.cursor = max(cursor, revision) }
     }
 
-    public mutating func advance(to store: Store, _ header: EtcdHeader, token: AccessToken?) -> [EtcdMessage]
-    {
+    public mutating func advance(
+        to store: Store, _ header: EtcdResponses, token: AccessToken?
+    ) -> [EtcdMessage] {
         if let cursor = leader?.cursor, cursor < store.history.floor { leader = nil }
         var effort = effortMax
         let events = Array((leader?.nextEvents(in: store, effort: &effort) ?? []).joined())

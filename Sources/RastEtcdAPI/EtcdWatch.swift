@@ -54,7 +54,7 @@ public struct EtcdWatch: Sendable {
     }
 
     /// The events of one revision, as one message or as its fragments.
-    func messages(_ events: [Event], _ header: EtcdHeader) -> [EtcdMessage] {
+    func messages(_ events: [Event], _ header: EtcdResponses) -> [EtcdMessage] {
         var messages: [EtcdMessage] = []
         var rest = events[...]
         while !rest.isEmpty {

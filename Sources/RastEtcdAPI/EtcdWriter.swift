@@ -121,7 +121,7 @@ struct EtcdWriter {
     mutating func field(_ name: StaticString?, text: String) {
         if text.isEmpty { return }
         begin(name, "")
-        out.bytes.append(jsonString: Array(text.utf8).span)
+        out.bytes.append(jsonText: text)
     }
 
     mutating func field(_ name: StaticString?, _ record: Record, hasValue: Bool = true) {

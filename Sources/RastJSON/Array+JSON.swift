@@ -56,6 +56,29 @@ extension [UInt8] {
         }
     }
 
+    /// Appends a literal, which is usually the name of a member, and a number.
+    @inlinable @inline(__always)
+    public mutating func append(_ literal: StaticString, _ number: UInt64) {
+        append(literal: literal)
+        append(decimal: number)
+    }
+
+    /// Appends the elements with commas between them.
+    @inlinable @inline(__always)
+    public mutating func append<Item>(separated items: [Item], _ write: (Item, inout [UInt8]) -> Void) {
+        for index in items.indices {
+            if index > 0 { append(UInt8(ascii: ",")) }
+            write(items[index], &self)
+        }
+    }
+
+    /// Appends exactly sixteen lower-case hexadecimal digits.
+    @inlinable
+    public mutating func append(hexadecimal16 value: UInt64) {
+        append(hexadecimal8: UInt32(truncatingIfNeeded: value >> 32))
+        append(hexadecimal8: UInt32(truncatingIfNeeded: value))
+    }
+
     /// Appends exactly eight lower-case hexadecimal digits.
     @inlinable
     public mutating func append(hexadecimal8 value: UInt32) {
@@ -77,6 +100,8 @@ extension [UInt8] {
             append(escaping: text, to: jsonStringCount(text, from: 0, atMost: .max) ?? 6 * text.count + 2)
         }
     }
+
+    public mutating func append(jsonText text: String) { append(jsonString: Array(text.utf8).span) }
 
     /// Appends the text as a JSON string, if it is valid UTF-8 and the string has at most `countMax` bytes.
     ///

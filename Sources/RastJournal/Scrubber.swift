@@ -123,7 +123,7 @@ public struct Scrubber: Sendable {
     ) -> [ScrubEvent] {
         guard journal.canReplaceFiles else { return [] }
         var events: [ScrubEvent] = []
-        if case .completed(let result) = readState { take(result, now: now, journal, snapshot) }
+        if case .completed(let result) = readState { readCompleted(result, now: now, journal, snapshot) }
         for finding in reported { repair(finding, &journal, snapshot, &events, &operations) }
         reported = []
         for repair in repairs where isReplaced(repair, journal, snapshot) {
@@ -170,7 +170,7 @@ public struct Scrubber: Sendable {
         events.append(.read(current.read))
     }
 
-    private mutating func take(
+    private mutating func readCompleted(
         _ result: ScrubResult, now: Instant, _ journal: Journal, _ snapshot: ScrubbedSnapshot?
     ) {
         readState = .idle

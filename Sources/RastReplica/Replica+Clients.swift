@@ -51,7 +51,7 @@ extension Replica {
         _ transaction: Transaction, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
         until deadline: Instant, onFollower: Bool = false
     ) {
-        if transaction.needsThirdFormat, refuses(.pastRevisions, ticket) { return }
+        if let format = transaction.requiredFormat, refuses(FormatVersion(format), ticket) { return }
         if transaction.isReadOnly { return read(for: ticket, until: deadline, onFollower: onFollower) }
         propose(
             StoreGrowth(transaction, idempotencyKey: idempotencyKey), idempotencyKey, for: ticket,
@@ -75,9 +75,8 @@ extension Replica {
         _ lease: UInt64?, ttlMilliseconds: UInt64, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
         until deadline: Instant
     ) {
-        if Lease.needsThirdFormat(lease, ttlMilliseconds: ttlMilliseconds), refuses(.pastRevisions, ticket) {
-            return
-        }
+        let format = Lease.requiredFormat(lease, ttlMilliseconds: ttlMilliseconds)
+        if let format, refuses(FormatVersion(format), ticket) { return }
         propose(.lease(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline) {
             Command.appendGrant(
                 lease, ttlMilliseconds: ttlMilliseconds, idempotencyKey: idempotencyKey, at: $0, to: &$1)

@@ -19,7 +19,7 @@ public struct BackupEncoder: ~Copyable, Sendable {
         // A restore ignores the members. Without their roster, the first release reads the backup too.
         var members = metadata.configuration.membership
         members.roster = Roster()
-        if store.needsThirdFormat { members.roster.format = .pastRevisions }
+        if let format = store.requiredFormat { members.roster.format = FormatVersion(format) }
         let metadata = SnapshotMetadata(
             cluster: metadata.cluster, last: metadata.last,
             configuration: ClusterConfiguration(index: metadata.configuration.index, membership: members))

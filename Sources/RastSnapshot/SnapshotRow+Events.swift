@@ -23,8 +23,7 @@ extension SnapshotRow {
         case .expire: out.append(literal: "{\"expire\":")
         }
         event.record.withKey { Command.append(bytes: $0, to: &out) }
-        out.append(literal: ",\"revision\":")
-        out.append(decimal: event.revision.rawValue)
+        out.append(",\"revision\":", event.revision.rawValue)
         out.append(literal: "}\n")
     }
 }

@@ -30,29 +30,22 @@ enum SnapshotRow {
                 out.append(jsonString: type)
             }
         }
-        out.append(literal: ",\"revision\":")
-        out.append(decimal: record.revision.rawValue)
-        out.append(literal: ",\"createdRevision\":")
-        out.append(decimal: record.createdRevision.rawValue)
-        out.append(literal: ",\"version\":")
-        out.append(decimal: record.version)
+        out.append(",\"revision\":", record.revision.rawValue)
+        out.append(",\"createdRevision\":", record.createdRevision.rawValue)
+        out.append(",\"version\":", record.version)
         if record.lease != 0 {
-            out.append(literal: ",\"lease\":\"")
-            out.append(decimal: record.lease)
+            out.append(",\"lease\":\"", record.lease)
             out.append(UInt8(ascii: "\""))
         } else if let end = record.expiry.end {
-            out.append(literal: ",\"end\":")
-            out.append(decimal: end.milliseconds)
+            out.append(",\"end\":", end.milliseconds)
         }
         out.append(literal: "}\n")
     }
 
     /// Appends a lease and a newline.
     static func append(_ lease: Lease, to out: inout [UInt8]) {
-        out.append(literal: "{\"lease\":\"")
-        out.append(decimal: lease.id)
-        out.append(literal: "\",\"ttl\":")
-        out.append(decimal: lease.ttlMilliseconds)
+        out.append("{\"lease\":\"", lease.id)
+        out.append("\",\"ttl\":", lease.ttlMilliseconds)
         out.append(literal: "}\n")
     }
 
@@ -60,14 +53,11 @@ enum SnapshotRow {
     static func append(_ answer: StoredReply, key: [UInt8], to out: inout [UInt8]) {
         out.append(literal: "{\"answer\":")
         out.append(jsonString: key.span)
-        out.append(literal: ",\"index\":")
-        out.append(decimal: answer.index)
-        out.append(literal: ",\"at\":")
-        out.append(decimal: answer.at.milliseconds)
+        out.append(",\"index\":", answer.index)
+        out.append(",\"at\":", answer.at.milliseconds)
         out.append(literal: ",\"request\":\"")
         answer.request.append(to: &out)
-        out.append(literal: "\",\"revision\":")
-        out.append(decimal: answer.revision.rawValue)
+        out.append("\",\"revision\":", answer.revision.rawValue)
         out.append(literal: ",\"reply\":")
         out.append(bytes: answer.reply.span)
         out.append(literal: "}\n")

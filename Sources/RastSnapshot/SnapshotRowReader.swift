@@ -22,7 +22,7 @@ struct SnapshotRowReader {
         let start = offset
         try expect("{\"key\":", bytes)
         let key = try key(bytes)
-        if key.decoded != nil { restoration.noteThirdFormat() }
+        if key.decoded != nil { restoration.noteBinaryKey() }
         let isAdded = try rest(bytes, of: key) { key, value, type, numbers in
             restoration.add(
                 key: key, value: value, contentType: type, revision: numbers.revision,
@@ -74,12 +74,9 @@ struct SnapshotRowReader {
         if isBase64 { try expect(",\"base64\":", bytes) }
         let value = try string(bytes)
         let type: JSONString? = accept(",\"type\":", bytes) ? try string(bytes) : nil
-        try expect(",\"revision\":", bytes)
-        let revision = Revision(try number(bytes))
-        try expect(",\"createdRevision\":", bytes)
-        let created = Revision(try number(bytes))
-        try expect(",\"version\":", bytes)
-        let version = try number(bytes)
+        let revision = Revision(try number(",\"revision\":", bytes))
+        let created = Revision(try number(",\"createdRevision\":", bytes))
+        let version = try number(",\"version\":", bytes)
         let expiry = try expiry(bytes)
         try expect("}\n", bytes)
         let numbers = RecordNumbers(revision: revision, created: created, version: version, expiry: expiry)
@@ -127,8 +124,7 @@ struct SnapshotRowReader {
         let start = offset
         try expect("{\"lease\":\"", bytes)
         let id = try lease(bytes)
-        try expect(",\"ttl\":", bytes)
-        let ttl = try number(bytes)
+        let ttl = try number(",\"ttl\":", bytes)
         try expect("}\n", bytes)
         let isAdded = restoration.add(lease: id, ttlMilliseconds: ttl)
         guard isAdded else { throw WireError(offset: start, problem: .order) }
@@ -141,17 +137,14 @@ struct SnapshotRowReader {
         let start = offset
         try expect("{\"answer\":", bytes)
         let text = try string(bytes)
-        try expect(",\"index\":", bytes)
-        let index = try number(bytes)
-        try expect(",\"at\":", bytes)
-        let at = ClusterTime(milliseconds: try number(bytes))
+        let index = try number(",\"index\":", bytes)
+        let at = ClusterTime(milliseconds: try number(",\"at\":", bytes))
         try expect(",\"request\":", bytes)
         let hash = try string(bytes)
         guard let request = IdempotencyKey.Fingerprint(hexadecimal: bytes.extracting(hash.range)) else {
             throw WireError(offset: hash.range.lowerBound, problem: .syntax)
         }
-        try expect(",\"revision\":", bytes)
-        let revision = Revision(try number(bytes))
+        let revision = Revision(try number(",\"revision\":", bytes))
         try expect(",\"reply\":", bytes)
         let reply = try replyObject(bytes)
         try expect("}\n", bytes)
@@ -236,6 +229,13 @@ extension SnapshotRowReader {
         let value = try digits(bytes, max: 16)
         guard value <= maxSafeInteger else { throw WireError(offset: offset, problem: .number) }
         return value
+    }
+
+    /// Reads the name of a member, and its number.
+    @inline(__always)
+    private mutating func number(_ name: StaticString, _ bytes: Span<UInt8>) throws(WireError) -> UInt64 {
+        try expect(name, bytes)
+        return try number(bytes)
     }
 
     /// Reads the id of a lease and its closing quote.

@@ -5,7 +5,8 @@ internal import RastJSON
 /// A position in some bytes, from which fixed text and numbers are read one after the other.
 ///
 /// Everything stored or sent has one canonical form. So comparing bytes is enough to refuse unknown, missing
-/// and repeated names, and the reader needs no general JSON parser.
+/// and repeated names, and the reader needs no general JSON parser. A parameter `name` is the text that must
+/// come before the value.
 struct CanonicalReader {
     private(set) var position: Int
     let end: Int
@@ -19,8 +20,6 @@ struct CanonicalReader {
     var isAtEnd: Bool { position == end }
 
     func error(_ problem: WireProblem) -> WireError { WireError(offset: position, problem: problem) }
-
-    mutating func skipByte() { position += 1 }
 
     /// Moves past `text`, or throws at the first byte that differs.
     mutating func expect(_ text: StaticString, in bytes: Span<UInt8>) throws(WireError) {
@@ -64,12 +63,23 @@ struct CanonicalReader {
         return value
     }
 
-    /// Reads a plain integer from `least` to 2^53−1, or `null`.
-    mutating func numberOrNull(from least: UInt64, in bytes: Span<UInt8>) throws(WireError) -> UInt64? {
-        accept("null", in: bytes) ? nil : try number(from: least, in: bytes)
+    mutating func number(
+        _ name: StaticString, from least: UInt64 = 0, in bytes: Span<UInt8>
+    ) throws(WireError) -> UInt64 {
+        try expect(name, in: bytes)
+        return try number(from: least, in: bytes)
     }
 
-    mutating func boolean(in bytes: Span<UInt8>) throws(WireError) -> Bool {
+    /// Reads a plain integer from `least` to 2^53−1, or `null`.
+    mutating func numberOrNull(
+        _ name: StaticString, from least: UInt64, in bytes: Span<UInt8>
+    ) throws(WireError) -> UInt64? {
+        try expect(name, in: bytes)
+        return accept("null", in: bytes) ? nil : try number(from: least, in: bytes)
+    }
+
+    mutating func boolean(_ name: StaticString, in bytes: Span<UInt8>) throws(WireError) -> Bool {
+        try expect(name, in: bytes)
         if accept("true", in: bytes) { return true }
         try expect("false", in: bytes)
         return false
@@ -98,18 +108,49 @@ struct CanonicalReader {
         UInt32(truncatingIfNeeded: try hexadecimal(digits: 8, in: bytes))
     }
 
-    mutating func clusterID(in bytes: Span<UInt8>) throws(WireError) -> ClusterID {
-        ClusterID(
+    mutating func clusterID(_ name: StaticString, in bytes: Span<UInt8>) throws(WireError) -> ClusterID {
+        try expect(name, in: bytes)
+        return ClusterID(
             high: try hexadecimal(digits: 16, in: bytes), low: try hexadecimal(digits: 16, in: bytes))
     }
 
+    /// Reads an id in quotes, or `null`.
+    mutating func clusterOrNull(_ name: StaticString, in bytes: Span<UInt8>) throws(WireError) -> ClusterID? {
+        try expect(name, in: bytes)
+        if accept("null", in: bytes) { return nil }
+        let id = try clusterID("\"", in: bytes)
+        try expect("\"", in: bytes)
+        return id
+    }
+
     /// Reads `[term,index]`.
-    mutating func entryID(in bytes: Span<UInt8>) throws(WireError) -> EntryID {
-        try expect("[", in: bytes)
-        let term = try number(in: bytes)
-        try expect(",", in: bytes)
-        let index = try number(in: bytes)
+    mutating func entryID(_ name: StaticString, in bytes: Span<UInt8>) throws(WireError) -> EntryID {
+        try expect(name, in: bytes)
+        let id = EntryID(term: Term(try number("[", in: bytes)), index: LogIndex(try number(",", in: bytes)))
         try expect("]", in: bytes)
-        return EntryID(term: Term(term), index: LogIndex(index))
+        return id
+    }
+
+    /// Reads at most `max` characters of visible ASCII, without quote or backslash, and the closing quote.
+    mutating func plainText(
+        _ name: StaticString, max: Int, in bytes: Span<UInt8>
+    ) throws(WireError) -> [UInt8] {
+        try expect(name, in: bytes)
+        var text: [UInt8] = []
+        while position < end, bytes[position] != 0x22 {
+            let byte = bytes[position]
+            guard byte > 0x20, byte < 0x7F, byte != 0x5C else { throw error(.syntax) }
+            guard text.count < max else { throw error(.limit) }
+            text.append(byte)
+            position += 1
+        }
+        try expect("\"", in: bytes)
+        return text
+    }
+
+    /// Reads the closing text, which must be the last.
+    mutating func expectEnd(_ text: StaticString, in bytes: Span<UInt8>) throws(WireError) {
+        try expect(text, in: bytes)
+        guard isAtEnd else { throw error(.syntax) }
     }
 }

@@ -15,23 +15,14 @@ public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
     /// Reads exactly 32 lower-case hexadecimal digits; nil if `text` is anything else.
     public init?(_ text: Span<UInt8>) {
         var reader = CanonicalReader(0..<text.count)
-        guard text.count == 32, let id = try? reader.clusterID(in: text) else { return nil }
+        guard text.count == 32, let id = try? reader.clusterID("", in: text) else { return nil }
         self = id
     }
 
     public var description: String {
         var digits: [UInt8] = []
-        digits.append(cluster: self)
+        digits.append(hexadecimal16: high)
+        digits.append(hexadecimal16: low)
         return String(decoding: digits, as: UTF8.self)
-    }
-}
-
-extension [UInt8] {
-    /// Appends 32 hexadecimal digits.
-    mutating func append(cluster id: ClusterID) {
-        append(hexadecimal8: UInt32(truncatingIfNeeded: id.high >> 32))
-        append(hexadecimal8: UInt32(truncatingIfNeeded: id.high))
-        append(hexadecimal8: UInt32(truncatingIfNeeded: id.low >> 32))
-        append(hexadecimal8: UInt32(truncatingIfNeeded: id.low))
     }
 }

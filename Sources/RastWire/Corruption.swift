@@ -55,39 +55,25 @@ public struct Corruption: Hashable, Sendable, CustomStringConvertible {
         let digits = out.beginSealed()
         out.append(literal: ",\"reason\":\"")
         out.append(contentsOf: reason.rawValue.utf8)
-        out.append(literal: "\",\"segment\":")
-        out.append(decimal: segment)
-        out.append(literal: ",\"offset\":")
-        out.append(decimal: offset)
-        out.append(literal: ",\"index\":")
-        out.append(decimal: index.rawValue)
+        out.append("\",\"segment\":", segment)
+        out.append(",\"offset\":", offset)
+        out.append(",\"index\":", index.rawValue)
         out.append(0x7D)
-        out.seal(digits: digits)
-        out.append(0x0A)
-        out.pad(from: start)
+        out.sealPage(digits: digits, from: start)
     }
 
     /// Reads and verifies a complete file.
     public init(_ bytes: Span<UInt8>) throws(WireError) {
-        var page = try SealedPage("{\"sum\":\"", bytes, at: 0)
+        var reader = try CanonicalReader(page: "{\"sum\":\"", bytes, at: 0)
         guard bytes.count == pageBytes else { throw WireError(offset: pageBytes, problem: .syntax) }
-        try page.expect(",\"reason\":\"", in: bytes)
-        reason = try Self.reason(&page, in: bytes)
-        segment = try page.number("\",\"segment\":", in: bytes)
-        offset = try page.number(",\"offset\":", in: bytes)
-        index = LogIndex(try page.number(",\"index\":", in: bytes))
-        try page.end("}", in: bytes)
-    }
-
-    private static func reason(
-        _ page: inout SealedPage, in bytes: Span<UInt8>
-    ) throws(WireError) -> CorruptedPart {
-        if page.reader.accept("batch", in: bytes) { return .batch }
-        if page.reader.accept("header", in: bytes) { return .header }
-        if page.reader.accept("segment", in: bytes) { return .segment }
-        if page.reader.accept("snapshot", in: bytes) { return .snapshot }
-        if page.reader.accept("entry", in: bytes) { return .entry }
-        try page.expect("record", in: bytes)
-        return .record
+        let name = try reader.plainText(",\"reason\":\"", max: pageBytes, in: bytes)
+        guard let reason = CorruptedPart(rawValue: String(decoding: name, as: UTF8.self)) else {
+            throw reader.error(.syntax)
+        }
+        self.reason = reason
+        segment = try reader.number(",\"segment\":", in: bytes)
+        offset = try reader.number(",\"offset\":", in: bytes)
+        index = LogIndex(try reader.number(",\"index\":", in: bytes))
+        try reader.expectEnd("}", in: bytes)
     }
 }

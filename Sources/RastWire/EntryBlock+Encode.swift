@@ -11,10 +11,8 @@ extension EntryBlock {
         precondition(index.rawValue == first.rawValue + UInt64(count), "entries are encoded in order")
         starts.append(UInt32(bytes.count))
         _ = bytes.beginSealed()
-        bytes.append(literal: ",\"index\":")
-        bytes.append(decimal: index.rawValue)
-        bytes.append(literal: ",\"term\":")
-        bytes.append(decimal: term.rawValue)
+        bytes.append(",\"index\":", index.rawValue)
+        bytes.append(",\"term\":", term.rawValue)
         bytes.append(literal: ",\"command\":")
     }
 

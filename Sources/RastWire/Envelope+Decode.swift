@@ -21,21 +21,18 @@ extension Envelope {
         case .append:
             body = .append(try append(&reader, term: head.term, in: bytes))
         case .heartbeat:
-            let commit = LogIndex(try number(",\"commit\":", &reader, in: bytes))
-            body = .heartbeat(commit: commit, round: try number(",\"round\":", &reader, in: bytes))
+            let commit = LogIndex(try reader.number(",\"commit\":", in: bytes))
+            body = .heartbeat(commit: commit, round: try reader.number(",\"round\":", in: bytes))
             hashExchange = try StateHashExchange(&reader, isAnswer: false, in: bytes)
         case .preVote:
-            try reader.expect(",\"last\":", in: bytes)
-            body = .preVote(last: try reader.entryID(in: bytes))
+            body = .preVote(last: try reader.entryID(",\"last\":", in: bytes))
         case .vote:
-            try reader.expect(",\"last\":", in: bytes)
-            let last = try reader.entryID(in: bytes)
-            try reader.expect(",\"transfer\":", in: bytes)
-            body = .vote(last: last, isTransfer: try reader.boolean(in: bytes))
+            let last = try reader.entryID(",\"last\":", in: bytes)
+            body = .vote(last: last, isTransfer: try reader.boolean(",\"transfer\":", in: bytes))
         case .timeoutNow:
             body = .timeoutNow
         case .readIndex:
-            body = .readIndex(requestID: try number(",\"question\":", &reader, in: bytes))
+            body = .readIndex(requestID: try reader.number(",\"question\":", in: bytes))
         case .snapshot:
             body = .chunk(try chunk(&reader, in: bytes))
         }
@@ -73,13 +70,12 @@ extension Envelope {
     private static func chunk(
         _ reader: inout CanonicalReader, in bytes: Span<UInt8>
     ) throws(WireError) -> Message.Chunk {
-        try reader.expect(",\"snapshot\":", in: bytes)
-        let snapshot = try reader.entryID(in: bytes)
+        let snapshot = try reader.entryID(",\"snapshot\":", in: bytes)
         guard snapshot.index > .zero, snapshot.term > .zero else { throw reader.error(.order) }
         try reader.expect(",\"sum\":\"", in: bytes)
         let sum = try reader.checksumDigits(in: bytes)
-        let total = try number("\",\"bytes\":", &reader, in: bytes)
-        let offset = try number(",\"offset\":", &reader, in: bytes)
+        let total = try reader.number("\",\"bytes\":", in: bytes)
+        let offset = try reader.number(",\"offset\":", in: bytes)
         guard offset < total else { throw reader.error(.order) }
         return Message.Chunk(snapshot: snapshot, sum: sum, bytes: total, offset: offset)
     }
@@ -99,62 +95,48 @@ extension Envelope {
             if reader.accept(",\"match\":", in: bytes) {
                 body = .appended(match: LogIndex(try reader.number(in: bytes)))
             } else if reader.accept(",\"full\":", in: bytes) {
-                body = .full(last: try reader.entryID(in: bytes))
+                body = .full(last: try reader.entryID("", in: bytes))
             } else {
-                let after = LogIndex(try number(",\"rejected\":", &reader, in: bytes))
-                try reader.expect(",\"hint\":", in: bytes)
-                body = .rejected(after: after, hint: try reader.entryID(in: bytes))
+                let after = LogIndex(try reader.number(",\"rejected\":", in: bytes))
+                body = .rejected(after: after, hint: try reader.entryID(",\"hint\":", in: bytes))
             }
         case .heartbeat:
-            let round = try number(",\"round\":", &reader, in: bytes)
+            let round = try reader.number(",\"round\":", in: bytes)
             body = .heard(round: round, isFull: reader.accept(",\"full\":true", in: bytes))
             hashExchange = try StateHashExchange(&reader, isAnswer: true, in: bytes)
         case .preVote:
-            try reader.expect(",\"granted\":", in: bytes)
-            body = .preVoted(granted: try reader.boolean(in: bytes))
+            body = .preVoted(granted: try reader.boolean(",\"granted\":", in: bytes))
         case .vote:
-            try reader.expect(",\"granted\":", in: bytes)
-            body = .voted(granted: try reader.boolean(in: bytes))
+            body = .voted(granted: try reader.boolean(",\"granted\":", in: bytes))
         case .timeoutNow:
             body = .noted
         case .readIndex:
-            let requestID = try number(",\"question\":", &reader, in: bytes)
+            let requestID = try reader.number(",\"question\":", in: bytes)
             body = .readIndexed(
-                requestID: requestID, index: LogIndex(try number(",\"index\":", &reader, in: bytes)))
+                requestID: requestID, index: LogIndex(try reader.number(",\"index\":", in: bytes)))
         case .snapshot:
-            try reader.expect(",\"snapshot\":", in: bytes)
-            let snapshot = try reader.entryID(in: bytes)
-            let next = try number(",\"next\":", &reader, in: bytes)
-            try reader.expect(",\"installed\":", in: bytes)
-            body = .chunkReceived(snapshot: snapshot, next: next, isInstalled: try reader.boolean(in: bytes))
+            let snapshot = try reader.entryID(",\"snapshot\":", in: bytes)
+            let next = try reader.number(",\"next\":", in: bytes)
+            body = .chunkReceived(
+                snapshot: snapshot, next: next, isInstalled: try reader.boolean(",\"installed\":", in: bytes))
         }
-        try reader.expect("}", in: bytes)
-        _ = reader.accept("\n", in: bytes)
-        guard reader.isAtEnd else { throw reader.error(.syntax) }
+        try reader.endMessage(in: bytes)
         return head.envelope(body, hashExchange)
-    }
-
-    private static func number(
-        _ name: StaticString, _ reader: inout CanonicalReader, in bytes: Span<UInt8>
-    ) throws(WireError) -> UInt64 {
-        try reader.expect(name, in: bytes)
-        return try reader.number(in: bytes)
     }
 
     /// Reads the rest of an append's header. Terms must not decrease, and must not exceed the sender's term.
     private static func append(
         _ reader: inout CanonicalReader, term: Term, in bytes: Span<UInt8>
     ) throws(WireError) -> Message.Append {
-        try reader.expect(",\"after\":", in: bytes)
-        let after = try reader.entryID(in: bytes)
+        let after = try reader.entryID(",\"after\":", in: bytes)
         guard after.term <= term, (after.index == .zero) == (after.term == .zero) else {
             throw reader.error(.order)
         }
         try reader.expect(",\"runs\":[", in: bytes)
         let runs = try Self.runs(&reader, after: after, term: term, in: bytes)
-        let commit = try number(",\"commit\":", &reader, in: bytes)
-        let recoveryIncarnation = try number(",\"whole\":[", &reader, in: bytes)
-        let recoveryIndex = try number(",", &reader, in: bytes)
+        let commit = try reader.number(",\"commit\":", in: bytes)
+        let recoveryIncarnation = try reader.number(",\"whole\":[", in: bytes)
+        let recoveryIndex = try reader.number(",", in: bytes)
         try reader.expect("]", in: bytes)
         return Message.Append(
             after: after, runs: runs, commit: LogIndex(commit), recoveryIndex: LogIndex(recoveryIndex),
@@ -169,12 +151,10 @@ extension Envelope {
         while !reader.accept("]", in: bytes) {
             if !runs.isEmpty { try reader.expect(",", in: bytes) }
             guard runs.count < runsMax else { throw reader.error(.limit) }
-            try reader.expect("[", in: bytes)
-            let run = Term(try reader.number(from: 1, in: bytes))
+            let run = Term(try reader.number("[", from: 1, in: bytes))
             let isRising = runs.last.map { $0.term < run } ?? (after.term <= run)
             guard isRising, run <= term else { throw reader.error(.order) }
-            try reader.expect(",", in: bytes)
-            let entries = try reader.number(from: 1, in: bytes)
+            let entries = try reader.number(",", from: 1, in: bytes)
             guard entries <= entriesMax - count else { throw reader.error(.limit) }
             count += entries
             try reader.expect("]", in: bytes)
@@ -194,16 +174,11 @@ private struct MessageHeader {
     let term: Term
 
     init(_ reader: inout CanonicalReader, in bytes: Span<UInt8>) throws(WireError) {
-        try reader.expect("{\"cluster\":\"", in: bytes)
-        cluster = try reader.clusterID(in: bytes)
-        try reader.expect("\",\"from\":", in: bytes)
-        from = NodeID(try reader.number(from: 1, in: bytes))
-        try reader.expect(",\"boot\":", in: bytes)
-        incarnation = Incarnation(try reader.number(in: bytes))
-        try reader.expect(",\"to\":", in: bytes)
-        to = NodeID(try reader.number(from: 1, in: bytes))
-        try reader.expect(",\"term\":", in: bytes)
-        term = Term(try reader.number(in: bytes))
+        cluster = try reader.clusterID("{\"cluster\":\"", in: bytes)
+        from = NodeID(try reader.number("\",\"from\":", from: 1, in: bytes))
+        incarnation = Incarnation(try reader.number(",\"boot\":", in: bytes))
+        to = NodeID(try reader.number(",\"to\":", from: 1, in: bytes))
+        term = Term(try reader.number(",\"term\":", in: bytes))
     }
 
     func envelope(_ body: Message.Body, _ hashExchange: StateHashExchange?) -> Envelope {

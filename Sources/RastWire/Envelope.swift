@@ -43,16 +43,11 @@ public struct Envelope: Hashable, Sendable {
     /// Appends the object and a newline. The caller sends the entries of an append, or the bytes of a
     /// snapshot chunk, after them.
     public func encode(into out: inout [UInt8]) {
-        out.append(literal: "{\"cluster\":\"")
-        out.append(cluster: cluster)
-        out.append(literal: "\",\"from\":")
-        out.append(decimal: message.from.rawValue)
-        out.append(literal: ",\"boot\":")
-        out.append(decimal: message.incarnation.rawValue)
-        out.append(literal: ",\"to\":")
-        out.append(decimal: message.to.rawValue)
-        out.append(literal: ",\"term\":")
-        out.append(decimal: message.term.rawValue)
+        out.append("{\"cluster\":", cluster)
+        out.append(",\"from\":", message.from.rawValue)
+        out.append(",\"boot\":", message.incarnation.rawValue)
+        out.append(",\"to\":", message.to.rawValue)
+        out.append(",\"term\":", message.term.rawValue)
         message.body.encode(into: &out)
         switch message.body {
         case .heartbeat, .heard: hashExchange?.encode(into: &out)
@@ -88,9 +83,9 @@ extension Message.Body {
             out.append(",\"last\":", last)
         case .vote(let last, let isTransfer):
             out.append(",\"last\":", last)
-            out.append(literal: isTransfer ? ",\"transfer\":true" : ",\"transfer\":false")
+            out.append(",\"transfer\":", isTransfer)
         case .preVoted(let granted), .voted(let granted):
-            out.append(literal: granted ? ",\"granted\":true" : ",\"granted\":false")
+            out.append(",\"granted\":", granted)
         case .timeoutNow, .noted:
             break
         case .readIndex(let requestID):
@@ -107,7 +102,7 @@ extension Message.Body {
         case .chunkReceived(let snapshot, let next, let isInstalled):
             out.append(",\"snapshot\":", snapshot)
             out.append(",\"next\":", next)
-            out.append(literal: isInstalled ? ",\"installed\":true" : ",\"installed\":false")
+            out.append(",\"installed\":", isInstalled)
         }
     }
 }
@@ -127,19 +122,5 @@ extension Message.Append {
         out.append(",\"whole\":[", recoveryIncarnation.rawValue)
         out.append(",", recoveryIndex.rawValue)
         out.append(0x5D)
-    }
-}
-
-extension [UInt8] {
-    fileprivate mutating func append(_ name: StaticString, _ number: UInt64) {
-        append(literal: name)
-        append(decimal: number)
-    }
-
-    fileprivate mutating func append(_ name: StaticString, _ entry: EntryID) {
-        append(literal: name)
-        append("[", entry.term.rawValue)
-        append(",", entry.index.rawValue)
-        append(0x5D)
     }
 }

@@ -27,16 +27,11 @@ public struct ForwardingHeader: Hashable, Sendable {
         _ bytes: Span<UInt8>
     ) throws(WireError) -> (forwarding: ForwardingHeader, request: Int) {
         var reader = CanonicalReader(0..<bytes.count)
-        try reader.expect("{\"cluster\":\"", in: bytes)
-        let cluster = try reader.clusterID(in: bytes)
-        try reader.expect("\",\"from\":", in: bytes)
-        let from = NodeID(try reader.number(from: 1, in: bytes))
-        try reader.expect(",\"boot\":", in: bytes)
-        let incarnation = Incarnation(try reader.number(in: bytes))
-        try reader.expect(",\"to\":", in: bytes)
-        let to = NodeID(try reader.number(from: 1, in: bytes))
-        try reader.expect(",\"term\":", in: bytes)
-        let term = Term(try reader.number(in: bytes))
+        let cluster = try reader.clusterID("{\"cluster\":\"", in: bytes)
+        let from = NodeID(try reader.number("\",\"from\":", from: 1, in: bytes))
+        let incarnation = Incarnation(try reader.number(",\"boot\":", in: bytes))
+        let to = NodeID(try reader.number(",\"to\":", from: 1, in: bytes))
+        let term = Term(try reader.number(",\"term\":", in: bytes))
         try reader.expect("}\n", in: bytes)
         let forwarding = ForwardingHeader(
             cluster: cluster, from: from, incarnation: incarnation, to: to, term: term)
@@ -45,16 +40,11 @@ public struct ForwardingHeader: Hashable, Sendable {
 
     /// Appends the line.
     public func encode(into out: inout [UInt8]) {
-        out.append(literal: "{\"cluster\":\"")
-        out.append(cluster: cluster)
-        out.append(literal: "\",\"from\":")
-        out.append(decimal: from.rawValue)
-        out.append(literal: ",\"boot\":")
-        out.append(decimal: incarnation.rawValue)
-        out.append(literal: ",\"to\":")
-        out.append(decimal: to.rawValue)
-        out.append(literal: ",\"term\":")
-        out.append(decimal: term.rawValue)
+        out.append("{\"cluster\":", cluster)
+        out.append(",\"from\":", from.rawValue)
+        out.append(",\"boot\":", incarnation.rawValue)
+        out.append(",\"to\":", to.rawValue)
+        out.append(",\"term\":", term.rawValue)
         out.append(literal: "}\n")
     }
 }

@@ -51,65 +51,30 @@ public struct Hello: Hashable, Sendable {
     /// Reads exactly one message, with or without its newline.
     public init(_ bytes: Span<UInt8>) throws(WireError) {
         var reader = CanonicalReader(0..<bytes.count)
-        try reader.expect("{\"node\":", in: bytes)
-        node = NodeID(try reader.number(from: 1, in: bytes))
-        try reader.expect(",\"boot\":", in: bytes)
-        incarnation = Incarnation(try reader.number(in: bytes))
-        try reader.expect(",\"cluster\":", in: bytes)
-        cluster = try Self.clusterOrNull(&reader, in: bytes)
-        try reader.expect(",\"history\":", in: bytes)
-        hasHistory = try reader.boolean(in: bytes)
-        try reader.expect(",\"damaged\":", in: bytes)
-        isCorrupted = try reader.boolean(in: bytes)
-        try reader.expect(",\"wiped\":", in: bytes)
-        hasLostData = try reader.boolean(in: bytes)
-        try reader.expect(",\"url\":\"", in: bytes)
-        url = try reader.plainText(max: Self.urlBytesMax, in: bytes)
-        try reader.expect(",\"offer\":", in: bytes)
-        offer = try Self.clusterOrNull(&reader, in: bytes)
-        try reader.expect(",\"admitted\":", in: bytes)
-        admitted = try reader.entryID(in: bytes)
-        try reader.expect("}", in: bytes)
-        _ = reader.accept("\n", in: bytes)
-        guard reader.isAtEnd else { throw reader.error(.syntax) }
+        node = NodeID(try reader.number("{\"node\":", from: 1, in: bytes))
+        incarnation = Incarnation(try reader.number(",\"boot\":", in: bytes))
+        cluster = try reader.clusterOrNull(",\"cluster\":", in: bytes)
+        hasHistory = try reader.boolean(",\"history\":", in: bytes)
+        isCorrupted = try reader.boolean(",\"damaged\":", in: bytes)
+        hasLostData = try reader.boolean(",\"wiped\":", in: bytes)
+        url = try reader.plainText(",\"url\":\"", max: Self.urlBytesMax, in: bytes)
+        offer = try reader.clusterOrNull(",\"offer\":", in: bytes)
+        admitted = try reader.entryID(",\"admitted\":", in: bytes)
+        try reader.endMessage(in: bytes)
     }
 
     /// Appends the object and a newline.
     public func encode(into out: inout [UInt8]) {
-        out.append(literal: "{\"node\":")
-        out.append(decimal: node.rawValue)
-        out.append(literal: ",\"boot\":")
-        out.append(decimal: incarnation.rawValue)
-        out.append(literal: ",\"cluster\":")
-        Self.append(cluster, to: &out)
-        out.append(literal: hasHistory ? ",\"history\":true" : ",\"history\":false")
-        out.append(literal: isCorrupted ? ",\"damaged\":true" : ",\"damaged\":false")
-        out.append(literal: hasLostData ? ",\"wiped\":true" : ",\"wiped\":false")
+        out.append("{\"node\":", node.rawValue)
+        out.append(",\"boot\":", incarnation.rawValue)
+        out.append(",\"cluster\":", cluster)
+        out.append(",\"history\":", hasHistory)
+        out.append(",\"damaged\":", isCorrupted)
+        out.append(",\"wiped\":", hasLostData)
         out.append(literal: ",\"url\":\"")
         out.append(contentsOf: url)
-        out.append(literal: "\",\"offer\":")
-        Self.append(offer, to: &out)
-        out.append(literal: ",\"admitted\":[")
-        out.append(decimal: admitted.term.rawValue)
-        out.append(0x2C)
-        out.append(decimal: admitted.index.rawValue)
-        out.append(literal: "]}\n")
-    }
-
-    static func clusterOrNull(
-        _ reader: inout CanonicalReader, in bytes: Span<UInt8>
-    ) throws(WireError) -> ClusterID? {
-        if reader.accept("null", in: bytes) { return nil }
-        try reader.expect("\"", in: bytes)
-        let id = try reader.clusterID(in: bytes)
-        try reader.expect("\"", in: bytes)
-        return id
-    }
-
-    static func append(_ cluster: ClusterID?, to out: inout [UInt8]) {
-        guard let cluster else { return out.append(literal: "null") }
-        out.append(0x22)
-        out.append(cluster: cluster)
-        out.append(0x22)
+        out.append("\",\"offer\":", offer)
+        out.append(",\"admitted\":", admitted)
+        out.append(literal: "}\n")
     }
 }

@@ -21,28 +21,23 @@ public struct Identity: Hashable, Sendable {
     public func encode(into out: inout [UInt8]) {
         let start = out.count
         let digits = out.beginSealed()
-        out.append(literal: ",\"format\":")
-        out.append(decimal: format.rawValue)
-        out.append(literal: ",\"cluster\":\"")
-        out.append(cluster: cluster)
-        out.append(literal: "\",\"node\":")
-        out.append(decimal: node.rawValue)
+        out.append(",\"format\":", format.rawValue)
+        out.append(",\"cluster\":", cluster)
+        out.append(",\"node\":", node.rawValue)
         out.append(0x7D)
-        out.seal(digits: digits)
-        out.append(0x0A)
-        out.pad(from: start)
+        out.sealPage(digits: digits, from: start)
     }
 
     /// Reads and verifies a complete file.
     ///
     /// - Throws: `WireError`; `.format` only if a newer version wrote the file.
     public init(_ bytes: Span<UInt8>) throws(WireError) {
-        var page = try SealedPage("{\"sum\":\"", bytes, at: 0)
+        var reader = try CanonicalReader(page: "{\"sum\":\"", bytes, at: 0)
         guard bytes.count == pageBytes else { throw WireError(offset: pageBytes, problem: .syntax) }
-        try page.expect(",\"format\":", in: bytes)
-        format = FormatVersion(try page.reader.checkFormat(FormatVersion.newest.rawValue, in: bytes))
-        cluster = try page.clusterID(",\"cluster\":\"", in: bytes)
-        node = NodeID(try page.number("\",\"node\":", from: 1, in: bytes))
-        try page.end("}", in: bytes)
+        try reader.expect(",\"format\":", in: bytes)
+        format = try reader.format(in: bytes)
+        cluster = try reader.clusterID(",\"cluster\":\"", in: bytes)
+        node = NodeID(try reader.number("\",\"node\":", from: 1, in: bytes))
+        try reader.expectEnd("}", in: bytes)
     }
 }

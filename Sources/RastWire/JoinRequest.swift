@@ -21,23 +21,18 @@ public struct JoinRequest: Hashable, Sendable {
 
     public init(_ bytes: Span<UInt8>) throws(WireError) {
         var reader = CanonicalReader(0..<bytes.count)
-        try reader.expect("{\"node\":", in: bytes)
-        node = try reader.numberOrNull(from: 1, in: bytes).map { NodeID($0) }
-        try reader.expect(",\"reads\":", in: bytes)
-        reads = FormatVersion(try reader.number(from: 1, in: bytes))
+        node = try reader.numberOrNull("{\"node\":", from: 1, in: bytes).map { NodeID($0) }
+        reads = FormatVersion(try reader.number(",\"reads\":", from: 1, in: bytes))
         urls = try reader.urls(in: bytes)
-        try reader.expect(",\"voter\":", in: bytes)
-        isVoter = try reader.boolean(in: bytes)
+        isVoter = try reader.boolean(",\"voter\":", in: bytes)
         try reader.endMessage(in: bytes)
     }
 
     /// The object and a newline.
     public var encoded: [UInt8] {
         var out: [UInt8] = []
-        out.append(literal: "{\"node\":")
-        out.append(nodeOrNull: node)
-        out.append(literal: ",\"reads\":")
-        out.append(decimal: reads.rawValue)
+        out.append("{\"node\":", orNull: node?.rawValue)
+        out.append(",\"reads\":", reads.rawValue)
         out.append(urls: urls)
         out.append(literal: isVoter ? ",\"voter\":true}\n" : ",\"voter\":false}\n")
         return out
@@ -66,10 +61,8 @@ public enum JoinResponse: Hashable, Sendable {
         var reader = CanonicalReader(0..<bytes.count)
         if reader.accept("{\"node\":", in: bytes) {
             let node = NodeID(try reader.number(from: 1, in: bytes))
-            try reader.expect(",\"cluster\":\"", in: bytes)
-            let cluster = try reader.clusterID(in: bytes)
-            try reader.expect("\",\"configuration\":", in: bytes)
-            let index = LogIndex(try reader.number(from: 1, in: bytes))
+            let cluster = try reader.clusterID(",\"cluster\":\"", in: bytes)
+            let index = LogIndex(try reader.number("\",\"configuration\":", from: 1, in: bytes))
             try reader.expect(",\"members\":", in: bytes)
             let members = try reader.membership(in: bytes)
             guard members.contains(node) else { throw reader.error(.order) }

@@ -21,27 +21,20 @@ public struct LogEnd: Hashable, Sendable {
     public func encode(into out: inout [UInt8]) {
         let start = out.count
         let digits = out.beginSealed()
-        out.append(literal: ",\"segment\":")
-        out.append(decimal: segment)
-        out.append(literal: ",\"batch\":")
-        out.append(decimal: batch)
-        out.append(literal: ",\"last\":[")
-        out.append(decimal: last.term.rawValue)
-        out.append(0x2C)
-        out.append(decimal: last.index.rawValue)
-        out.append(literal: "]}")
-        out.seal(digits: digits)
-        out.append(0x0A)
-        out.pad(from: start)
+        out.append(",\"segment\":", segment)
+        out.append(",\"batch\":", batch)
+        out.append(",\"last\":", last)
+        out.append(literal: "}")
+        out.sealPage(digits: digits, from: start)
     }
 
     /// Reads and verifies a page.
     public init(_ bytes: Span<UInt8>) throws(WireError) {
-        var page = try SealedPage("{\"sum\":\"", bytes, at: 0)
-        segment = try page.number(",\"segment\":", from: 1, in: bytes)
-        batch = try page.number(",\"batch\":", in: bytes)
-        last = try page.entryID(",\"last\":", in: bytes)
-        guard (last.term == .zero) == (last.index == .zero) else { throw page.reader.error(.order) }
-        try page.end("}", in: bytes)
+        var reader = try CanonicalReader(page: "{\"sum\":\"", bytes, at: 0)
+        segment = try reader.number(",\"segment\":", from: 1, in: bytes)
+        batch = try reader.number(",\"batch\":", in: bytes)
+        last = try reader.entryID(",\"last\":", in: bytes)
+        guard (last.term == .zero) == (last.index == .zero) else { throw reader.error(.order) }
+        try reader.expectEnd("}", in: bytes)
     }
 }

@@ -12,8 +12,7 @@ public enum MembershipCommand {
 
     /// Appends one JSON object, without a newline.
     public static func append(_ membership: Membership, atMilliseconds at: UInt64, to out: inout [UInt8]) {
-        out.append(literal: "{\"at\":")
-        out.append(decimal: at)
+        out.append("{\"at\":", at)
         out.append(literal: ",\"members\":")
         append(membership, to: &out)
         out.append(0x7D)
@@ -29,32 +28,18 @@ public enum MembershipCommand {
             reader.accept(",\"members\":", in: command)
         else { return nil }
         let membership = try reader.membership(in: command)
-        try reader.expect("}", in: command)
-        guard reader.isAtEnd else { throw reader.error(.syntax) }
+        try reader.expectEnd("}", in: command)
         return membership
     }
 
     /// Appends the members as an object; snapshots contain it too.
     static func append(_ membership: Membership, to out: inout [UInt8]) {
-        out.append(literal: "{\"voters\":")
-        append(membership.voters, to: &out)
-        out.append(literal: ",\"outgoing\":")
-        append(membership.outgoing, to: &out)
-        out.append(literal: ",\"learners\":")
-        append(membership.learners, to: &out)
-        out.append(literal: ",\"rising\":")
-        append(membership.rising, to: &out)
+        out.append("{\"voters\":", membership.voters)
+        out.append(",\"outgoing\":", membership.outgoing)
+        out.append(",\"learners\":", membership.learners)
+        out.append(",\"rising\":", membership.rising)
         out.append(roster: membership.roster)
         out.append(0x7D)
-    }
-
-    static func append(_ nodes: [NodeID], to out: inout [UInt8]) {
-        out.append(0x5B)
-        for index in nodes.indices {
-            if index > 0 { out.append(0x2C) }
-            out.append(decimal: nodes[index].rawValue)
-        }
-        out.append(0x5D)
     }
 }
 
@@ -64,15 +49,12 @@ extension CanonicalReader {
     mutating func membership(in bytes: Span<UInt8>) throws(WireError) -> Membership {
         try expect("{\"voters\":", in: bytes)
         let offset = position
-        let voters = try nodes(in: bytes)
+        let voters = try nodes("", in: bytes)
         guard !voters.isEmpty else { throw WireError(offset: offset, problem: .order) }
-        try expect(",\"outgoing\":", in: bytes)
-        let outgoing = try nodes(in: bytes)
-        try expect(",\"learners\":", in: bytes)
-        let learners = try nodes(in: bytes)
+        let outgoing = try nodes(",\"outgoing\":", in: bytes)
+        let learners = try nodes(",\"learners\":", in: bytes)
         guard learners.allSatisfy({ !voters.contains($0) }) else { throw error(.order) }
-        try expect(",\"rising\":", in: bytes)
-        let rising = try nodes(in: bytes)
+        let rising = try nodes(",\"rising\":", in: bytes)
         guard rising.allSatisfy(learners.contains) else { throw error(.order) }
         var members = Membership(voters: voters, outgoing: outgoing, learners: learners, rising: rising)
         members.roster = try roster(of: members, in: bytes)
@@ -80,7 +62,8 @@ extension CanonicalReader {
         return members
     }
 
-    mutating func nodes(in bytes: Span<UInt8>) throws(WireError) -> [NodeID] {
+    mutating func nodes(_ name: StaticString, in bytes: Span<UInt8>) throws(WireError) -> [NodeID] {
+        try expect(name, in: bytes)
         try expect("[", in: bytes)
         var nodes: [NodeID] = []
         while !accept("]", in: bytes) {

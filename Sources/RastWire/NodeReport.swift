@@ -36,20 +36,14 @@ public struct NodeReport: Hashable, Sendable {
 
     public init(_ bytes: Span<UInt8>) throws(WireError) {
         var reader = CanonicalReader(0..<bytes.count)
-        try reader.expect("{\"node\":", in: bytes)
-        node = NodeID(try reader.number(from: 1, in: bytes))
-        try reader.expect(",\"boot\":", in: bytes)
-        incarnation = Incarnation(try reader.number(in: bytes))
-        try reader.expect(",\"cluster\":", in: bytes)
-        cluster = try Hello.clusterOrNull(&reader, in: bytes)
-        try reader.expect(",\"reads\":", in: bytes)
-        reads = FormatVersion(try reader.number(from: 1, in: bytes))
-        try reader.expect(",\"allows\":", in: bytes)
-        allows = FormatVersion(try reader.number(from: 1, in: bytes))
+        node = NodeID(try reader.number("{\"node\":", from: 1, in: bytes))
+        incarnation = Incarnation(try reader.number(",\"boot\":", in: bytes))
+        cluster = try reader.clusterOrNull(",\"cluster\":", in: bytes)
+        reads = FormatVersion(try reader.number(",\"reads\":", from: 1, in: bytes))
+        allows = FormatVersion(try reader.number(",\"allows\":", from: 1, in: bytes))
         guard allows <= reads else { throw reader.error(.order) }
         urls = try reader.urls(in: bytes)
-        try reader.expect(",\"configuration\":", in: bytes)
-        configuration = LogIndex(try reader.number(in: bytes))
+        configuration = LogIndex(try reader.number(",\"configuration\":", in: bytes))
         if reader.accept(",\"members\":", in: bytes) { members = try reader.membership(in: bytes) }
         try reader.endMessage(in: bytes)
     }
@@ -57,19 +51,13 @@ public struct NodeReport: Hashable, Sendable {
     /// The object and a newline.
     public var encoded: [UInt8] {
         var out: [UInt8] = []
-        out.append(literal: "{\"node\":")
-        out.append(decimal: node.rawValue)
-        out.append(literal: ",\"boot\":")
-        out.append(decimal: incarnation.rawValue)
-        out.append(literal: ",\"cluster\":")
-        Hello.append(cluster, to: &out)
-        out.append(literal: ",\"reads\":")
-        out.append(decimal: reads.rawValue)
-        out.append(literal: ",\"allows\":")
-        out.append(decimal: allows.rawValue)
+        out.append("{\"node\":", node.rawValue)
+        out.append(",\"boot\":", incarnation.rawValue)
+        out.append(",\"cluster\":", cluster)
+        out.append(",\"reads\":", reads.rawValue)
+        out.append(",\"allows\":", allows.rawValue)
         out.append(urls: urls)
-        out.append(literal: ",\"configuration\":")
-        out.append(decimal: configuration.rawValue)
+        out.append(",\"configuration\":", configuration.rawValue)
         if let members {
             out.append(literal: ",\"members\":")
             MembershipCommand.append(members, to: &out)

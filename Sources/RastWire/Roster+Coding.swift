@@ -10,23 +10,18 @@ extension [UInt8] {
     /// ```
     mutating func append(roster: Roster) {
         guard roster.format >= .memberRecords else { return }
-        append(literal: ",\"format\":")
-        append(decimal: roster.format.rawValue)
+        append(",\"format\":", roster.format.rawValue)
         append(literal: ",\"records\":[")
-        for (at, record) in roster.records.enumerated() {
-            append(literal: at == 0 ? "{\"id\":" : ",{\"id\":")
-            append(decimal: record.id.rawValue)
-            append(urls: record.urls)
-            append(literal: record.overridesPeers ? ",\"overrides\":true" : ",\"overrides\":false")
-            append(literal: record.hasStarted ? ",\"started\":true" : ",\"started\":false")
-            append(literal: ",\"replaces\":")
-            append(nodeOrNull: record.replaces)
-            append(literal: ",\"boot\":")
-            if let boot = record.admitted { append(decimal: boot.rawValue) } else { append(literal: "null") }
-            append(0x7D)
+        append(separated: roster.records) { record, out in
+            out.append("{\"id\":", record.id.rawValue)
+            out.append(urls: record.urls)
+            out.append(",\"overrides\":", record.overridesPeers)
+            out.append(",\"started\":", record.hasStarted)
+            out.append(",\"replaces\":", orNull: record.replaces?.rawValue)
+            out.append(",\"boot\":", orNull: record.admitted?.rawValue)
+            out.append(0x7D)
         }
-        append(literal: "],\"removed\":")
-        MembershipCommand.append(roster.removed, to: &self)
+        append("],\"removed\":", roster.removed)
     }
 
     mutating func append(urls: MemberURLs) {
@@ -36,17 +31,13 @@ extension [UInt8] {
         append(contentsOf: urls.peer.utf8)
         append(0x22)
     }
-
-    mutating func append(nodeOrNull node: NodeID?) {
-        if let node { append(decimal: node.rawValue) } else { append(literal: "null") }
-    }
 }
 
 extension CanonicalReader {
     /// Reads `,"format":N` if it comes next. Format 1 has no such member.
     mutating func optionalFormat(in bytes: Span<UInt8>) throws(WireError) -> FormatVersion {
         guard accept(",\"format\":", in: bytes) else { return .first }
-        let format = FormatVersion(try checkFormat(FormatVersion.newest.rawValue, in: bytes))
+        let format = try format(in: bytes)
         guard format > .first else { throw error(.number) }
         return format
     }
@@ -64,23 +55,18 @@ extension CanonicalReader {
             else { throw error(.order) }
             records.append(record)
         }
-        try expect(",\"removed\":", in: bytes)
-        let removed = try nodes(in: bytes)
+        let removed = try nodes(",\"removed\":", in: bytes)
         guard !removed.contains(where: members.contains) else { throw error(.order) }
         return Roster(format: format, records: records, removed: removed)
     }
 
     private mutating func memberRecord(in bytes: Span<UInt8>) throws(WireError) -> MemberRecord {
-        try expect("{\"id\":", in: bytes)
-        var record = MemberRecord(id: NodeID(try number(from: 1, in: bytes)), urls: try urls(in: bytes))
-        try expect(",\"overrides\":", in: bytes)
-        record.overridesPeers = try boolean(in: bytes)
-        try expect(",\"started\":", in: bytes)
-        record.hasStarted = try boolean(in: bytes)
-        try expect(",\"replaces\":", in: bytes)
-        record.replaces = try numberOrNull(from: 1, in: bytes).map { NodeID($0) }
-        try expect(",\"boot\":", in: bytes)
-        record.admitted = try numberOrNull(from: 0, in: bytes).map { Incarnation($0) }
+        var record = MemberRecord(
+            id: NodeID(try number("{\"id\":", from: 1, in: bytes)), urls: try urls(in: bytes))
+        record.overridesPeers = try boolean(",\"overrides\":", in: bytes)
+        record.hasStarted = try boolean(",\"started\":", in: bytes)
+        record.replaces = try numberOrNull(",\"replaces\":", from: 1, in: bytes).map { NodeID($0) }
+        record.admitted = try numberOrNull(",\"boot\":", from: 0, in: bytes).map { Incarnation($0) }
         try expect("}", in: bytes)
         return record
     }
@@ -90,8 +76,7 @@ extension CanonicalReader {
     }
 
     mutating func url(_ name: StaticString, in bytes: Span<UInt8>) throws(WireError) -> String {
-        try expect(name, in: bytes)
-        return String(decoding: try plainText(max: MemberURLs.bytesMax, in: bytes), as: UTF8.self)
+        return String(decoding: try plainText(name, max: MemberURLs.bytesMax, in: bytes), as: UTF8.self)
     }
 
     /// Reads the closing brace of a message, and its newline if it has one.

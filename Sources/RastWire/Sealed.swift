@@ -23,6 +23,13 @@ extension [UInt8] {
         patch(sum: checksum(span, in: digits + 9..<count), digits: digits)
     }
 
+    /// Seals the object that begins at `start`, ends its line, and pads it to a page.
+    mutating func sealPage(digits: Int, from start: Int) {
+        seal(digits: digits)
+        append(0x0A)
+        pad(from: start)
+    }
+
     /// Overwrites the eight digits at `digits` with this checksum.
     mutating func patch(sum: UInt32, digits: Int) {
         var sum = sum

@@ -48,50 +48,37 @@ public struct SegmentHead: Hashable, Sendable {
         let start = out.count
         out.append(literal: "{\"segment\":")
         let digits = out.beginSealed()
-        out.append(literal: ",\"format\":")
-        out.append(decimal: format.rawValue)
-        out.append(literal: ",\"cluster\":\"")
-        out.append(cluster: cluster)
-        out.append(literal: "\",\"node\":")
-        out.append(decimal: node.rawValue)
-        out.append(literal: ",\"boot\":")
-        out.append(decimal: incarnation.rawValue)
-        out.append(literal: ",\"segment\":")
-        out.append(decimal: segment)
-        out.append(literal: ",\"after\":")
-        out.append(decimal: after)
-        out.append(literal: ",\"durable\":")
-        out.append(decimal: durable)
-        out.append(literal: ",\"base\":[")
-        out.append(decimal: base.term.rawValue)
-        out.append(0x2C)
-        out.append(decimal: base.index.rawValue)
-        out.append(literal: "]")
+        out.append(",\"format\":", format.rawValue)
+        out.append(",\"cluster\":", cluster)
+        out.append(",\"node\":", node.rawValue)
+        out.append(",\"boot\":", incarnation.rawValue)
+        out.append(",\"segment\":", segment)
+        out.append(",\"after\":", after)
+        out.append(",\"durable\":", durable)
+        out.append(",\"base\":", base)
         if isReused { out.append(literal: ",\"reused\":true") }
         out.append(literal: "}}")
-        out.seal(digits: digits)
-        out.append(0x0A)
-        out.pad(from: start)
+        out.sealPage(digits: digits, from: start)
     }
 
     /// Reads and verifies the page that begins at `start`.
     ///
     /// - Throws: `WireError`; `.format` only if a newer version wrote the segment.
     public init(_ bytes: Span<UInt8>, at start: Int) throws(WireError) {
-        var page = try SealedPage("{\"segment\":{\"sum\":\"", bytes, at: start)
-        try page.expect(",\"format\":", in: bytes)
-        format = FormatVersion(try page.reader.checkFormat(FormatVersion.newest.rawValue, in: bytes))
-        cluster = try page.clusterID(",\"cluster\":\"", in: bytes)
-        node = NodeID(try page.number("\",\"node\":", from: 1, in: bytes))
-        incarnation = Incarnation(try page.number(",\"boot\":", in: bytes))
-        segment = try page.number(",\"segment\":", in: bytes)
-        after = try page.number(",\"after\":", in: bytes)
-        durable = try page.number(",\"durable\":", in: bytes)
-        base = try page.entryID(",\"base\":", in: bytes)
+        var reader = try CanonicalReader(page: "{\"segment\":{\"sum\":\"", bytes, at: start)
+        try reader.expect(",\"format\":", in: bytes)
+        format = try reader.format(in: bytes)
+        cluster = try reader.clusterID(",\"cluster\":\"", in: bytes)
+        node = NodeID(try reader.number("\",\"node\":", from: 1, in: bytes))
+        incarnation = Incarnation(try reader.number(",\"boot\":", in: bytes))
+        segment = try reader.number(",\"segment\":", in: bytes)
+        after = try reader.number(",\"after\":", in: bytes)
+        durable = try reader.number(",\"durable\":", in: bytes)
+        base = try reader.entryID(",\"base\":", in: bytes)
         guard durable >= after, (base.term == .zero) == (base.index == .zero) else {
-            throw page.reader.error(.order)
+            throw reader.error(.order)
         }
-        if format >= .reusedSegments { isReused = page.reader.accept(",\"reused\":true", in: bytes) }
-        try page.end("}}", in: bytes)
+        if format >= .reusedSegments { isReused = reader.accept(",\"reused\":true", in: bytes) }
+        try reader.expectEnd("}}", in: bytes)
     }
 }

@@ -36,10 +36,8 @@ public struct SnapshotBlockHead: Hashable, Sendable {
         var line: [UInt8] = []
         line.append(literal: "{\"block\":")
         let digits = line.beginSealed()
-        line.append(literal: ",\"bytes\":")
-        line.append(decimal: UInt64(out.count - start - lineBytes))
-        line.append(literal: ",\"rows\":")
-        line.append(decimal: rows)
+        line.append(",\"bytes\":", UInt64(out.count - start - lineBytes))
+        line.append(",\"rows\":", rows)
         line.append(literal: "}}")
         line.append(contentsOf: repeatElement(0x20, count: lineBytes - 1 - line.count))
         line.append(0x0A)
@@ -61,14 +59,11 @@ public struct SnapshotBlockHead: Hashable, Sendable {
         var reader = CanonicalReader(0..<line.count)
         try reader.expect("{\"block\":{\"sum\":\"", in: line)
         let sum = try reader.checksumDigits(in: line)
-        try reader.expect("\",\"bytes\":", in: line)
-        let bytes = try reader.number(from: 1, in: line)
-        try reader.expect(",\"rows\":", in: line)
-        let rows = try reader.number(from: 1, in: line)
+        let bytes = try reader.number("\",\"bytes\":", from: 1, in: line)
+        let rows = try reader.number(",\"rows\":", from: 1, in: line)
         try reader.expect("}}", in: line)
         while reader.position < lineBytes - 1 { try reader.expect(" ", in: line) }
-        try reader.expect("\n", in: line)
-        guard reader.isAtEnd else { throw reader.error(.syntax) }
+        try reader.expectEnd("\n", in: line)
         return (SnapshotBlockHead(bytes: bytes, rows: rows), sum)
     }
 

@@ -25,12 +25,9 @@ public struct SnapshotEnd: Hashable, Sendable {
     public func encode(into out: inout [UInt8]) {
         out.append(literal: "{\"end\":")
         let digits = out.beginSealed()
-        out.append(literal: ",\"bytes\":")
-        out.append(decimal: bytes)
-        out.append(literal: ",\"blocks\":")
-        out.append(decimal: blocks)
-        out.append(literal: ",\"keys\":")
-        out.append(decimal: keys)
+        out.append(",\"bytes\":", bytes)
+        out.append(",\"blocks\":", blocks)
+        out.append(",\"keys\":", keys)
         out.append(literal: ",\"file\":\"")
         out.append(hexadecimal8: file)
         out.append(literal: "\"}}")
@@ -42,15 +39,11 @@ public struct SnapshotEnd: Hashable, Sendable {
     public init(_ line: Span<UInt8>) throws(WireError) {
         var reader = CanonicalReader(0..<line.count)
         try reader.expectSealed("{\"end\":{\"sum\":\"", in: line)
-        try reader.expect(",\"bytes\":", in: line)
-        bytes = try reader.number(in: line)
-        try reader.expect(",\"blocks\":", in: line)
-        blocks = try reader.number(in: line)
-        try reader.expect(",\"keys\":", in: line)
-        keys = try reader.number(in: line)
+        bytes = try reader.number(",\"bytes\":", in: line)
+        blocks = try reader.number(",\"blocks\":", in: line)
+        keys = try reader.number(",\"keys\":", in: line)
         try reader.expect(",\"file\":\"", in: line)
         file = try reader.checksumDigits(in: line)
-        try reader.expect("\"}}", in: line)
-        guard reader.isAtEnd else { throw reader.error(.syntax) }
+        try reader.expectEnd("\"}}", in: line)
     }
 }

@@ -27,13 +27,10 @@ public struct StateHashExchange: Hashable, Sendable {
 
     func encode(into out: inout [UInt8]) {
         if index > .zero {
-            out.append(literal: ",\"mark\":[")
-            out.append(decimal: index.rawValue)
+            out.append(",\"mark\":[", index.rawValue)
             if let hash {
-                out.append(literal: ",")
-                out.append(decimal: hash >> 32)
-                out.append(literal: ",")
-                out.append(decimal: hash & UInt64(UInt32.max))
+                out.append(",", hash >> 32)
+                out.append(",", hash & UInt64(UInt32.max))
             }
             out.append(literal: "]")
         }
@@ -49,8 +46,7 @@ public struct StateHashExchange: Hashable, Sendable {
             index = LogIndex(try reader.number(from: 1, in: bytes))
             if reader.accept(",", in: bytes) {
                 let high = try reader.number(in: bytes)
-                try reader.expect(",", in: bytes)
-                let low = try reader.number(in: bytes)
+                let low = try reader.number(",", in: bytes)
                 guard max(high, low) <= UInt64(UInt32.max) else { throw reader.error(.limit) }
                 hash = high << 32 | low
             }

@@ -30,30 +30,23 @@ public struct VoteSlot: Hashable, Sendable {
         let start = out.count
         out.append(literal: "{\"vote\":")
         let digits = out.beginSealed()
-        out.append(literal: ",\"count\":")
-        out.append(decimal: count)
-        out.append(literal: ",\"term\":")
-        out.append(decimal: term.rawValue)
-        out.append(literal: ",\"vote\":")
-        if let vote { out.append(decimal: vote.rawValue) } else { out.append(literal: "null") }
-        out.append(literal: ",\"boot\":")
-        out.append(decimal: incarnation.rawValue)
-        out.append(literal: hasLostData ? ",\"wiped\":true}}" : ",\"wiped\":false}}")
-        out.seal(digits: digits)
-        out.append(0x0A)
-        out.pad(from: start)
+        out.append(",\"count\":", count)
+        out.append(",\"term\":", term.rawValue)
+        out.append(",\"vote\":", orNull: vote?.rawValue)
+        out.append(",\"boot\":", incarnation.rawValue)
+        out.append(",\"wiped\":", hasLostData)
+        out.append(literal: "}}")
+        out.sealPage(digits: digits, from: start)
     }
 
     /// Reads and verifies the page that begins at `start`.
     public init(_ bytes: Span<UInt8>, at start: Int) throws(WireError) {
-        var page = try SealedPage("{\"vote\":{\"sum\":\"", bytes, at: start)
-        count = try page.number(",\"count\":", in: bytes)
-        term = Term(try page.number(",\"term\":", in: bytes))
-        try page.expect(",\"vote\":", in: bytes)
-        vote = try page.reader.numberOrNull(from: 1, in: bytes).map { NodeID($0) }
-        incarnation = Incarnation(try page.number(",\"boot\":", in: bytes))
-        try page.expect(",\"wiped\":", in: bytes)
-        hasLostData = try page.reader.boolean(in: bytes)
-        try page.end("}}", in: bytes)
+        var reader = try CanonicalReader(page: "{\"vote\":{\"sum\":\"", bytes, at: start)
+        count = try reader.number(",\"count\":", in: bytes)
+        term = Term(try reader.number(",\"term\":", in: bytes))
+        vote = try reader.numberOrNull(",\"vote\":", from: 1, in: bytes).map { NodeID($0) }
+        incarnation = Incarnation(try reader.number(",\"boot\":", in: bytes))
+        hasLostData = try reader.boolean(",\"wiped\":", in: bytes)
+        try reader.expectEnd("}}", in: bytes)
     }
 }

@@ -41,7 +41,7 @@ struct CurrentKeysTests {
         #expect(try start("GET /watch?key=a&initial=false") == .now)
         #expect(
             try start("GET /watch?initial", "Last-Event-ID: 7.1|")
-                == .resume(after: EventID(Revision(7), place: 1)))
+                == .resume(after: EventID(Revision(7), index: 1)))
         // The id of every current key: the client does not have all of them.
         #expect(try start("GET /watch?initial", "Last-Event-ID: 0|") == .currentKeys)
         #expect(try start("GET /watch", "Last-Event-ID: 0|") == .resume(after: .end(of: Revision(1))))
@@ -81,7 +81,7 @@ struct CurrentKeysTests {
 
     @Test("the error for an event of another cluster names both revisions")
     func unknownEvent() throws {
-        let id = EventID(Revision(32), place: 1)
+        let id = EventID(Revision(32), index: 1)
         let gone = try response {
             $0.appendUnknownEvent(id, oldest: Revision(1), storeRevision: Revision(5), to: &$1)
         }

@@ -40,7 +40,7 @@ struct WatchTests {
         #expect(prefix.watch?.start == .after(.end(of: Revision(11))))
         let key = try ParsedRequest("HEAD /watch?key=%C3%A9&timeout=2s&since=11.3").request
         #expect(key.watch?.keys == .key(Array("é".utf8)) && key.timeoutMilliseconds == 2_000)
-        #expect(key.watch?.start == .after(EventID(Revision(11), place: 3)))
+        #expect(key.watch?.start == .after(EventID(Revision(11), index: 3)))
         #expect(try ParsedRequest("GET /watch?prefix=").request.watch?.keys == .prefix([]))
         #expect(try ParsedRequest("GET /watch?prefix=%FF").request.watch?.keys == .prefix([0xFF]))
         // There is nothing before revision 1.
@@ -52,7 +52,7 @@ struct WatchTests {
         let field = "Last-Event-ID: 12.0|"
         #expect(
             try ParsedRequest("GET /watch?since=3", field).request.watch?.start
-                == .resume(after: EventID(Revision(12), place: 0)))
+                == .resume(after: EventID(Revision(12), index: 0)))
         #expect(
             try ParsedRequest("GET /watch?since=3", "Last-Event-ID: |").request.watch?.start
                 == .after(.end(of: Revision(3))))
@@ -113,8 +113,8 @@ struct WatchTests {
     @Test("an id is a revision, or a revision and a position")
     func ids() {
         #expect(id("11") == .end(of: Revision(11)))
-        #expect(id("11.0") == EventID(Revision(11), place: 0))
-        #expect(id("11.4294967294") == EventID(Revision(11), place: .max - 1))
+        #expect(id("11.0") == EventID(Revision(11), index: 0))
+        #expect(id("11.4294967294") == EventID(Revision(11), index: .max - 1))
         for bad in ["", ".", "11.", ".0", "11.0.", "a", " 11", "11 ", "1e3"] {
             #expect(id(bad) == nil, "\(bad)")
         }
@@ -155,7 +155,7 @@ struct WatchTests {
     @Test("progress and lagging events have the stream's position")
     func progress() {
         let whole = EventID.end(of: Revision(9))
-        let part = EventID(Revision(9), place: 4)
+        let part = EventID(Revision(9), index: 4)
         #expect(
             text { WatchFormat.events.appendProgress(whole, isOpening: true, to: &$0) }
                 == "retry: 1000\nid: 9\nevent: progress\n"

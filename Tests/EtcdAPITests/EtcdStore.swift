@@ -6,7 +6,7 @@ import RastKeyValue
 
 struct EtcdStore {
     var store = Store()
-    var header: EtcdHeader { EtcdHeader(cluster: 0, member: 0, term: 0, revision: store.revision) }
+    var header: EtcdResponses { EtcdResponses(cluster: 0, member: 0, term: 0, revision: store.revision) }
 
     init() { apply(Array(#"{"at":0,"members":{"format":3}}"#.utf8)) }
 

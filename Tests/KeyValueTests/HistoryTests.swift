@@ -19,7 +19,7 @@ private struct EventRow: Equatable, CustomStringConvertible {
 
     init(_ kind: Event.Kind, _ revision: UInt64, _ place: UInt32, _ key: String, _ value: String = "") {
         self.kind = kind
-        id = EventID(Revision(revision), place: place)
+        id = EventID(Revision(revision), index: place)
         self.key = Array(key.utf8)
         self.value = Array(value.utf8)
     }
@@ -106,7 +106,7 @@ struct HistoryTests {
                     == all.filter { $0.id.revision > row.id.revision })
         }
         #expect(store.history.rows(after: .end(of: Revision(99_999))).isEmpty)
-        #expect(store.history.rows(after: EventID(Revision(0), place: 0)).count == all.count)
+        #expect(store.history.rows(after: EventID(Revision(0), index: 0)).count == all.count)
         var first: [EventRow] = []
         store.history.forEach(after: .end(of: .empty)) { event in
             first.append(EventRow(event))
@@ -135,10 +135,10 @@ struct HistoryTests {
         let floor = store.history.floor
         #expect(floor == Revision(41))
         #expect(store.history.holds(after: .end(of: floor)))
-        #expect(store.history.holds(after: EventID(floor.next, place: 0)))
+        #expect(store.history.holds(after: EventID(floor.next, index: 0)))
         #expect(store.history.holds(after: .end(of: Revision(1_000))))
         #expect(!store.history.holds(after: .end(of: Revision(40))))
-        #expect(!store.history.holds(after: EventID(floor, place: 0)))
+        #expect(!store.history.holds(after: EventID(floor, index: 0)))
         #expect(!store.history.holds(after: .end(of: Revision(0))))
     }
 

@@ -34,7 +34,7 @@ struct StoreTranscript {
         let floor = store.history.floor
         events.append("after \(floor), whole: \(store.history.holds(after: .end(of: floor)))")
         store.history.forEach(after: .end(of: floor)) { event in
-            events.append("\(event.revision).\(event.place) \(event.kind) \(Self.text(event.record, now))")
+            events.append("\(event.revision).\(event.index) \(event.kind) \(Self.text(event.record, now))")
             if let previous = event.previous { events.append("before: \(Self.text(previous, now))") }
             return true
         }

@@ -286,11 +286,11 @@ struct RuleTests {
 
     // MARK: Wording
 
-    @Test("type names that two modules declare are found")
+    @Test("top-level type names that two modules declare are found, and nested ones are not")
     func duplicateTypeNames() {
         let files = [
             source("struct Entry { enum Kind {} }\nstruct Block {}", in: "Wire"),
-            source("class Entry { class func a() {} }", in: "Journal"),
+            source("class Entry { enum Kind {} }", in: "Journal"),
             source("extension Block { enum Kind {} }\n// struct Block", in: "Wire"),
         ]
         #expect(Rules.duplicateTypeNames(files).map(\.problem) == ["Entry is declared in Journal, Wire"])

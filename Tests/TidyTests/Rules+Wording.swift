@@ -1,15 +1,15 @@
 // Rules for names and sentences: one meaning per type name, clear subjects, and common terms.
 
 extension Rules {
-    /// Finds type names that several modules declare, one finding for each name.
+    /// Finds names of top-level types that several modules declare, one finding for each name.
     static func duplicateTypeNames(_ files: [SourceFile]) -> [Finding] {
         let declaring: Set = ["struct", "class", "enum", "actor", "protocol", "typealias"]
         var declarations: [String: [(module: String, finding: Finding)]] = [:]
         for file in files {
-            for (word, name) in zip(file.tokens, file.tokens.dropFirst())
-            where word.kind == .word && declaring.contains(word.text) && name.kind == .word {
-                // `class func` and `class var` declare no type.
-                guard name.text.first?.isUppercase == true else { continue }
+            var depth = 0
+            for (word, name) in zip(file.tokens, file.tokens.dropFirst()) {
+                if word.kind == .symbol { depth += word.text == "{" ? 1 : word.text == "}" ? -1 : 0 }
+                guard depth == 0, word.kind == .word, declaring.contains(word.text) else { continue }
                 declarations[name.text, default: []].append((file.target, file.finding(name.line, "")))
             }
         }

@@ -88,11 +88,11 @@ extension ResponseWriter {
         if error.code == .unauthenticated {
             out.append(literal: "WWW-Authenticate: Bearer realm=\"rast\"\r\n")
         }
-        var body = Array("{\"error\":".utf8)
-        body.append(jsonText: error.text)
-        body.append(literal: ",\"message\":")
-        body.append(jsonText: error.text)
-        body.append(text: ",\"code\":\(error.code.rawValue)}")
+        let body = JSONWriter.object {
+            $0.field("error", error.text)
+            $0.field("message", error.text)
+            $0.field("code", error.code.rawValue)
+        }
         end(body.span, to: &out)
     }
 

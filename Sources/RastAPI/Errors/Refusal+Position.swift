@@ -41,9 +41,6 @@ extension Refusal {
 extension ResponseWriter {
     /// `422`: too many keys would change, or would be attached to the lease. `count` says how many (rule 23).
     func appendTooMany(_ refusal: Refusal, count: Int, _ revision: Revision, to out: inout [UInt8]) {
-        var members: [UInt8] = []
-        members.append(literal: ",\"count\":")
-        members.append(decimal: UInt64(count))
-        append(refusal, storeRevision: revision, members: members.span, to: &out)
+        appendProblem(refusal, storeRevision: revision, to: &out) { $0.field("count", count) }
     }
 }

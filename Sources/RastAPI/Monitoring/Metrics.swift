@@ -89,13 +89,12 @@ public struct Metrics: Sendable {
     public func append(to out: inout [UInt8]) {
         var text = MetricsText()
         swap(&text.bytes, &out)
-        text.head("rast_build_info", "Version of this node, as a label.", "gauge")
-        text.bytes.append(literal: "rast_build_info{version=")
-        text.bytes.append(jsonText: version)
-        text.bytes.append(literal: "} 1\n")
+        var quoted: [UInt8] = []
+        quoted.append(jsonText: version)
+        text.family("rast_build_info", "Version of this node, as a label.", "gauge")
+        text.sample("version=\(String(decoding: quoted, as: UTF8.self))", 1)
         appendRequests(to: &text)
-        text.histogram(
-            "rast_disk_sync_duration_seconds", "Duration of synced disk writes.", diskSyncs)
+        text.histogram("rast_disk_sync_duration_seconds", "Duration of synced disk writes.", diskSyncs)
         text.histogram(
             "rast_raft_commit_duration_seconds", "Time from a leader's proposals to their commit.", commits)
         text.histogram(
@@ -103,8 +102,7 @@ public struct Metrics: Sendable {
             applies)
         text.histogram(
             "rast_loop_seconds", "Duration of iterations of the event loop, without waiting.", loops)
-        appendRoundTrips(to: &text)
-        appendMembers(to: &text)
+        appendPeers(to: &text)
         appendCondition(to: &text)
         appendNumbers(to: &text)
         append(process, to: &text)
@@ -113,60 +111,39 @@ public struct Metrics: Sendable {
 
     private func appendRequests(to text: inout MetricsText) {
         let rows = requests.sorted
-        let total: StaticString = "rast_http_requests_total"
-        text.head(total, "Answered requests, without those of peers.", "counter")
-        for row in rows {
-            text.bytes.append(literal: total)
-            text.bytes.append(UInt8(ascii: "{"))
-            text.bytes.append(contentsOf: row.labels)
-            text.bytes.append(literal: "} ")
-            text.bytes.append(decimal: row.durations.count)
-            text.bytes.append(UInt8(ascii: "\n"))
-        }
+        text.family("rast_http_requests_total", "Answered requests, without those of peers.", "counter")
+        let labels = rows.map(\.labels)
+        for (labels, row) in zip(labels, rows) { text.sample(labels, row.durations.count) }
         // `rate()` does not see the first event of a series that begins with it, so errors begin with 0.
-        for row in RequestCounts.Series.expectedErrors
-        where !rows.contains(where: { $0.labels == row.labels }) {
-            text.bytes.append(literal: total)
-            text.bytes.append(UInt8(ascii: "{"))
-            text.bytes.append(contentsOf: row.labels)
-            text.bytes.append(literal: "} 0\n")
+        for error in RequestCounts.Series.expectedErrors.map(\.labels) where !labels.contains(error) {
+            text.sample(error, 0)
         }
-        let durations: StaticString = "rast_http_request_duration_seconds"
-        text.head(durations, "Time from a request's head to its response.", "histogram")
-        for row in rows { text.series(durations, labels: row.labels, row.durations) }
+        text.family(
+            "rast_http_request_duration_seconds", "Time from a request's head to its response.", "histogram")
+        for (labels, row) in zip(labels, rows) { text.series(labels, row.durations) }
     }
 
     private func appendCondition(to text: inout MetricsText) {
-        text.head("rast_condition", "1 for the current condition of this node's disk and state.", "gauge")
+        text.family("rast_condition", "1 for the current condition of this node's disk and state.", "gauge")
         for each in NodeCondition.allCases {
-            text.bytes.append(literal: "rast_condition{condition=")
-            text.bytes.append(jsonText: each.rawValue)
-            text.bytes.append(literal: each == condition ? "} 1\n" : "} 0\n")
+            text.sample("condition=\"\(each.rawValue)\"", each == condition ? 1 : 0)
         }
         text.gauge(
             "rast_raft_states_differ", "1 on a leader that finds no majority with equal states.",
             statesDiffer ? 1 : 0)
     }
 
-    private func appendRoundTrips(to text: inout MetricsText) {
-        let name: StaticString = "rast_peer_round_trip_seconds"
-        text.head(name, "Time from a heartbeat or a read round to the peer's response.", "histogram")
-        for peer in peers {
-            var labels: [UInt8] = []
-            labels.append(literal: "peer=\"")
-            labels.append(decimal: peer.id)
-            labels.append(UInt8(ascii: "\""))
-            text.series(name, labels: labels, peer.roundTrips)
-        }
-    }
-
-    private func appendMembers(to text: inout MetricsText) {
-        let healthy: StaticString = "rast_member_healthy"
-        text.head(healthy, "On the leader: 1 if the member has answered its last heartbeats.", "gauge")
-        for member in members { text.sample(healthy, peer: member.id, member.isHealthy ? 1 : 0) }
-        let lag: StaticString = "rast_member_lag"
-        text.head(lag, "On the leader: number of log entries that the member lacks.", "gauge")
-        for member in members { if let count = member.lag { text.sample(lag, peer: member.id, count) } }
+    private func appendPeers(to text: inout MetricsText) {
+        text.family(
+            "rast_peer_round_trip_seconds", "Time from a heartbeat or a read round to the peer's response.",
+            "histogram")
+        for peer in peers { text.series("peer=\"\(peer.id)\"", peer.roundTrips) }
+        text.family(
+            "rast_member_healthy", "On the leader: 1 if the member has answered its last heartbeats.", "gauge"
+        )
+        for member in members { text.sample("peer=\"\(member.id)\"", member.isHealthy ? 1 : 0) }
+        text.family("rast_member_lag", "On the leader: number of log entries that the member lacks.", "gauge")
+        for member in members { if let lag = member.lag { text.sample("peer=\"\(member.id)\"", lag) } }
     }
 
     private func appendNumbers(to text: inout MetricsText) {
@@ -207,10 +184,8 @@ public struct Metrics: Sendable {
     }
 
     private func append(_ process: ProcessMetrics, to text: inout MetricsText) {
-        text.head("process_cpu_seconds_total", "CPU time of the process.", "counter")
-        text.bytes.append(literal: "process_cpu_seconds_total ")
-        text.seconds(process.cpuNanoseconds)
-        text.bytes.append(UInt8(ascii: "\n"))
+        text.family("process_cpu_seconds_total", "CPU time of the process.", "counter")
+        text.sample("", MetricsText.seconds(process.cpuNanoseconds))
         text.gauge("process_resident_memory_bytes", "Resident memory of the process.", process.residentBytes)
         text.gauge("process_virtual_memory_bytes", "Virtual memory of the process.", process.virtualBytes)
         if let open = process.openDescriptors {
@@ -224,112 +199,57 @@ public struct Metrics: Sendable {
 }
 
 extension RequestCounts.Series {
-    fileprivate var labels: [UInt8] {
-        var labels: [UInt8] = []
-        labels.append(literal: "method=\"")
-        labels.append(literal: method.name)
-        labels.append(literal: "\",route=\"")
-        labels.append(literal: route?.name ?? "none")
-        labels.append(literal: "\",status=\"")
-        labels.append(decimal: UInt64(status))
-        labels.append(UInt8(ascii: "\""))
-        return labels
+    fileprivate var labels: String {
+        "method=\"\(method.name)\",route=\"\(route?.name ?? "none")\",status=\"\(status)\""
     }
 }
 
 /// The metrics text while it is written.
 struct MetricsText {
     var bytes: [UInt8] = []
+    /// The family that the next samples belong to.
+    private var name = ""
 
-    mutating func head(_ name: StaticString, _ help: StaticString, _ type: StaticString) {
-        bytes.append(literal: "# HELP ")
-        bytes.append(literal: name)
-        bytes.append(UInt8(ascii: " "))
-        bytes.append(literal: help)
-        bytes.append(literal: "\n# TYPE ")
-        bytes.append(literal: name)
-        bytes.append(UInt8(ascii: " "))
-        bytes.append(literal: type)
-        bytes.append(UInt8(ascii: "\n"))
+    /// The values of the label `le`.
+    private static let bounds = (0..<Histogram.boundsCount).map { seconds(Histogram.bound($0)) } + ["+Inf"]
+
+    static func seconds(_ nanoseconds: UInt64) -> String { shortestDecimal(nanoseconds, per: 1_000_000_000) }
+
+    mutating func family(_ name: String, _ help: String, _ type: String) {
+        self.name = name
+        bytes.append(text: "# HELP \(name) \(help)\n# TYPE \(name) \(type)\n")
     }
 
-    mutating func gauge(_ name: StaticString, _ help: StaticString, _ value: UInt64) {
-        head(name, help, "gauge")
-        sample(name, value)
+    mutating func gauge(_ name: String, _ help: String, _ value: UInt64) {
+        family(name, help, "gauge")
+        sample("", value)
     }
 
-    mutating func counter(_ name: StaticString, _ help: StaticString, _ value: UInt64) {
-        head(name, help, "counter")
-        sample(name, value)
+    mutating func counter(_ name: String, _ help: String, _ value: UInt64) {
+        family(name, help, "counter")
+        sample("", value)
     }
 
-    mutating func histogram(_ name: StaticString, _ help: StaticString, _ histogram: Histogram) {
-        head(name, help, "histogram")
-        series(name, labels: [], histogram)
+    mutating func histogram(_ name: String, _ help: String, _ histogram: Histogram) {
+        family(name, help, "histogram")
+        series("", histogram)
     }
 
-    /// A sample with the label `peer`.
-    mutating func sample(_ name: StaticString, peer: UInt64, _ value: UInt64) {
-        bytes.append(literal: name)
-        bytes.append(literal: "{peer=\"")
-        bytes.append(decimal: peer)
-        bytes.append(literal: "\"} ")
-        bytes.append(decimal: value)
-        bytes.append(UInt8(ascii: "\n"))
+    mutating func sample(_ labels: String, _ value: some CustomStringConvertible, suffix: String = "") {
+        bytes.append(text: "\(name)\(suffix)\(labels.isEmpty ? "" : "{\(labels)}") \(value)\n")
     }
 
-    private mutating func sample(_ name: StaticString, _ value: UInt64) {
-        bytes.append(literal: name)
-        bytes.append(UInt8(ascii: " "))
-        bytes.append(decimal: value)
-        bytes.append(UInt8(ascii: "\n"))
-    }
-
-    /// The buckets, the sum and the count of one histogram.
-    mutating func series(_ name: StaticString, labels: [UInt8], _ histogram: Histogram) {
-        for index in 0...Histogram.boundsCount {
-            bytes.append(literal: name)
-            bytes.append(literal: "_bucket{")
-            bytes.append(contentsOf: labels)
-            bytes.append(literal: labels.isEmpty ? "le=\"" : ",le=\"")
-            if index < Histogram.boundsCount {
-                seconds(Histogram.bound(index))
-            } else {
-                bytes.append(literal: "+Inf")
-            }
-            bytes.append(literal: "\"} ")
-            bytes.append(decimal: histogram.count(upTo: index))
-            bytes.append(UInt8(ascii: "\n"))
+    /// The buckets, the sum and the count of one histogram. Buckets are most of the text, so they are written
+    /// without a string each.
+    mutating func series(_ labels: String, _ histogram: Histogram) {
+        let start = "\(name)_bucket{\(labels)\(labels.isEmpty ? "" : ",")le=\""
+        for (index, bound) in Self.bounds.enumerated() {
+            bytes.append(text: start)
+            bytes.append(text: bound)
+            bytes.append("\"} ", histogram.count(upTo: index))
+            bytes.append(literal: "\n")
         }
-        part(name, "_sum", labels: labels)
-        seconds(histogram.sumNanoseconds)
-        bytes.append(UInt8(ascii: "\n"))
-        part(name, "_count", labels: labels)
-        bytes.append(decimal: histogram.count)
-        bytes.append(UInt8(ascii: "\n"))
-    }
-
-    private mutating func part(_ name: StaticString, _ suffix: StaticString, labels: [UInt8]) {
-        bytes.append(literal: name)
-        bytes.append(literal: suffix)
-        if !labels.isEmpty {
-            bytes.append(UInt8(ascii: "{"))
-            bytes.append(contentsOf: labels)
-            bytes.append(UInt8(ascii: "}"))
-        }
-        bytes.append(UInt8(ascii: " "))
-    }
-
-    /// Appends nanoseconds as seconds, without trailing zeros.
-    mutating func seconds(_ nanoseconds: UInt64) {
-        bytes.append(decimal: nanoseconds / 1_000_000_000)
-        var rest = nanoseconds % 1_000_000_000
-        var power: UInt64 = 100_000_000
-        if rest > 0 { bytes.append(UInt8(ascii: ".")) }
-        while rest > 0 {
-            bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest / power))
-            rest %= power
-            power /= 10
-        }
+        sample(labels, Self.seconds(histogram.sumNanoseconds), suffix: "_sum")
+        sample(labels, histogram.count, suffix: "_count")
     }
 }

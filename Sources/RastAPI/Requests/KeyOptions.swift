@@ -43,7 +43,7 @@ extension Request {
         switch details {
         case .key(let options): options.revision == nil
         case .listing(let listing): listing.parameters.hasPrevious
-        case .nothing, .watch, .wait: false
+        case .nothing, .member, .watch, .wait: false
         }
     }
 

@@ -27,8 +27,8 @@ public struct MemberBody: Sendable, Equatable {
                 throw .badJSON(at: string.range.lowerBound, "the names allowed here are \(names), each once")
             }
             seen.append(name)
-            let place = scanner.position
-            try take(try scanner.nextToken(ofBody: body), for: name, at: place, in: body)
+            let offset = scanner.position
+            try read(try scanner.nextToken(ofBody: body), for: name, at: offset, in: body)
         }
         // The scanner throws if anything follows the object.
         _ = try scanner.nextToken(ofBody: body)
@@ -37,17 +37,17 @@ public struct MemberBody: Sendable, Equatable {
         }
     }
 
-    private mutating func take(
-        _ value: JSONToken, for name: String, at place: Int, in body: Span<UInt8>
+    private mutating func read(
+        _ value: JSONToken, for name: String, at offset: Int, in body: Span<UInt8>
     ) throws(Refusal) {
         if name == "id" {
             guard case .number(let digits) = value, let number = integer(digits, in: body), number > 0 else {
-                throw .badJSON(at: place, "a member's id was expected: an integer from 1")
+                throw .badJSON(at: offset, "a member's id was expected: an integer from 1")
             }
             id = number
             return
         }
-        guard case .string(let string) = value else { throw .badJSON(at: place, "\(name) is a string") }
+        guard case .string(let string) = value else { throw .badJSON(at: offset, "\(name) is a string") }
         let text = Self.text(string, in: body)
         if name == "url" {
             url = text
@@ -55,7 +55,7 @@ public struct MemberBody: Sendable, Equatable {
             peerURL = text
         } else {
             guard text == "voter" || text == "learner" else {
-                throw .badJSON(at: place, "role is learner or voter")
+                throw .badJSON(at: offset, "role is learner or voter")
             }
             isVoter = text == "voter"
         }

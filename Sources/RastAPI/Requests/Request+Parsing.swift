@@ -223,7 +223,7 @@ extension Request {
         guard let id = Lease.id(decimal: rest.extracting(first: rest.prefixWithoutSlash)) else {
             throw Refusal(404, .memberNotFound, "A member's id is an integer from 1.")
         }
-        expiryBits = id
+        details = .member(id)
     }
 
     /// Reads the idempotency key. Quotes around it do not count.

@@ -50,8 +50,7 @@ public struct Request: Sendable {
     public internal(set) var isForced = false
     /// The procedure of a request below `/v3`.
     public internal(set) var etcdCall: EtcdCall?
-    /// A lease's or a member's id, or milliseconds if the highest bit is set. It is one word, because
-    /// requests are copied.
+    /// A lease's id, or milliseconds if the highest bit is set. It is one word, because requests are copied.
     var expiryBits: UInt64 = 0
     static let ttlBit: UInt64 = 1 << 63
     /// The offset and the length of the idempotency key. The length is 0 if there is none.
@@ -67,7 +66,7 @@ public struct Request: Sendable {
     /// The lease's id in the path; 0 if it is absent or invalid.
     public var lease: UInt64 { action == .put ? 0 : expiryBits }
     /// The member's id in the path.
-    public var member: UInt64 { expiryBits }
+    public var member: UInt64 { if case .member(let id) = details { id } else { 0 } }
 
     /// The idempotency key, without quotes around it.
     public var idempotencyKey: Range<Int>? {
@@ -86,6 +85,7 @@ public struct Request: Sendable {
         case watch(WatchRequest)
         case wait(WaitRequest)
         case key(KeyOptions)
+        indirect case member(UInt64)
     }
 
     /// The parameters of a list or a range delete.
@@ -98,7 +98,7 @@ public struct Request: Sendable {
         switch details {
         case .wait(let wait): wait
         case .listing(let listing): listing.wait
-        case .nothing, .watch, .key: nil
+        case .nothing, .watch, .key, .member: nil
         }
     }
     /// Whether the response is a JSON object (`format=json`).

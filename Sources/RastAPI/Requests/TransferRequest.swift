@@ -32,10 +32,10 @@ public struct TransferRequest: Sendable, Equatable {
                 throw .badJSON(at: name.range.lowerBound, "the only name allowed here is id")
             }
             guard id == nil else { throw .badJSON(at: name.range.lowerBound, "the name id is given twice") }
-            let place = scanner.position
+            let offset = scanner.position
             guard case .number(let digits) = try scanner.nextToken(ofBody: body),
                 let number = integer(digits, in: body), number > 0
-            else { throw .badJSON(at: place, "a member's id was expected: an integer from 1") }
+            else { throw .badJSON(at: offset, "a member's id was expected: an integer from 1") }
             id = number
         }
     }

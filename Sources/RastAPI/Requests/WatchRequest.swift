@@ -73,9 +73,9 @@ extension EventID {
             self = .end(of: max(Revision(revision), .empty))
             return
         }
-        guard let place = unsignedInteger(point + 1..<text.count, in: text), place < UInt64(UInt32.max)
+        guard let index = unsignedInteger(point + 1..<text.count, in: text), index < UInt64(UInt32.max)
         else { return nil }
-        self.init(Revision(revision), place: UInt32(place))
+        self.init(Revision(revision), index: UInt32(index))
     }
 
     /// Appends the id as streams have it.
@@ -83,7 +83,7 @@ extension EventID {
         out.append(decimal: revision.rawValue)
         if isEnd { return }
         out.append(UInt8(ascii: "."))
-        out.append(decimal: UInt64(place))
+        out.append(decimal: UInt64(index))
     }
 }
 

@@ -22,8 +22,7 @@ public struct CommonFields: Sendable {
         // A new array, because another thread may have read the old one.
         lines = []
         MessageWriter.appendDate(secondsSince1970: secondsSince1970, to: &lines)
-        lines.append(literal: "Rast-Node: ")
-        lines.append(decimal: node)
+        lines.append("Rast-Node: ", node)
         lines.append(literal: "\r\n")
     }
 }

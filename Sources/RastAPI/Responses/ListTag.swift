@@ -13,8 +13,7 @@ public struct ListTag: Sendable, Equatable {
     fileprivate let parameters: UInt64
 
     func append(to out: inout [UInt8]) {
-        out.append(literal: "ETag: W/\"")
-        out.append(decimal: revision.rawValue)
+        out.append("ETag: W/\"", revision.rawValue)
         out.append(UInt8(ascii: "-"))
         out.append(decimal: parameters)
         out.append(literal: "\"\r\n")

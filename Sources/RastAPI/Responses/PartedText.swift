@@ -8,7 +8,7 @@ public import RastKeyValue
 /// one part while its client reads it.
 public struct PartedText: Sendable {
     private struct ItemList: Sendable {
-        /// Its place in ``bytes``.
+        /// Its offset in ``bytes``.
         var offset: Int
         let count: Int
         let write: @Sendable (Int, inout [UInt8]) -> Void

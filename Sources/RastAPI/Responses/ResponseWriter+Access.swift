@@ -10,14 +10,13 @@ extension ResponseWriter {
         if offersBasic {
             fields.append(literal: "WWW-Authenticate: Basic realm=\"rast\", charset=\"UTF-8\"\r\n")
         }
-        append(refusal, fields: fields.span, to: &out)
+        appendProblem(refusal, fields: fields.span, to: &out)
     }
 
     /// `200` with the caller's token as a JSON object; nil if the node requires none.
     public func append(token: [UInt8]?, to out: inout [UInt8]) {
         let body = (token ?? Array("{\"grants\":[],\"admin\":true}".utf8)) + [UInt8(ascii: "\n")]
-        begin(ResponseWriter.object, to: &out)
-        end(body.span, to: &out)
+        append(Self.object, body, to: &out)
     }
 
     /// `204` with the answer to a peer's challenge.

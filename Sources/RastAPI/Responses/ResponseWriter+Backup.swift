@@ -14,8 +14,7 @@ extension ResponseWriter {
             """, to: &out)
         field("Rast-Revision: ", storeRevision.rawValue, to: &out)
         appendFields(of: staleness, to: &out)
-        out.append(literal: "Content-Disposition: attachment; filename=\"rast-")
-        out.append(decimal: storeRevision.rawValue)
+        out.append("Content-Disposition: attachment; filename=\"rast-", storeRevision.rawValue)
         out.append(literal: ".ndjson.gz\"\r\n")
         endStreamHead(to: &out)
     }

@@ -11,15 +11,13 @@ extension ResponseWriter {
     func appendGranted(
         _ id: UInt64, ttlMilliseconds: UInt64, _ revision: Revision, to out: inout [UInt8]
     ) {
-        begin(
-            "HTTP/1.1 201 Created\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n", to: &out)
-        out.append(literal: "Location: /leases/")
-        out.append(decimal: id)
-        out.append(literal: "\r\n")
+        begin(Self.createdObject, to: &out)
+        field("Location: /leases/", id, to: &out)
         field("Rast-Revision: ", revision.rawValue, to: &out)
-        var body: [UInt8] = []
-        body.append(lease: id, ttlMilliseconds: ttlMilliseconds, remainingMilliseconds: ttlMilliseconds)
-        body.append(literal: ",\"keys\":[]}\n")
+        let body = JSONWriter.line {
+            $0.fields(ofLease: id, ttl: ttlMilliseconds, remaining: ttlMilliseconds)
+            $0.field("keys", encoded: "[]".utf8)
+        }
         end(body.span, to: &out)
     }
 
@@ -36,10 +34,9 @@ extension ResponseWriter {
         of lease: Lease, remainingMilliseconds: UInt64, keys: [[UInt8]], hiddenKeys: Int = 0,
         storeRevision revision: Revision
     ) -> PartedText {
-        var body = PartedText()
-        body.bytes.append(
-            lease: lease.id, ttlMilliseconds: lease.ttlMilliseconds,
-            remainingMilliseconds: remainingMilliseconds)
+        var start = JSONWriter(continuing: Array("{".utf8))
+        start.fields(ofLease: lease.id, ttl: lease.ttlMilliseconds, remaining: remainingMilliseconds)
+        var body = PartedText(start.bytes)
         body.bytes.append(literal: ",\"keys\":[")
         body.append(keys: keys) { $1.append(keyText: $0.span) }
         body.bytes.append(UInt8(ascii: "]"))
@@ -60,78 +57,44 @@ extension ResponseWriter {
     ) -> [UInt8] {
         var after: UInt64 = 0
         if case .key(let id) = listing.position { after = Lease.storedID(decimal: id.span) ?? 0 }
-        var count = 0
-        var next: UInt64?
-        var leases: [UInt8] = []
+        var leases: [Lease] = []
+        var hasMore = false
         store.forEachLease(after: after) { lease in
-            if count == listing.limit {
-                next = after
-                return false
+            hasMore = leases.count == listing.limit
+            if !hasMore { leases.append(lease) }
+            return !hasMore
+        }
+        let revision = store.revision
+        return JSONWriter.line {
+            $0.field("revision", revision.rawValue)
+            $0.field("count", leases.count)
+            $0.objects("leases", leases) {
+                $0.fields(ofLease: $1.id, ttl: $1.ttlMilliseconds, remaining: remainingMilliseconds($1.id))
             }
-            if count > 0 { leases.append(UInt8(ascii: ",")) }
-            leases.append(
-                lease: lease.id, ttlMilliseconds: lease.ttlMilliseconds,
-                remainingMilliseconds: remainingMilliseconds(lease.id))
-            leases.append(UInt8(ascii: "}"))
-            count += 1
-            after = lease.id
-            return true
+            guard hasMore else { return }
+            var cursor: [UInt8] = []
+            Cursor.append(
+                .key(Array("\(leases.last?.id ?? after)".utf8)), of: listing.parameters, to: &cursor)
+            $0.field("next", utf8: cursor)
         }
-        var body: [UInt8] = []
-        body.append(literal: "{\"revision\":")
-        body.append(decimal: store.revision.rawValue)
-        body.append(literal: ",\"count\":")
-        body.append(decimal: UInt64(count))
-        body.append(literal: ",\"leases\":[")
-        body.append(bytes: leases.span)
-        body.append(UInt8(ascii: "]"))
-        if let next {
-            body.append(literal: ",\"next\":\"")
-            Cursor.append(.key(Array("\(next)".utf8)), of: listing.parameters, to: &body)
-            body.append(UInt8(ascii: "\""))
-        }
-        body.append(literal: "}\n")
-        return body
     }
 
     /// `200`: a lease was revoked, and its keys were deleted.
     func appendRevoked(_ id: UInt64, deleted: Int, _ revision: Revision, to out: inout [UInt8]) {
-        var body: [UInt8] = []
-        body.append(literal: "{\"id\":\"")
-        body.append(decimal: id)
-        body.append(literal: "\",\"deleted\":")
-        body.append(decimal: UInt64(deleted))
-        body.append(literal: ",\"revision\":")
-        body.append(decimal: revision.rawValue)
-        body.append(literal: "}\n")
+        let body = JSONWriter.line {
+            $0.field("id", "\(id)")
+            $0.field("deleted", deleted)
+            $0.field("revision", revision.rawValue)
+        }
         append(object: body, revision: revision, to: &out)
     }
 }
 
-extension [UInt8] {
-    /// Appends the start of a lease's object. The remaining time is in seconds, rounded up.
-    fileprivate mutating func append(
-        lease id: UInt64, ttlMilliseconds: UInt64, remainingMilliseconds: UInt64
-    ) {
-        append(literal: "{\"id\":\"")
-        append(decimal: id)
-        append(literal: "\",\"ttl\":")
-        append(secondsOf: ttlMilliseconds)
-        append(literal: ",\"remaining\":")
-        append(decimal: (remainingMilliseconds + 999) / 1_000)
-    }
-
-    /// Appends a time in seconds, with only the necessary decimals.
-    private mutating func append(secondsOf milliseconds: UInt64) {
-        append(decimal: milliseconds / 1_000)
-        var rest = milliseconds % 1_000
-        if rest == 0 { return }
-        append(UInt8(ascii: "."))
-        var unit: UInt64 = 100
-        while rest > 0 {
-            append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest / unit))
-            rest %= unit
-            unit /= 10
-        }
+extension JSONWriter {
+    /// Takes milliseconds, and writes seconds. The remaining time is rounded up.
+    fileprivate mutating func fields(ofLease id: UInt64, ttl: UInt64, remaining: UInt64) {
+        field("id", "\(id)")
+        field("ttl", encoded: shortestDecimal(ttl, per: 1_000).utf8)
+        field("remaining", (remaining + 999) / 1_000)
     }
 }

@@ -86,12 +86,10 @@ private struct ListPage {
         self.bytesMax = bytesMax
         hasValues = listing.parameters.hasValues
         var walk = ListWalk(listing)
-        walk.forEach(in: store) { take($0) }
+        walk.forEach(in: store) { add($0) }
         if isTooLarge { return nil }
-        front.append(literal: "{\"revision\":")
-        front.append(decimal: store.revision.rawValue)
-        front.append(literal: ",\"count\":")
-        front.append(decimal: UInt64(count))
+        front.append("{\"revision\":", store.revision.rawValue)
+        front.append(",\"count\":", UInt64(count))
         front.append(literal: ",\"entries\":[")
         prefixes.append(UInt8(ascii: "]"))
         if !walk.isOver, let position = walk.position {
@@ -114,7 +112,7 @@ private struct ListPage {
 
     /// Adds an item. Returns false if it belongs to the next page, or if this page would be larger than
     /// `bytesMax`.
-    mutating func take(_ item: ListWalk.Item) -> Bool {
+    mutating func add(_ item: ListWalk.Item) -> Bool {
         let (entriesEnd, prefixesEnd) = (entries.count, prefixes.count)
         switch item {
         case .entry(let record):

@@ -34,6 +34,15 @@ extension Status {
             self.supported = supported
             self.heldBackBy = heldBackBy
         }
+
+        func write(to json: inout JSONWriter) {
+            json.field("active", active)
+            json.field("supported", supported)
+            json.objects("heldBackBy", heldBackBy) {
+                $0.field("id", $1.id)
+                $0.field("reason", $1.reason)
+            }
+        }
     }
 
     /// A condition that an operator should correct.
@@ -49,71 +58,34 @@ extension Status {
             self.message = message
             self.command = command
         }
+
+        func write(to json: inout JSONWriter) {
+            json.field("code", code)
+            json.field("member", member)
+            json.field("message", message)
+            json.field("command", command)
+        }
     }
 }
 
 extension ResponseWriter {
     public func append(_ response: MemberChangeResponse, to out: inout [UInt8]) {
-        var body: [UInt8] = []
         switch response {
         case .refused(let refusal, let blockers, let command):
-            if !blockers.isEmpty {
-                body.append(literal: ",\"blockers\":")
-                body.append(ids: blockers)
+            appendProblem(refusal, to: &out) {
+                if !blockers.isEmpty { $0.array("blockers", blockers) { $0.field(nil, $1) } }
+                $0.field("command", command)
             }
-            body.append(command: command)
-            return append(refusal, members: body.span, to: &out)
         case .member(let member, let isNew):
-            body.append(member: member)
             begin(isNew ? Self.createdObject : Self.object, to: &out)
             if isNew { field("Location: /cluster/members/", member.id, to: &out) }
+            end(JSONWriter.line(member.write).span, to: &out)
         case .members(let members, let isPending):
-            body.append(literal: "{")
-            body.append(members: members)
-            body.append(literal: "}")
-            begin(isPending ? Self.acceptedObject : Self.object, to: &out)
+            let body = JSONWriter.line { $0.objects("members", members) { $1.write(to: &$0) } }
+            append(isPending ? Self.acceptedObject : Self.object, body, to: &out)
         }
-        body.append(literal: "\n")
-        end(body.span, to: &out)
     }
 
-    private static let createdObject: StaticString =
-        "HTTP/1.1 201 Created\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
     private static let acceptedObject: StaticString =
         "HTTP/1.1 202 Accepted\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
-}
-
-extension [UInt8] {
-    mutating func append(format: Status.FormatStatus) {
-        append(member: ",\"format\":{\"active\":", format.active)
-        append(member: ",\"supported\":", format.supported)
-        append(literal: ",\"heldBackBy\":[")
-        for (index, holder) in format.heldBackBy.enumerated() {
-            append(member: index == 0 ? "{\"id\":" : ",{\"id\":", holder.id)
-            append(literal: ",\"reason\":")
-            append(jsonText: holder.reason)
-            append(literal: "}")
-        }
-        append(literal: "]}")
-    }
-
-    mutating func append(warnings: [Status.StatusWarning]) {
-        append(literal: ",\"warnings\":[")
-        for (index, warning) in warnings.enumerated() {
-            append(literal: index == 0 ? "{\"code\":" : ",{\"code\":")
-            append(jsonText: warning.code)
-            append(member: ",\"member\":", warning.member)
-            append(literal: ",\"message\":")
-            append(jsonText: warning.message)
-            append(command: warning.command)
-            append(literal: "}")
-        }
-        append(literal: "]")
-    }
-
-    fileprivate mutating func append(command: String?) {
-        guard let command else { return }
-        append(literal: ",\"command\":")
-        append(jsonText: command)
-    }
 }

@@ -64,7 +64,7 @@ extension NoLeader {
 extension ResponseWriter {
     /// Writes an error as a problem object.
     public func append(_ refusal: Refusal, storeRevision: Revision? = nil, to out: inout [UInt8]) {
-        append(refusal, storeRevision: storeRevision, fields: [UInt8]().span, to: &out)
+        appendProblem(refusal, storeRevision: storeRevision, to: &out)
     }
 
     /// `307` to the leader.
@@ -84,35 +84,19 @@ extension ResponseWriter {
         fields.append(bytes: url)
         if head.path.isEmpty { fields.append(UInt8(ascii: "/")) }
         fields.append(bytes: bytes.extracting(head.path.lowerBound..<head.target.upperBound))
-        fields.append(literal: "\r\nRast-Leader: ")
-        fields.append(decimal: leader)
+        fields.append("\r\nRast-Leader: ", leader)
         fields.append(literal: "; url=\"")
         fields.append(bytes: url)
         fields.append(literal: "\"\r\n")
-        append(
-            Refusal(
-                307, .notLeader,
-                """
-                Node \(leader) is the leader. Follow the redirect, as curl -L does, or add ?redirect=no, and \
-                this node forwards the request.
-                """),
-            fields: fields.span,
-            to: &out)
+        let detail = """
+            Node \(leader) is the leader. Follow the redirect, as curl -L does, or add ?redirect=no, and \
+            this node forwards the request.
+            """
+        appendProblem(Refusal(307, .notLeader, detail), fields: fields.span, to: &out)
     }
 
     /// `503`: no leader is known, and the request was not applied.
     public func append(_ noLeader: NoLeader, to out: inout [UInt8]) {
-        var members: [UInt8] = []
-        members.append(literal: ",\"reason\":\"")
-        members.append(text: noLeader.reason.rawValue)
-        members.append(literal: "\",\"reachable\":")
-        members.append(ids: noLeader.reachable)
-        members.append(literal: ",\"missing\":")
-        members.append(ids: noLeader.missing)
-        if let last = noLeader.lastLeader {
-            members.append(literal: ",\"lastLeader\":")
-            members.append(decimal: last)
-        }
         let detail =
             switch noLeader.reason {
             case .noQuorum: noLeader.quorumDetail
@@ -133,24 +117,23 @@ extension ResponseWriter {
             case .removed: "This node was removed from the cluster: ask another one. Nothing was applied."
             case .notLeading: "This node does not lead; nothing was applied."
             }
-        append(Refusal(503, .noLeader, detail), members: members.span, to: &out)
+        appendProblem(Refusal(503, .noLeader, detail), to: &out) {
+            $0.field("reason", noLeader.reason.rawValue)
+            $0.array("reachable", noLeader.reachable) { $0.field(nil, $1) }
+            $0.array("missing", noLeader.missing) { $0.field(nil, $1) }
+            $0.field("lastLeader", noLeader.lastLeader)
+        }
     }
 
     /// `504`: the request has timed out. For a write, `outcome` says whether it may still take effect.
     public func appendTimeout(_ outcome: WriteOutcome?, to out: inout [UInt8]) {
-        var members: [UInt8] = []
-        if let outcome {
-            members.append(literal: ",\"outcome\":\"")
-            members.append(text: outcome.rawValue)
-            members.append(literal: "\"")
-        }
         let detail =
             switch outcome {
             case .unknown: "The write was not confirmed in time; it may yet be applied."
             case .notApplied: "The write was not applied, and will not be."
             case nil: "The read could not be confirmed in time."
             }
-        append(Refusal(504, .timeout, detail), members: members.span, to: &out)
+        appendProblem(Refusal(504, .timeout, detail), to: &out) { $0.field("outcome", outcome?.rawValue) }
     }
 
     /// `507`: the store has no memory left for the write, which was not applied.
@@ -160,33 +143,20 @@ extension ResponseWriter {
     ///   - bytesMax: the maximum memory of the store.
     ///   - out: receives the response.
     public func appendStoreFull(bytes: UInt64, bytesMax: UInt64, to out: inout [UInt8]) {
-        var members: [UInt8] = []
-        members.append(literal: ",\"memoryBytes\":")
-        members.append(decimal: bytes)
-        members.append(literal: ",\"maxBytes\":")
-        members.append(decimal: bytesMax)
         let detail = """
             The store uses \(bytes) of at most \(bytesMax) bytes of memory, and this write does not fit; \
             nothing was applied. Delete keys, or raise --max-store-bytes on nodes that have more memory.
             """
-        append(Refusal(507, .storeFull, detail), members: members.span, to: &out)
+        appendProblem(Refusal(507, .storeFull, detail), to: &out) {
+            $0.field("memoryBytes", bytes)
+            $0.field("maxBytes", bytesMax)
+        }
     }
 
-    /// Appends a problem object. `fields` are additional header lines. `members` are additional members of
-    /// the object, each with a leading comma.
-    func append(
-        _ refusal: Refusal, storeRevision: Revision? = nil, fields: Span<UInt8>, to out: inout [UInt8]
-    ) {
-        append(refusal, storeRevision: storeRevision, fields: fields, members: [UInt8]().span, to: &out)
-    }
-
-    func append(_ refusal: Refusal, members: Span<UInt8>, to out: inout [UInt8]) {
-        append(refusal, storeRevision: nil, fields: [UInt8]().span, members: members, to: &out)
-    }
-
-    func append(
-        _ refusal: Refusal, storeRevision: Revision?, fields: Span<UInt8> = Span(), members: Span<UInt8>,
-        to out: inout [UInt8]
+    /// Appends a problem object. `fields` are additional header lines, and `members` adds to the object.
+    func appendProblem(
+        _ refusal: Refusal, storeRevision: Revision? = nil, fields: Span<UInt8> = Span(),
+        to out: inout [UInt8], members: (inout JSONWriter) -> Void = { _ in }
     ) {
         if options.isForEtcd { return append(forEtcd: refusal, to: &out) }
         if options.isForEventSource, refusal.isTemporary {
@@ -196,28 +166,20 @@ extension ResponseWriter {
         MessageWriter.appendStatusLine(refusal.status, to: &out)
         begin("Cache-Control: no-store\r\nContent-Type: application/problem+json\r\n", to: &out)
         out.append(bytes: fields)
-        if let route = refusal.allowing {
-            out.append(literal: "Allow: ")
-            out.append(literal: route.allow)
-            out.append(literal: "\r\n")
-        }
+        if let route = refusal.allowing { out.append(text: "Allow: \(route.allow)\r\n") }
         if let seconds = refusal.retryAfterSeconds {
             field("Retry-After: ", UInt64(max(seconds, 0)), to: &out)
         }
         if refusal.code == .unsupportedEncoding { out.append(literal: "Accept-Encoding: identity\r\n") }
         if let storeRevision { field("Rast-Revision: ", storeRevision.rawValue, to: &out) }
-        var body: [UInt8] = []
-        body.append(literal: "{\"type\":\"about:blank\",\"title\":\"")
-        body.append(literal: MessageWriter.title(of: refusal.status))
-        body.append(literal: "\",\"status\":")
-        body.append(decimal: UInt64(refusal.status))
-        body.append(literal: ",\"detail\":")
-        body.append(jsonString: Array(refusal.detail.utf8).span)
-        body.append(literal: ",\"code\":\"")
-        body.append(text: refusal.code.rawValue)
-        body.append(UInt8(ascii: "\""))
-        body.append(bytes: members)
-        body.append(literal: "}\n")
+        let body = JSONWriter.line {
+            $0.field("type", "about:blank")
+            $0.field("title", MessageWriter.title(of: refusal.status).description)
+            $0.field("status", refusal.status)
+            $0.field("detail", refusal.detail)
+            $0.field("code", refusal.code.rawValue)
+            members(&$0)
+        }
         end(body.span, to: &out)
     }
 }
@@ -225,9 +187,6 @@ extension ResponseWriter {
 extension [UInt8] {
     /// Appends the text without escapes.
     mutating func append(text: String) { append(contentsOf: text.utf8) }
-
-    /// Appends the text as a JSON string.
-    mutating func append(jsonText text: String) { append(jsonString: Array(text.utf8).span) }
 
     /// Appends a key as a JSON string. Only etcd's clients can write bytes that are not UTF-8. They are
     /// replaced.
@@ -248,15 +207,5 @@ extension [UInt8] {
         append(literal: ",\"keyBase64\":\"")
         record.withKey { append(base64: $0) }
         append(UInt8(ascii: "\""))
-    }
-
-    /// Appends an array of numbers.
-    mutating func append(ids: [UInt64]) {
-        append(UInt8(ascii: "["))
-        for (index, id) in ids.enumerated() {
-            if index > 0 { append(UInt8(ascii: ",")) }
-            append(decimal: id)
-        }
-        append(UInt8(ascii: "]"))
     }
 }

@@ -142,13 +142,12 @@ extension ResponseWriter {
     public func appendUnreadable(
         _ failure: OperationFailure, of store: borrowing Store, to out: inout [UInt8]
     ) {
-        let members = Array(",\"oldest\":\(store.oldestReadable)".utf8)
         var refusal = Refusal(failure)
         if failure == .compacted, store.history.previousFloor == nil {
             refusal = Refusal(
                 410, .compacted, "Past revisions are kept once format 3 is active: see /status.")
         }
-        append(refusal, storeRevision: store.revision, members: members.span, to: &out)
+        append(refusal, oldest: store.oldestReadable, storeRevision: store.revision, to: &out)
     }
 
     /// `404`: the key is absent.
@@ -192,12 +191,9 @@ extension [UInt8] {
         append(keyOf: record)
         if hasValue { append(valueOf: record) }
         append(contentTypeOf: record)
-        append(literal: ",\"revision\":")
-        append(decimal: record.revision.rawValue)
-        append(literal: ",\"createdRevision\":")
-        append(decimal: record.createdRevision.rawValue)
-        append(literal: ",\"version\":")
-        append(decimal: record.version)
+        append(",\"revision\":", record.revision.rawValue)
+        append(",\"createdRevision\":", record.createdRevision.rawValue)
+        append(",\"version\":", record.version)
         append(holdOf: record, now: now)
         append(UInt8(ascii: "}"))
     }
@@ -213,12 +209,10 @@ extension [UInt8] {
 
     mutating func append(holdOf record: Record, now: ClusterTime) {
         if record.lease != 0 {
-            append(literal: ",\"lease\":\"")
-            append(decimal: record.lease)
+            append(",\"lease\":\"", record.lease)
             append(UInt8(ascii: "\""))
         } else if let end = record.expiry.end {
-            append(literal: ",\"ttl\":")
-            append(decimal: end.seconds(from: now))
+            append(",\"ttl\":", end.seconds(from: now))
         }
     }
 

@@ -1,7 +1,6 @@
 // Responses after which an EventSource tries again: an error status would end it for good (WHATWG HTML
 // §9.2.3, http-api.md §3).
 public import RastHTTP
-internal import RastJSON
 
 extension ResponseOptions {
     /// Whether a request for a watch comes from an `EventSource`, or from another client that names
@@ -26,19 +25,10 @@ extension ResponseWriter {
     /// `200` with a complete stream that has no event: it sets the time after which the client reconnects,
     /// and has the reason in a comment.
     func appendRetry(after refusal: Refusal, to out: inout [UInt8]) {
-        begin(
-            """
-            HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: text/event-stream\r\n\
-            Vary: Accept\r\nX-Accel-Buffering: no\r\n
-            """, to: &out)
-        var body: [UInt8] = []
-        body.append(literal: "retry: ")
-        body.append(decimal: 1_000 * UInt64(max(refusal.retryAfterSeconds ?? 1, 1)))
-        body.append(literal: "\n: ")
-        body.append(text: "\(refusal.status) \(refusal.code.rawValue): ")
+        let milliseconds = 1_000 * max(refusal.retryAfterSeconds ?? 1, 1)
+        var body = Array("retry: \(milliseconds)\n: \(refusal.status) \(refusal.code.rawValue): ".utf8)
         // A line's end in the text would end the comment, too.
-        for byte in refusal.detail.utf8 { body.append(byte == 0x0A || byte == 0x0D ? 0x20 : byte) }
-        body.append(literal: "\n\n")
-        end(body.span, to: &out)
+        body += refusal.detail.utf8.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
+        append(Self.eventStream, body + "\n\n".utf8, to: &out)
     }
 }

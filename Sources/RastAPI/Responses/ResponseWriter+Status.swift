@@ -8,175 +8,111 @@ extension ResponseWriter {
             appendNotReady(readiness, to: &out)
             return
         }
-        var body: [UInt8] = []
-        if isVerbose {
-            for check in readiness.checks {
-                body.append(literal: "[+]")
-                body.append(text: check.name)
-                body.append(literal: " ok")
-                if !check.detail.isEmpty { body.append(text: ", but " + check.detail) }
-                body.append(literal: "\n")
-            }
+        let lines = readiness.checks.map {
+            "[+]\($0.name) ok\($0.detail.isEmpty ? "" : ", but \($0.detail)")\n"
         }
-        body.append(literal: "ok\n")
-        begin(ResponseWriter.plainText, to: &out)
-        end(body.span, to: &out)
+        append(Self.plainText, Array("\(isVerbose ? lines.joined() : "")ok\n".utf8), to: &out)
     }
 
     private func appendNotReady(_ readiness: Readiness, to out: inout [UInt8]) {
-        var members: [UInt8] = []
-        members.append(literal: ",\"checks\":[")
-        for (index, check) in readiness.checks.enumerated() {
-            if index > 0 { members.append(UInt8(ascii: ",")) }
-            members.append(literal: "{\"name\":")
-            members.append(jsonText: check.name)
-            members.append(literal: ",\"ok\":")
-            members.append(literal: check.isOK ? "true" : "false")
-            if !check.detail.isEmpty {
-                members.append(literal: ",\"detail\":")
-                members.append(jsonText: check.detail)
+        let reasons = readiness.checks.filter { !$0.isOK }
+            .map { $0.detail.isEmpty ? "\($0.name) is not ok" : $0.detail }
+        appendProblem(Refusal(503, .notReady, reasons.joined(separator: "; ")), to: &out) {
+            $0.objects("checks", readiness.checks) { json, check in
+                json.field("name", check.name)
+                json.field("ok", check.isOK)
+                if !check.detail.isEmpty { json.field("detail", check.detail) }
             }
-            members.append(UInt8(ascii: "}"))
         }
-        members.append(UInt8(ascii: "]"))
-        let failed = readiness.checks.filter { !$0.isOK }
-        let detail = failed.map { $0.detail.isEmpty ? "\($0.name) is not ok" : $0.detail }.joined(
-            separator: "; ")
-        append(Refusal(503, .notReady, detail), members: members.span, to: &out)
     }
 
     /// `200` with the latest durable snapshot.
     public func append(snapshotIndex index: UInt64, bytes: UInt64, to out: inout [UInt8]) {
-        var body: [UInt8] = []
-        body.append(literal: "{\"index\":")
-        body.append(decimal: index)
-        body.append(literal: ",\"bytes\":")
-        body.append(decimal: bytes)
-        body.append(UInt8(ascii: "}"))
-        begin(ResponseWriter.object, to: &out)
-        end(body.span, to: &out)
+        let body = JSONWriter.object {
+            $0.field("index", index)
+            $0.field("bytes", bytes)
+        }
+        append(Self.object, body, to: &out)
     }
 
     /// `200` with the node's state.
     public func append(_ status: Status, to out: inout [UInt8]) {
-        var body: [UInt8] = []
-        body.append(status: status)
-        body.append(UInt8(ascii: "\n"))
-        begin(ResponseWriter.object, to: &out)
-        end(body.span, to: &out)
+        append(Self.object, JSONWriter.line(status.write), to: &out)
     }
 
     /// `200` with the members of the cluster.
     public func append(members: [Status.Member], to out: inout [UInt8]) {
-        var body: [UInt8] = []
-        body.append(literal: "{")
-        body.append(members: members)
-        body.append(literal: "}\n")
-        begin(ResponseWriter.object, to: &out)
-        end(body.span, to: &out)
+        append(.members(members, isPending: false), to: &out)
     }
 }
 
-extension [UInt8] {
-    /// Appends the object of `GET /status`.
-    mutating func append(status: Status) {
-        append(literal: "{\"node\":{")
-        append(place: status.node)
-        append(literal: ",\"version\":")
-        append(jsonText: status.version)
-        append(member: ",\"uptimeSeconds\":", status.uptimeSeconds)
-        append(literal: ",\"role\":")
-        append(jsonText: status.role)
-        append(literal: ",\"condition\":")
-        append(jsonText: status.condition.rawValue)
-        append(literal: "},\"cluster\":{")
-        if let id = status.clusterID {
-            append(literal: "\"id\":")
-            append(jsonText: id)
-            append(UInt8(ascii: ","))
+extension Status {
+    fileprivate func write(to json: inout JSONWriter) {
+        json.object("node") {
+            node.write(to: &$0)
+            $0.field("version", version)
+            $0.field("uptimeSeconds", uptimeSeconds)
+            $0.field("role", role)
+            $0.field("condition", condition.rawValue)
         }
-        if let leader = status.leader {
-            append(literal: "\"leader\":{")
-            append(place: leader)
-            append(literal: "},")
+        json.object("cluster") {
+            $0.field("id", clusterID)
+            if let leader { $0.object("leader", leader.write) }
+            $0.field("term", term)
+            $0.field("nextMemberId", nextMemberID)
+            if let format { $0.object("format", format.write) }
         }
-        append(member: "\"term\":", status.term)
-        append(member: ",\"nextMemberId\":", status.nextMemberID)
-        if let format = status.format { append(format: format) }
-        append(member: "},\"raft\":{\"commitIndex\":", status.commitIndex)
-        append(member: ",\"appliedIndex\":", status.appliedIndex)
-        append(member: ",\"firstIndex\":", status.firstIndex)
-        append(member: ",\"lastIndex\":", status.lastIndex)
-        append(member: ",\"snapshotIndex\":", status.snapshotIndex)
-        append(member: ",\"lastLeaderContactMs\":", status.lastLeaderContactMilliseconds)
-        append(member: "},\"store\":{\"revision\":", status.revision)
-        append(member: ",\"keys\":", status.keys)
-        append(member: ",\"bytes\":", status.bytes)
-        append(member: ",\"leases\":", status.leases)
-        append(member: ",\"watchers\":", status.watchers)
-        append(member: ",\"memoryBytes\":", status.memoryBytes)
-        append(member: ",\"maxBytes\":", status.memoryBytesMax)
-        if let isFull = status.isStoreFull {
-            append(literal: isFull ? ",\"full\":true" : ",\"full\":false")
+        json.object("raft") {
+            $0.field("commitIndex", commitIndex)
+            $0.field("appliedIndex", appliedIndex)
+            $0.field("firstIndex", firstIndex)
+            $0.field("lastIndex", lastIndex)
+            $0.field("snapshotIndex", snapshotIndex)
+            $0.field("lastLeaderContactMs", lastLeaderContactMilliseconds)
         }
-        append(member: "},\"disk\":{\"logBytes\":", status.logBytes)
-        append(member: ",\"snapshotBytes\":", status.snapshotBytes)
-        append(member: ",\"freeBytes\":", status.freeBytes)
-        append(member: ",\"reserveBytes\":", status.reserveBytes)
-        append(literal: "},")
-        append(members: status.members)
-        if let warnings = status.warnings { append(warnings: warnings) }
-        append(UInt8(ascii: "}"))
+        json.object("store") {
+            $0.field("revision", revision)
+            $0.field("keys", keys)
+            $0.field("bytes", bytes)
+            $0.field("leases", leases)
+            $0.field("watchers", watchers)
+            $0.field("memoryBytes", memoryBytes)
+            $0.field("maxBytes", memoryBytesMax)
+            $0.field("full", isStoreFull)
+        }
+        json.object("disk") {
+            $0.field("logBytes", logBytes)
+            $0.field("snapshotBytes", snapshotBytes)
+            $0.field("freeBytes", freeBytes)
+            $0.field("reserveBytes", reserveBytes)
+        }
+        json.objects("members", members) { $1.write(to: &$0) }
+        if let warnings { json.objects("warnings", warnings) { $1.write(to: &$0) } }
     }
+}
 
-    mutating func append(members: [Status.Member]) {
-        append(literal: "\"members\":[")
-        for (index, member) in members.enumerated() {
-            if index > 0 { append(UInt8(ascii: ",")) }
-            append(member: member)
-        }
-        append(UInt8(ascii: "]"))
+extension Status.NodeAddress {
+    fileprivate func write(to json: inout JSONWriter) {
+        json.field("id", id)
+        json.field("url", url)
     }
+}
 
-    private mutating func append(place: Status.NodeAddress) {
-        append(member: "\"id\":", place.id)
-        append(literal: ",\"url\":")
-        append(jsonText: place.url)
-    }
-
-    /// Appends a member of an object, unless its value is nil. `name` includes the quotes and the colon.
-    mutating func append(member name: StaticString, _ number: UInt64?) {
-        guard let number else { return }
-        append(literal: name)
-        append(decimal: number)
-    }
-
-    mutating func append(member: Status.Member) {
-        append(literal: "{")
-        append(place: Status.NodeAddress(id: member.id, url: member.url))
-        append(literal: ",\"peerUrl\":")
-        append(jsonText: member.peerURL)
-        append(literal: member.isVoter ? ",\"role\":\"voter\"" : ",\"role\":\"learner\"")
-        append(literal: member.isSelf ? ",\"self\":true" : ",\"self\":false")
-        if let isHealthy = member.isHealthy {
-            append(literal: isHealthy ? ",\"healthy\":true" : ",\"healthy\":false")
-        }
-        if let isFull = member.isFull {
-            append(literal: isFull ? ",\"full\":true" : ",\"full\":false")
-        }
-        append(member: ",\"matchIndex\":", member.matchIndex)
-        append(member: ",\"lag\":", member.lag)
-        if let time = member.roundTripMicroseconds {
-            append(member: ",\"rttMs\":", time / 1_000)
-            append(UInt8(ascii: "."))
-            for power: UInt64 in [100, 10, 1] {
-                append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: time / power % 10))
-            }
-        }
-        if member.isRising { append(literal: ",\"rising\":true") }
-        append(member: ",\"replaces\":", member.replaces)
-        if !member.hasStarted { append(literal: ",\"started\":false") }
-        append(member: ",\"format\":", member.format)
-        append(literal: "}")
+extension Status.Member {
+    func write(to json: inout JSONWriter) {
+        json.field("id", id)
+        json.field("url", url)
+        json.field("peerUrl", peerURL)
+        json.field("role", isVoter ? "voter" : "learner")
+        json.field("self", isSelf)
+        json.field("healthy", isHealthy)
+        json.field("full", isFull)
+        json.field("matchIndex", matchIndex)
+        json.field("lag", lag)
+        json.field("rttMs", encoded: roundTripMicroseconds.map { fixedPoint($0, per: 1_000).utf8 })
+        if isRising { json.field("rising", true) }
+        json.field("replaces", replaces)
+        if !hasStarted { json.field("started", false) }
+        json.field("format", format)
     }
 }

@@ -41,12 +41,10 @@ extension ResponseWriter {
 
     /// `200` with the number of deleted keys.
     public func appendDeleted(count: UInt64, revision: Revision, to out: inout [UInt8]) {
-        var body: [UInt8] = []
-        body.append(literal: "{\"deleted\":")
-        body.append(decimal: count)
-        body.append(literal: ",\"revision\":")
-        body.append(decimal: revision.rawValue)
-        body.append(literal: "}\n")
+        let body = JSONWriter.line {
+            $0.field("deleted", count)
+            $0.field("revision", revision.rawValue)
+        }
         append(object: body, revision: revision, to: &out)
     }
 
@@ -70,8 +68,7 @@ extension PartedText {
         self.init()
         bytes.reserveCapacity(min(reply.answerBytes, 128 * (1 + reply.results.count)))
         bytes.append(literal: reply.succeeded ? "{\"succeeded\":true" : "{\"succeeded\":false")
-        bytes.append(literal: ",\"revision\":")
-        bytes.append(decimal: reply.revision.rawValue)
+        bytes.append(",\"revision\":", reply.revision.rawValue)
         bytes.append(literal: ",\"results\":[")
         for (index, result) in reply.results.enumerated() {
             if index > 0 { bytes.append(UInt8(ascii: ",")) }
@@ -110,8 +107,7 @@ extension PartedText {
             bytes.append(UInt8(ascii: "}"))
         case .got(nil): bytes.append(literal: "{\"get\":null}")
         case .listed(let listed, let isMore):
-            bytes.append(literal: "{\"list\":{\"count\":")
-            bytes.append(decimal: UInt64(listed.count))
+            bytes.append("{\"list\":{\"count\":", UInt64(listed.count))
             bytes.append(literal: ",\"entries\":[")
             // The list itself would keep all other keys of its tree alive.
             var records: [Record] = []
@@ -137,15 +133,11 @@ extension PartedText {
                 bytes.append(literal: ",\"value\":")
                 record.withValue { bytes.append(bytes: $0) }
             }
-            bytes.append(literal: ",\"revision\":")
-            bytes.append(decimal: record.revision.rawValue)
-            bytes.append(literal: ",\"createdRevision\":")
-            bytes.append(decimal: record.createdRevision.rawValue)
-            bytes.append(literal: ",\"version\":")
-            bytes.append(decimal: record.version)
+            bytes.append(",\"revision\":", record.revision.rawValue)
+            bytes.append(",\"createdRevision\":", record.createdRevision.rawValue)
+            bytes.append(",\"version\":", record.version)
         case .deleted(let count):
-            bytes.append(literal: "\"deleted\":")
-            bytes.append(decimal: UInt64(count))
+            bytes.append("\"deleted\":", UInt64(count))
         case .withPrevious(let write, let records):
             append(membersOf: write, isOneKey: isOneKey, now: now)
             let isArray = !isOneKey && write.written == nil

@@ -4,22 +4,18 @@ internal import RastJSON
 public import RastKeyValue
 
 extension ResponseWriter {
+    static let eventStream: StaticString = """
+        HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: text/event-stream\r\n\
+        Vary: Accept\r\nX-Accel-Buffering: no\r\n
+        """
+    private static let eventLines: StaticString = """
+        HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/x-ndjson\r\n\
+        Vary: Accept\r\nX-Accel-Buffering: no\r\n
+        """
+
     /// `200` and the head of a watch. Events follow in chunks, without an end.
     public func appendWatchHead(_ form: WatchFormat, storeRevision: Revision, to out: inout [UInt8]) {
-        switch form {
-        case .events, .eventsWithPrevious:
-            beginStream(
-                """
-                HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: text/event-stream\r\n\
-                Vary: Accept\r\nX-Accel-Buffering: no\r\n
-                """, to: &out)
-        case .lines, .linesWithPrevious:
-            beginStream(
-                """
-                HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/x-ndjson\r\n\
-                Vary: Accept\r\nX-Accel-Buffering: no\r\n
-                """, to: &out)
-        }
+        beginStream(form.isEventStream ? Self.eventStream : Self.eventLines, to: &out)
         field("Rast-Revision: ", storeRevision.rawValue, to: &out)
         endStreamHead(to: &out)
     }
@@ -27,15 +23,9 @@ extension ResponseWriter {
     /// `410`: the requested events are no longer in the history. `oldest` is the smallest `since` that is
     /// possible.
     public func appendCompacted(oldest: Revision, storeRevision: Revision, to out: inout [UInt8]) {
-        var members: [UInt8] = []
-        members.append(literal: ",\"oldest\":")
-        members.append(decimal: oldest.rawValue)
-        append(
-            Refusal(
-                410, .compacted,
-                "Events up to revision \(oldest) are gone: list the keys, and watch from the list's revision."
-            ),
-            storeRevision: storeRevision, members: members.span, to: &out)
+        let detail =
+            "Events up to revision \(oldest) are gone: list the keys, and watch from the list's revision."
+        append(Refusal(410, .compacted, detail), oldest: oldest, storeRevision: storeRevision, to: &out)
     }
 
     /// `410`: the client has received an event after the last revision of this cluster. `oldest` is the
@@ -43,21 +33,18 @@ extension ResponseWriter {
     public func appendUnknownEvent(
         _ id: EventID, oldest: Revision, storeRevision: Revision, to out: inout [UInt8]
     ) {
-        var members: [UInt8] = []
-        members.append(literal: ",\"oldest\":")
-        members.append(decimal: oldest.rawValue)
-        var text: [UInt8] = []
-        id.append(to: &text)
-        let event = String(decoding: text, as: UTF8.self)
-        append(
-            Refusal(
-                410, .compacted,
-                """
-                Event \(event) is after revision \(storeRevision), the last of this cluster: Last-Event-ID \
-                is of another cluster, or of the time before a restore. List the keys, and watch from the \
-                list's revision.
-                """),
-            storeRevision: storeRevision, members: members.span, to: &out)
+        var event: [UInt8] = []
+        id.append(to: &event)
+        let detail = """
+            Event \(String(decoding: event, as: UTF8.self)) is after revision \(storeRevision), the last of \
+            this cluster: Last-Event-ID is of another cluster, or of the time before a restore. List the \
+            keys, and watch from the list's revision.
+            """
+        append(Refusal(410, .compacted, detail), oldest: oldest, storeRevision: storeRevision, to: &out)
+    }
+
+    func append(_ refusal: Refusal, oldest: Revision, storeRevision: Revision, to out: inout [UInt8]) {
+        appendProblem(refusal, storeRevision: storeRevision, to: &out) { $0.field("oldest", oldest.rawValue) }
     }
 }
 
@@ -126,8 +113,7 @@ extension WatchFormat {
     public func appendLagging(_ id: EventID, oldest: Revision, to out: inout [UInt8]) {
         begin("lagging", id, hasID: false, to: &out)
         out.appendStart(of: "lagging", id, id.completeRevision)
-        out.append(literal: ",\"oldest\":")
-        out.append(decimal: oldest.rawValue)
+        out.append(",\"oldest\":", oldest.rawValue)
         end(to: &out)
     }
 
@@ -155,18 +141,15 @@ extension [UInt8] {
         append(literal: kind)
         append(literal: "\",\"id\":\"")
         id.append(to: &self)
-        append(literal: "\",\"revision\":")
-        append(decimal: revision.rawValue)
+        append("\",\"revision\":", revision.rawValue)
     }
 
     /// Appends the members of `format=json`, except key and revision.
     fileprivate mutating func append(restOf record: Record, now: ClusterTime) {
         append(valueOf: record)
         append(contentTypeOf: record)
-        append(literal: ",\"createdRevision\":")
-        append(decimal: record.createdRevision.rawValue)
-        append(literal: ",\"version\":")
-        append(decimal: record.version)
+        append(",\"createdRevision\":", record.createdRevision.rawValue)
+        append(",\"version\":", record.version)
         append(holdOf: record, now: now)
     }
 }

@@ -132,10 +132,8 @@ extension ResponseWriter {
         end(bodyBytes: 32 + name.count + digits(count) + digits(revision.rawValue), to: &out)
         out.append(literal: "{\"key\":")
         out.append(bytes: name.span)
-        out.append(literal: ",\"deleted\":")
-        out.append(decimal: count)
-        out.append(literal: ",\"revision\":")
-        out.append(decimal: revision.rawValue)
+        out.append(",\"deleted\":", count)
+        out.append(",\"revision\":", revision.rawValue)
         out.append(literal: "}\n")
     }
 
@@ -144,14 +142,9 @@ extension ResponseWriter {
         current: Revision?, storeRevision: Revision, staleness: Staleness? = nil, to out: inout [UInt8]
     ) {
         let detail = current.map { "The key's revision is \($0)." } ?? "The key is absent."
-        var fields: [UInt8] = []
-        if let current {
-            fields.append(literal: "ETag: \"")
-            fields.append(decimal: current.rawValue)
-            fields.append(literal: "\"\r\n")
-        }
+        var fields = current.map { Array("ETag: \"\($0)\"\r\n".utf8) } ?? []
         appendFields(of: staleness, to: &fields)
-        append(
+        appendProblem(
             Refusal(412, .conditionFailed, detail), storeRevision: storeRevision, fields: fields.span,
             to: &out)
     }

@@ -46,8 +46,7 @@ public struct ResponseWriter: Sendable {
     /// Appends a field whose value is a number.
     @inlinable
     func field(_ name: StaticString, _ value: UInt64, to out: inout [UInt8]) {
-        out.append(literal: name)
-        out.append(decimal: value)
+        out.append(name, value)
         out.append(literal: "\r\n")
     }
 
@@ -68,8 +67,7 @@ public struct ResponseWriter: Sendable {
     /// Appends Content-Length and the end of the head.
     @inlinable
     func end(bodyBytes count: Int, to out: inout [UInt8]) {
-        out.append(literal: "Content-Length: ")
-        out.append(decimal: UInt64(count))
+        out.append("Content-Length: ", UInt64(count))
         out.append(literal: "\r\n\r\n")
     }
 
@@ -84,8 +82,7 @@ public struct ResponseWriter: Sendable {
 extension ResponseWriter {
     /// `200`: the process is running.
     public func appendLive(to out: inout [UInt8]) {
-        begin(ResponseWriter.plainText, to: &out)
-        end(Array("ok\n".utf8).span, to: &out)
+        append(Self.plainText, Array("ok\n".utf8), to: &out)
     }
 
     /// `204` with the methods of the route. etcd's routes answer `200`, as etcd does.
@@ -112,6 +109,14 @@ extension ResponseWriter {
     /// The status line and fields of a JSON object.
     static let object: StaticString =
         "HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
+    static let createdObject: StaticString =
+        "HTTP/1.1 201 Created\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
+
+    /// Appends a response that has only the fields in `first` and those of all responses.
+    func append(_ first: StaticString, _ body: [UInt8], to out: inout [UInt8]) {
+        begin(first, to: &out)
+        end(body.span, to: &out)
+    }
 
     /// As ``begin(_:to:)``, with a value for the last field of `first`.
     func begin(_ first: StaticString, to out: inout [UInt8], after value: StaticString) {
@@ -119,6 +124,19 @@ extension ResponseWriter {
         out.append(literal: value)
         begin("\r\n", to: &out)
     }
+}
+
+/// A quotient with all decimals, such as `0.250`. `divisor` is a power of ten.
+func fixedPoint(_ number: UInt64, per divisor: UInt64) -> String {
+    "\(number / divisor).\(String(divisor + number % divisor).dropFirst())"
+}
+
+/// A quotient with only the necessary decimals, such as `0.25` or `3`. `divisor` is a power of ten.
+func shortestDecimal(_ number: UInt64, per divisor: UInt64) -> String {
+    if number % divisor == 0 { return "\(number / divisor)" }
+    var text = fixedPoint(number, per: divisor)
+    while text.last == "0" { text.removeLast() }
+    return text
 }
 
 /// The number of decimal digits.

@@ -114,7 +114,7 @@ extension EtcdAPI where Calls: ~Copyable {
         switch reply {
         case .granted(let lease, _): candidate.lease = lease
         case .transacted(let transaction):
-            candidate.take(entered: transaction)
+            candidate.entered(transaction)
             if calls.isFromPeer(id) { return respond(id, etcd: candidate.receipt, &calls) }
             exchange.progress = .entered
         default: throw EtcdError(reply)
@@ -129,7 +129,7 @@ extension EtcdAPI where Calls: ~Copyable {
     ) throws(EtcdError) {
         guard case .enqueue(var candidate) = exchange.request else { return }
         let body = Array(response.body.bytes[response.body.range])
-        try candidate.take(receipt: body.span)
+        try candidate.received(receipt: body.span)
         exchange.request = .enqueue(candidate)
         exchange.progress = .entered
         try submit(exchange, id, &calls)

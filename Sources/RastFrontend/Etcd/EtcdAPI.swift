@@ -20,7 +20,7 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
         }
         guard let call = calls[id].request.etcdCall else {
             if calls[id].request.route == .health { return calls.ask(.readiness, for: id) }
-            return respond(id, etcd: EtcdHeader.version, &calls)
+            return respond(id, etcd: EtcdResponses.version, &calls)
         }
         do throws(EtcdError) {
             guard let exchange = try etcdExchange(call, body, id, &calls) else {
@@ -103,8 +103,8 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
 
     // Replies ---------------------------------------------------------------------------------------------
 
-    static func header(_ revision: Revision, _ calls: borrowing Calls) -> EtcdHeader {
-        EtcdHeader(
+    static func header(_ revision: Revision, _ calls: borrowing Calls) -> EtcdResponses {
+        EtcdResponses(
             cluster: calls.service.cluster, member: calls.settings.node.rawValue, term: calls.service.term,
             revision: revision)
     }
@@ -237,7 +237,7 @@ extension EtcdExchange {
 
 extension ResponseWriter {
     fileprivate func parts(
-        of reply: Reply, to call: EtcdCall, _ header: EtcdHeader, written: Revision? = nil
+        of reply: Reply, to call: EtcdCall, _ header: EtcdResponses, written: Revision? = nil
     ) -> PartedText {
         do throws(EtcdError) {
             return parts(object: try header.parts(to: call, reply), revision: written)
@@ -249,7 +249,7 @@ extension ResponseWriter {
     }
 
     fileprivate func append(
-        _ reply: Reply, to call: EtcdCall, _ header: EtcdHeader, written: Revision? = nil,
+        _ reply: Reply, to call: EtcdCall, _ header: EtcdResponses, written: Revision? = nil,
         to out: inout [UInt8]
     ) {
         do throws(EtcdError) {

@@ -34,7 +34,7 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
         _ id: CallID, _ body: ByteSlice, _ calls: borrowing Calls
     ) -> FormatVersion? {
         if calls[id].request.action == .transaction, !calls.service.isLeader {
-            return (try? transaction(id, body, calls))?.needsThirdFormat == true ? .pastRevisions : nil
+            return (try? transaction(id, body, calls))?.requiredFormat.map { FormatVersion($0) }
         }
         return calls[id].request.isReadingWrite ? .pastRevisions : nil
     }

@@ -200,7 +200,7 @@ final class WatchFeed {
 extension EventID {
     /// The position before this event and after the previous one.
     var previous: EventID {
-        place == 0
-            ? .end(of: Revision(max(revision.rawValue, 1) - 1)) : EventID(revision, place: place - 1)
+        index == 0
+            ? .end(of: Revision(max(revision.rawValue, 1) - 1)) : EventID(revision, index: index - 1)
     }
 }

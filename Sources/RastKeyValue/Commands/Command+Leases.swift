@@ -24,8 +24,7 @@ extension Command {
             append(lease: lease, to: &out)
             out.append(UInt8(ascii: ","))
         }
-        out.append(literal: "\"ttl\":")
-        out.append(decimal: ttlMilliseconds)
+        out.append("\"ttl\":", ttlMilliseconds)
         out.append(literal: "}}")
     }
 
@@ -49,10 +48,7 @@ extension Command {
         out.append(literal: ",\"revokeWithin\":{\"lease\":")
         append(lease: lease, to: &out)
         out.append(literal: ",\"prefixes\":[")
-        for (index, prefix) in prefixes.enumerated() {
-            if index > 0 { out.append(UInt8(ascii: ",")) }
-            append(bytes: prefix, to: &out)
-        }
+        out.append(separated: prefixes) { append(bytes: $0, to: &$1) }
         out.append(literal: "]}}")
     }
 
@@ -61,10 +57,7 @@ extension Command {
     public static func appendExpire(_ leases: [UInt64], at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)
         out.append(literal: ",\"expire\":[")
-        for (index, lease) in leases.enumerated() {
-            if index > 0 { out.append(UInt8(ascii: ",")) }
-            append(lease: lease, to: &out)
-        }
+        out.append(separated: leases) { append(lease: $0, to: &$1) }
         out.append(literal: "]}")
     }
 
@@ -73,7 +66,7 @@ extension Command {
         append(at: at, to: &out)
         guard let idempotencyKey else { return }
         out.append(literal: ",\"once\":{\"key\":")
-        append(string: idempotencyKey.key.span, to: &out)
+        out.append(jsonString: idempotencyKey.key.span)
         out.append(literal: ",\"request\":\"")
         idempotencyKey.request.append(to: &out)
         out.append(literal: "\"}")
@@ -83,8 +76,7 @@ extension Command {
         switch lifetime {
         case .unbounded: return
         case .ttl(let milliseconds):
-            out.append(literal: ",\"ttl\":")
-            out.append(decimal: milliseconds)
+            out.append(",\"ttl\":", milliseconds)
         case .lease(let id):
             out.append(literal: ",\"lease\":")
             append(lease: id, to: &out)
@@ -102,9 +94,7 @@ extension Command {
 extension IdempotencyKey.Fingerprint {
     /// Appends 32 hexadecimal digits.
     public func append(to out: inout [UInt8]) {
-        for word in [high, low] {
-            out.append(hexadecimal8: UInt32(truncatingIfNeeded: word >> 32))
-            out.append(hexadecimal8: UInt32(truncatingIfNeeded: word))
-        }
+        out.append(hexadecimal16: high)
+        out.append(hexadecimal16: low)
     }
 }

@@ -19,8 +19,7 @@ extension Command {
         out.append(UInt8(ascii: "}"))
         func number(_ name: StaticString, _ value: (RangeQuery) -> UInt64?) {
             guard let own = value(query), own != value(usual) else { return }
-            out.append(literal: name)
-            out.append(decimal: own)
+            out.append(name, own)
         }
         number(",\"at\":") { $0.revision?.rawValue }
         number(",\"limit\":") { UInt64($0.limit) }

@@ -37,10 +37,7 @@ extension Command {
         let start = out.count
         if !transaction.comparisons.isEmpty {
             out.append(literal: "\"if\":[")
-            for (index, comparison) in transaction.comparisons.enumerated() {
-                if index > 0 { out.append(UInt8(ascii: ",")) }
-                append(comparison, to: &out)
-            }
+            out.append(separated: transaction.comparisons) { append($0, to: &$1) }
             out.append(UInt8(ascii: "]"))
         }
         append("\"then\":[", transaction.then, isFirst: out.count == start, to: &out)
@@ -53,10 +50,7 @@ extension Command {
         if steps.isEmpty { return }
         if !isFirst { out.append(UInt8(ascii: ",")) }
         out.append(literal: name)
-        for (index, step) in steps.enumerated() {
-            if index > 0 { out.append(UInt8(ascii: ",")) }
-            append(step, to: &out)
-        }
+        out.append(separated: steps) { append($0, to: &$1) }
         out.append(UInt8(ascii: "]"))
     }
 
@@ -64,30 +58,29 @@ extension Command {
         switch step {
         case .put(let key, let value, let contentType, let lifetime):
             out.append(literal: "{\"put\":{\"key\":")
-            append(string: key.span, to: &out)
+            out.append(jsonString: key.span)
             append(value: value.span, to: &out)
             if !contentType.isEmpty {
                 out.append(literal: ",\"type\":")
-                append(string: contentType.span, to: &out)
+                out.append(jsonString: contentType.span)
             }
             append(lifetime, to: &out)
         case .get(let key):
             out.append(literal: "{\"get\":{\"key\":")
-            append(string: key.span, to: &out)
+            out.append(jsonString: key.span)
         case .list(let prefix, let limit):
             out.append(literal: "{\"list\":{\"prefix\":")
             append(bytes: prefix, to: &out)
-            out.append(literal: ",\"limit\":")
-            out.append(decimal: UInt64(limit))
+            out.append(",\"limit\":", UInt64(limit))
         case .delete(let key):
             out.append(literal: "{\"delete\":{\"key\":")
-            append(string: key.span, to: &out)
+            out.append(jsonString: key.span)
         case .deleteAll(let prefix):
             out.append(literal: "{\"delete\":{\"prefix\":")
             append(bytes: prefix, to: &out)
         case .add(let key, let amount, let lifetime):
             out.append(literal: "{\"add\":{\"key\":")
-            append(string: key.span, to: &out)
+            out.append(jsonString: key.span)
             out += ",\"by\":\"\(amount)\"".utf8
             append(lifetime, to: &out)
         case .update(let key, let value, let lifetime):
@@ -107,7 +100,7 @@ extension Command {
             append(membersOf: transaction, to: &out)
         case .conditional(let key, let precondition, let step):
             out.append(literal: "{\"when\":{\"key\":")
-            append(string: key.span, to: &out)
+            out.append(jsonString: key.span)
             append(precondition, to: &out)
             out.append(literal: ",\"then\":")
             append(step, to: &out)
@@ -126,7 +119,7 @@ extension Command {
             out.append(UInt8(ascii: "}"))
         } else {
             out.append(literal: "{\"key\":")
-            append(string: comparison.key.span, to: &out)
+            out.append(jsonString: comparison.key.span)
         }
         switch comparison.subject {
         case .exists(let exists):

@@ -32,8 +32,9 @@ public enum Command {
             settings, compact, expireReplies
     }
 
-    /// From the first membership of this format on, events keep the records that they replace.
-    static let previousRecordsFormat: UInt64 = 3
+    /// From the first membership of this format on, events keep the records that they replace. It also brings
+    /// the keys, leases and operations of etcd's API.
+    static let pastRevisionsFormat: UInt64 = 3
 
     /// The maximum length of a key in bytes.
     public static let keyBytesMax = 1_024
@@ -74,11 +75,11 @@ public enum Command {
         }
         append(at: at, idempotencyKey, to: &out)
         out.append(literal: ",\"put\":{\"key\":")
-        append(string: key, to: &out)
+        out.append(jsonString: key)
         append(value: value, to: &out)
         if isTyped {
             out.append(literal: ",\"type\":")
-            append(string: contentType, to: &out)
+            out.append(jsonString: contentType)
         }
         append(lifetime, to: &out)
         append(precondition, to: &out)
@@ -100,7 +101,7 @@ public enum Command {
     ) {
         append(at: at, idempotencyKey, to: &out)
         out.append(literal: ",\"delete\":{\"key\":")
-        append(string: key, to: &out)
+        out.append(jsonString: key)
         append(precondition, to: &out)
         out.append(literal: "}}")
     }
@@ -114,11 +115,8 @@ public enum Command {
 
 extension Command {
     static func append(at: ClusterTime, to out: inout [UInt8]) {
-        out.append(literal: "{\"at\":")
-        out.append(decimal: at.milliseconds)
+        out.append("{\"at\":", at.milliseconds)
     }
-
-    static func append(string text: Span<UInt8>, to out: inout [UInt8]) { out.append(jsonString: text) }
 
     static func append(_ precondition: borrowing Precondition, to out: inout [UInt8]) {
         append(",\"ifMatch\":", precondition.ifMatch, to: &out)
@@ -139,10 +137,7 @@ extension Command {
         case .list(let revisions):
             out.append(literal: name)
             out.append(UInt8(ascii: "["))
-            for i in revisions.indices {
-                if i > 0 { out.append(UInt8(ascii: ",")) }
-                out.append(decimal: revisions[i].rawValue)
-            }
+            out.append(separated: revisions) { $1.append(decimal: $0.rawValue) }
             out.append(UInt8(ascii: "]"))
         }
     }

@@ -80,10 +80,12 @@ public struct Transaction: Equatable, Sendable {
 }
 
 extension Transaction {
-    /// Whether it has a comparison or an operation that older formats lack.
-    public var needsThirdFormat: Bool {
-        comparisons.contains { $0.range != nil } || then.contains(where: \.needsThirdFormat)
-            || otherwise.contains(where: \.needsThirdFormat)
+    /// The first format that has all its comparisons and operations; nil if all formats have them.
+    public var requiredFormat: UInt64? {
+        let isBasic =
+            comparisons.allSatisfy { $0.range == nil } && then.allSatisfy(\.isInAllFormats)
+            && otherwise.allSatisfy(\.isInAllFormats)
+        return isBasic ? nil : Command.pastRevisionsFormat
     }
 
     /// Whether no branch can change a key.
@@ -124,10 +126,10 @@ extension Transaction.Step {
         }
     }
 
-    fileprivate var needsThirdFormat: Bool {
+    fileprivate var isInAllFormats: Bool {
         switch self {
-        case .put, .get, .list, .delete, .deleteAll: false
-        case .add, .update, .deleteRange, .count, .select, .nested, .withPrevious, .conditional: true
+        case .put, .get, .list, .delete, .deleteAll: true
+        case .add, .update, .deleteRange, .count, .select, .nested, .withPrevious, .conditional: false
         }
     }
 

@@ -5,23 +5,23 @@
 /// An id also marks a position in the history: after its event, or after all events of a revision.
 public struct EventID: Hashable, Comparable, Sendable {
     public let revision: Revision
-    public let place: UInt32
+    public let index: UInt32
 
-    @inlinable public init(_ revision: Revision, place: UInt32) {
+    @inlinable public init(_ revision: Revision, index: UInt32) {
         self.revision = revision
-        self.place = place
+        self.index = index
     }
 
     /// The position after all events of a revision, and before all of the next.
     @inlinable public static func end(of revision: Revision) -> EventID {
-        EventID(revision, place: endPosition)
+        EventID(revision, index: endPosition)
     }
 
     /// A position that no event has.
     @usableFromInline static let endPosition = UInt32.max
 
     /// Whether this is the position after all events of its revision.
-    @inlinable public var isEnd: Bool { place == Self.endPosition }
+    @inlinable public var isEnd: Bool { index == Self.endPosition }
 
     /// The last revision whose events are all at or before this position.
     public var completeRevision: Revision {
@@ -29,7 +29,7 @@ public struct EventID: Hashable, Comparable, Sendable {
     }
 
     @inlinable public static func < (a: Self, b: Self) -> Bool {
-        a.revision == b.revision ? a.place < b.place : a.revision < b.revision
+        a.revision == b.revision ? a.index < b.index : a.revision < b.revision
     }
 }
 
@@ -50,15 +50,15 @@ public struct Event: Sendable {
     /// The record's bytes, which count towards the history's limit.
     let bytes: UInt32
 
-    init(_ kind: Kind, _ record: Record, previous: Record?, at revision: Revision, place: UInt32) {
+    init(_ kind: Kind, _ record: Record, previous: Record?, at revision: Revision, index: UInt32) {
         self.previous = previous
         self.record = record
         self.revision = revision
-        positionAndKind = place &<< 2 | UInt32(kind.rawValue)
+        positionAndKind = index &<< 2 | UInt32(kind.rawValue)
         bytes = UInt32(clamping: record.keyCount + record.contentTypeCount + record.valueCount)
     }
 
-    public var place: UInt32 { positionAndKind &>> 2 }
+    public var index: UInt32 { positionAndKind &>> 2 }
     public var kind: Kind { Kind(rawValue: UInt8(truncatingIfNeeded: positionAndKind & 3)) ?? .put }
-    public var id: EventID { EventID(revision, place: place) }
+    public var id: EventID { EventID(revision, index: index) }
 }

@@ -75,7 +75,7 @@ extension EventHistory {
         }
         let previous = revision > previousFloor ?? revision ? previous : nil
         previousBytes &+= previous?.byteCount ?? 0
-        let event = Event(kind, record, previous: previous, at: revision, place: countInLast)
+        let event = Event(kind, record, previous: previous, at: revision, index: countInLast)
         countInLast &+= 1
         if openChunk.isEmpty { openChunk.reserveCapacity(Self.chunkEvents) }
         openChunk.append(event)
@@ -134,20 +134,20 @@ extension EventHistory {
         let start = EventID.end(of: max(previousFloor ?? floor, floor))
         previousFloor = start.revision.next
         for at in firstChunk(after: start)...fullChunks.count {
-            let places = Self.place(after: start, in: chunk(at))..<chunk(at).count
-            for place in places {
-                guard chunk(at)[place].revision == previousFloor else { return }
-                previousBytes -= chunk(at)[place].previous?.byteCount ?? 0
-                dropPrevious(inChunk: at, at: place)
+            let indexes = Self.index(after: start, in: chunk(at))..<chunk(at).count
+            for index in indexes {
+                guard chunk(at)[index].revision == previousFloor else { return }
+                previousBytes -= chunk(at)[index].previous?.byteCount ?? 0
+                dropPrevious(inChunk: at, at: index)
             }
         }
     }
 
-    private mutating func dropPrevious(inChunk at: Int, at place: Int) {
+    private mutating func dropPrevious(inChunk at: Int, at index: Int) {
         if at < fullChunks.count {
-            fullChunks[at][place].previous = nil
+            fullChunks[at][index].previous = nil
         } else {
-            openChunk[place].previous = nil
+            openChunk[index].previous = nil
         }
     }
 }
@@ -171,9 +171,9 @@ extension EventHistory {
     mutating func replaceChunk(after id: EventID, _ equal: (Event) -> Event) -> EventID? {
         let at = firstChunk(after: id)
         var events = chunk(at)
-        let start = max(at == 0 ? trimmedCount : 0, Self.place(after: id, in: events))
+        let start = max(at == 0 ? trimmedCount : 0, Self.index(after: id, in: events))
         guard start < events.count else { return nil }
-        for place in start..<events.count { events[place] = equal(events[place]) }
+        for index in start..<events.count { events[index] = equal(events[index]) }
         if at < fullChunks.count { fullChunks[at] = events } else { openChunk = events }
         return events.last?.id
     }
@@ -188,11 +188,11 @@ extension EventHistory {
         let low = firstChunk(after: id)
         for at in low...fullChunks.count {
             let chunk = chunk(at)
-            var place = at == 0 ? trimmedCount : 0
-            if at == low { place = max(place, Self.place(after: id, in: chunk)) }
-            while place < chunk.count {
-                guard try body(chunk[place]) else { return }
-                place += 1
+            var index = at == 0 ? trimmedCount : 0
+            if at == low { index = max(index, Self.index(after: id, in: chunk)) }
+            while index < chunk.count {
+                guard try body(chunk[index]) else { return }
+                index += 1
             }
         }
     }
@@ -214,7 +214,7 @@ extension EventHistory {
         return low
     }
 
-    private static func place(after id: EventID, in chunk: [Event]) -> Int {
+    private static func index(after id: EventID, in chunk: [Event]) -> Int {
         var (low, high) = (0, chunk.count)
         while low < high {
             let middle = (low + high) / 2
@@ -225,14 +225,14 @@ extension EventHistory {
 
     /// Stops the process if an invariant is broken. O(n).
     public func checkInvariants() {
-        var expected = EventID(floor.next, place: 0)
+        var expected = EventID(floor.next, index: 0)
         var (count, bytes, previousBytes) = (0, 0, 0)
         forEach(after: .end(of: Revision(0))) { event in
-            let isNext = event.id == expected || event.id == EventID(expected.revision.next, place: 0)
+            let isNext = event.id == expected || event.id == EventID(expected.revision.next, index: 0)
             precondition(isNext, "revisions and positions have no gaps")
             precondition(count == 0 ? event.id == expected : true, "the first event follows the floor")
             precondition(event.kind != .put || event.record.revision == event.revision)
-            expected = EventID(event.revision, place: event.place + 1)
+            expected = EventID(event.revision, index: event.index + 1)
             count += 1
             previousBytes += event.previous?.byteCount ?? 0
             bytes += Int(event.bytes)

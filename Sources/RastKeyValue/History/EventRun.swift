@@ -7,7 +7,7 @@
 struct EventRun: Sendable {
     /// The numbers of its chunks; see ``EventHistory/releasedChunks``.
     let chunks: Range<Int>
-    /// For each key, its first event: the chunk in the high byte, and the place in the low one.
+    /// For each key, its first event: the chunk in the high byte, and the index in the low one.
     private var positions: [UInt16] = []
     /// For each key, the revision of the record that this event replaces; the largest for a new key.
     private var replacedRevisions: [Revision] = []
@@ -28,10 +28,10 @@ struct EventRun: Sendable {
         unsafe keys.reserveCapacity(events.count * EventHistory.chunkEvents)
         changes.reserveCapacity(events.count * EventHistory.chunkEvents)
         for (number, chunk) in events.enumerated() {
-            for place in chunk.indices {
-                unsafe keys.append(chunk[place].record.keyBytes)
-                let replaced = chunk[place].previous?.revision ?? .largest
-                changes.append((UInt16(number << 8 | place), Int16(chunk[place].keyGrowth), replaced))
+            for index in chunk.indices {
+                unsafe keys.append(chunk[index].record.keyBytes)
+                let replaced = chunk[index].previous?.revision ?? .largest
+                changes.append((UInt16(number << 8 | index), Int16(chunk[index].keyGrowth), replaced))
             }
         }
         var last: Int?

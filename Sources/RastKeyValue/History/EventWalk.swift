@@ -79,7 +79,7 @@ public struct EventWalk: Sendable {
             if pendingMatch == nil, scans >= limit { isStopped = true }
             if isStopped {
                 // All earlier revisions were examined, and may be trimmed.
-                if event.place == 0 { cursor = max(cursor, .end(of: event.id.completeRevision)) }
+                if event.index == 0 { cursor = max(cursor, .end(of: event.id.completeRevision)) }
                 return false
             }
             scans += 1

@@ -63,10 +63,7 @@ extension TransactionReply {
         out.append(literal: succeeded ? "true" : "false")
         out.append(",\"revision\":", revision.rawValue)
         out.append(literal: ",\"results\":[")
-        for (position, result) in results.enumerated() {
-            if position > 0 { out.append(UInt8(ascii: ",")) }
-            result.append(to: &out)
-        }
+        out.append(separated: results) { $0.append(to: &$1) }
         out.append(literal: "]}}")
     }
 }
@@ -103,16 +100,8 @@ extension TransactionReply.Result {
 extension [UInt8] {
     /// Appends the elements of an array, and its end.
     fileprivate mutating func append(kept records: [Record]) {
-        for (position, record) in records.enumerated() {
-            if position > 0 { append(UInt8(ascii: ",")) }
-            append(kept: record, isComplete: true)
-        }
+        append(separated: records) { $1.append(kept: $0, isComplete: true) }
         append(UInt8(ascii: "]"))
-    }
-
-    fileprivate mutating func append(_ name: StaticString, _ number: UInt64) {
-        append(literal: name)
-        append(decimal: number)
     }
 
     /// Appends a record. Responses to puts have no value, type and expiry, so these are omitted.

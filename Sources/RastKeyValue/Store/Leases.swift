@@ -22,8 +22,9 @@ public struct Lease: Hashable, Sendable {
     /// except for the lowest 2^54, which ``KeyExpiry`` needs for times.
     public static func isValid(id: UInt64) -> Bool { KeyExpiry(lease: id).lease != 0 }
 
-    public static func needsThirdFormat(_ id: UInt64?, ttlMilliseconds ttl: UInt64) -> Bool {
-        id ?? 0 > idMax || ttl > ttlMilliseconds.upperBound
+    /// The first format that can store such a lease; nil if all can.
+    public static func requiredFormat(_ id: UInt64?, ttlMilliseconds ttl: UInt64) -> UInt64? {
+        id ?? 0 > idMax || ttl > ttlMilliseconds.upperBound ? Command.pastRevisionsFormat : nil
     }
 }
 

@@ -45,7 +45,7 @@ public struct Restoration: ~Copyable {
     }
 
     /// A row has content that only format 3 can store.
-    public mutating func noteThirdFormat() { store.needsThirdFormat = true }
+    public mutating func noteBinaryKey() { store.hasNewerRecords = true }
 
     /// The number of leases so far.
     public var leaseCount: Int { store.leaseCount }
@@ -58,7 +58,7 @@ public struct Restoration: ~Copyable {
             count == 0, storedReplyCount == 0, lastLease < id
         else { return false }
         lastLease = id
-        if Lease.needsThirdFormat(id, ttlMilliseconds: ttlMilliseconds) { noteThirdFormat() }
+        if Lease.requiredFormat(id, ttlMilliseconds: ttlMilliseconds) != nil { store.hasNewerRecords = true }
         store.leases.grant(id, ttlMilliseconds: ttlMilliseconds)
         return true
     }

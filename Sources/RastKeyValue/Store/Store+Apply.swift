@@ -46,7 +46,7 @@ extension Store {
             advance(to: at)
             return finish(.none, .none)
         case .members(let format):
-            if format >= Command.previousRecordsFormat, history.previousFloor == nil {
+            if format >= Command.pastRevisionsFormat, history.previousFloor == nil {
                 history.previousFloor = revision
             }
             advance(to: at)

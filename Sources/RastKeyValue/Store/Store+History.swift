@@ -45,10 +45,8 @@ extension Command {
     /// Appends a command that sets the store's limits.
     public static func append(_ settings: Store.HistoryLimits, at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)
-        out.append(literal: ",\"settings\":{\"historyEvents\":")
-        out.append(decimal: UInt64(settings.historyEvents))
-        out.append(literal: ",\"historyBytes\":")
-        out.append(decimal: UInt64(settings.historyBytes))
+        out.append(",\"settings\":{\"historyEvents\":", UInt64(settings.historyEvents))
+        out.append(",\"historyBytes\":", UInt64(settings.historyBytes))
         out.append(literal: "}}")
     }
 }

@@ -11,7 +11,7 @@ extension Store {
         }
         guard leases.lease(id) == nil else { return finish(.refused, .leaseExists) }
         leases.grant(id, ttlMilliseconds: ttlMilliseconds)
-        if Lease.needsThirdFormat(id, ttlMilliseconds: ttlMilliseconds) { needsThirdFormat = true }
+        if Lease.requiredFormat(id, ttlMilliseconds: ttlMilliseconds) != nil { hasNewerRecords = true }
         stateHash.mix(.grant, index: appliedIndex, at: clusterTime)
         stateHash.mix(id)
         stateHash.mix(ttlMilliseconds)

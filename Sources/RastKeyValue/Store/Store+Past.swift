@@ -109,8 +109,7 @@ extension Command {
     /// Appends a command of format 3 that drops the history before a revision: `{"at":123456,"compact":7}`.
     public static func appendCompact(before revision: Revision, at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)
-        out.append(literal: ",\"compact\":")
-        out.append(decimal: revision.rawValue)
+        out.append(",\"compact\":", revision.rawValue)
         out.append(UInt8(ascii: "}"))
     }
 }

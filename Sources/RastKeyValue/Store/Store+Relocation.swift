@@ -51,11 +51,11 @@ extension Event {
         let earlier = record.withKey { replaced.remove($0) }
         let previous = previous.map { $0.revision == earlier?.revision ? earlier ?? $0 : $0.relocated }
         if kind == .put, let current = record.withKey({ tree.record($0) }), current.revision == revision {
-            return Event(kind, current, previous: previous, at: revision, place: place)
+            return Event(kind, current, previous: previous, at: revision, index: index)
         }
         let moved = record.relocated
         if kind == .put { replaced.put(moved) }
-        return Event(kind, moved, previous: previous, at: revision, place: place)
+        return Event(kind, moved, previous: previous, at: revision, index: index)
     }
 }
 

@@ -118,7 +118,7 @@ extension Store {
         revision = changeSet.revision
         stateHash.mix(revision.rawValue)
         bytes += changeSet.bytes
-        if changeSet.hasBinaryKey { needsThirdFormat = true }
+        if changeSet.hasBinaryKey { hasNewerRecords = true }
         for change in changeSet.changes {
             switch change {
             case .put(let record, let replaced):

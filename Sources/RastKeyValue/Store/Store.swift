@@ -19,9 +19,10 @@ public struct Store: Sendable {
     /// the effort 1. It does not belong to the state.
     public internal(set) var effort = 0
 
-    /// Whether this copy has had a key or a lease that only format 3 can store. It does not belong to the
-    /// state.
-    public internal(set) var needsThirdFormat = false
+    /// The first format that can store all keys and leases that this copy has had; nil if all can. It does
+    /// not belong to the state.
+    public var requiredFormat: UInt64? { hasNewerRecords ? Command.pastRevisionsFormat : nil }
+    var hasNewerRecords = false
 
     /// The latest events.
     public internal(set) var history = EventHistory(after: .empty)

@@ -81,7 +81,7 @@ extension RecordQueue: Sequence {
         let at = firstChunk(skipping: skipped)
         var records = at < fullChunks.count ? fullChunks[at] : openChunk
         guard let last = records.last, !skipped(last) else { return nil }
-        for place in (at == 0 ? removedCount : 0)..<records.count { records[place] = equal(records[place]) }
+        for index in (at == 0 ? removedCount : 0)..<records.count { records[index] = equal(records[index]) }
         if at < fullChunks.count { fullChunks[at] = records } else { openChunk = records }
         return last
     }

@@ -105,9 +105,9 @@ extension TreeNode {
         let indexes = unsafe self.indexes(bounds)
         // Even places are children, and odd ones the records between them.
         for step in 0...2 * indexes.count {
-            let place = reversed ? 2 * indexes.upperBound - step : 2 * indexes.lowerBound + step
-            let i = place / 2
-            if place % 2 == 1 {
+            let position = reversed ? 2 * indexes.upperBound - step : 2 * indexes.lowerBound + step
+            let i = position / 2
+            if position % 2 == 1 {
                 if unsafe records[i].createdRevision <= revision && !body(records[i]) { return false }
             } else if !isLeaf {
                 let below = unsafe childBounds(bounds, i, indexes)

@@ -51,9 +51,9 @@ public enum LogFormat: String, Sendable, CaseIterable {
             var bytes: [UInt8] = []
             for (key, value) in all + sorted.map({ ($0.key, "\($0.value)") }) {
                 bytes.append(literal: bytes.isEmpty ? "{" : ",")
-                bytes.append(jsonString: Array(key.utf8).span)
+                bytes.append(jsonText: key)
                 bytes.append(literal: ":")
-                bytes.append(jsonString: Array(value.utf8).span)
+                bytes.append(jsonText: value)
             }
             return String(decoding: bytes, as: UTF8.self) + "}\n"
         }

@@ -69,7 +69,7 @@ public final class LogWriter: Sendable {
         }
     }
 
-    /// Answers false if the line was lost, and counts it.
+    /// Returns false if the line was lost, and counts it.
     @discardableResult
     private func write(_ line: LogLine) -> Bool {
         if let host {

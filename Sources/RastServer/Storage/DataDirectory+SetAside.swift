@@ -82,8 +82,8 @@ func startWithoutData(
     _ directory: DataDirectory, _ log: Logger, _ writer: LogWriter
 ) throws(StartFailure) {
     do throws(DiskFailure) {
-        let place = try directory.setAside()
-        log.critical("this node's data are kept in \(place); it starts again without data")
+        let folder = try directory.setAside()
+        log.critical("this node's data are kept in \(folder); it starts again without data")
     } catch {
         throw StartFailure(
             "This node's data contradict the cluster's, and could not be moved: \(error.message).")

@@ -116,7 +116,7 @@ package final class PosixDisk {
     private func write(
         _ slices: [ByteSlice], at offset: UInt64, to raw: Int32, _ file: File
     ) throws(DiskFailure) {
-        var place = offset
+        var position = offset
         var count = 0
         for slice in slices {
             var range = slice.range
@@ -128,17 +128,17 @@ package final class PosixDisk {
                 }
                 count += part.count
                 range.removeFirst(part.count)
-                if count == buffer.count { try writeBuffer(&count, at: &place, to: raw, file) }
+                if count == buffer.count { try writeBuffer(&count, at: &position, to: raw, file) }
             }
         }
-        if count > 0 { try writeBuffer(&count, at: &place, to: raw, file) }
+        if count > 0 { try writeBuffer(&count, at: &position, to: raw, file) }
     }
 
     private func writeBuffer(
-        _ count: inout Int, at place: inout UInt64, to raw: Int32, _ file: File
+        _ count: inout Int, at position: inout UInt64, to raw: Int32, _ file: File
     ) throws(DiskFailure) {
-        try write(UnsafeRawBufferPointer(rebasing: buffer[..<count]), at: place, to: raw, file)
-        place += UInt64(count)
+        try write(UnsafeRawBufferPointer(rebasing: buffer[..<count]), at: position, to: raw, file)
+        position += UInt64(count)
         count = 0
     }
 
@@ -155,10 +155,10 @@ package final class PosixDisk {
         _ bytes: UInt64, at offset: UInt64, to raw: Int32, _ file: File
     ) throws(DiskFailure) {
         if let start = buffer.baseAddress { memset(start, 0, Int(min(bytes, UInt64(buffer.count)))) }
-        var place = offset
-        while place < offset + bytes {
-            var count = Int(min(offset + bytes - place, UInt64(buffer.count)))
-            try writeBuffer(&count, at: &place, to: raw, file)
+        var position = offset
+        while position < offset + bytes {
+            var count = Int(min(offset + bytes - position, UInt64(buffer.count)))
+            try writeBuffer(&count, at: &position, to: raw, file)
         }
     }
 

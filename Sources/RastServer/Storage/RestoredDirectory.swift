@@ -102,7 +102,7 @@ public final class RestoredDirectory {
     ) throws(StartFailure) {
         do throws(DiskFailure) {
             var members = Membership(voters: [node])
-            if store.needsThirdFormat { members.roster.format = .pastRevisions }
+            if let format = store.requiredFormat { members.roster.format = FormatVersion(format) }
             try writeSmallFiles(cluster: cluster, node: node, format: members.roster.format)
             let metadata = SnapshotMetadata(
                 cluster: cluster, last: Self.id,

@@ -66,7 +66,7 @@ struct ReceivedEvent {
         else { return nil }
         self.kind = kind
         let revision = Revision(numbers[0])
-        id = numbers.count == 1 ? .end(of: revision) : EventID(revision, place: UInt32(clamping: numbers[1]))
+        id = numbers.count == 1 ? .end(of: revision) : EventID(revision, index: UInt32(clamping: numbers[1]))
         key = members.decoded(base64: "keyBase64") ?? members.bytes("key") ?? []
         (record, previous) = (RecordMembers(members), RecordMembers(members, in: "previous"))
     }
@@ -74,5 +74,5 @@ struct ReceivedEvent {
 
 extension EventID {
     /// As the API writes it.
-    var text: String { isEnd ? "\(revision)" : "\(revision).\(place)" }
+    var text: String { isEnd ? "\(revision)" : "\(revision).\(index)" }
 }

@@ -2,8 +2,8 @@
 public import RastAPI
 public import RastKeyValue
 
-/// The origin of a response. Its functions return complete bodies.
-public struct EtcdHeader: Sendable {
+/// Encodes complete bodies. Its properties are the fields of their `header`.
+public struct EtcdResponses: Sendable {
     let cluster: UInt64
     let member: UInt64
     let term: UInt64
@@ -17,7 +17,7 @@ public struct EtcdHeader: Sendable {
         self.revision = revision
     }
 
-    func at(_ revision: Revision) -> EtcdHeader {
+    func at(_ revision: Revision) -> EtcdResponses {
         var header = self
         header.revision = revision
         return header

@@ -2,7 +2,7 @@
 public import RastAPI
 public import RastKeyValue
 
-extension EtcdHeader {
+extension EtcdResponses {
     /// The response to a range of one key.
     public func range(_ record: Record?) -> [UInt8] {
         message(capacity: (record?.byteCount ?? 0) / 3 * 4) {

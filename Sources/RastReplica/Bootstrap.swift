@@ -113,15 +113,12 @@ struct Bootstrap: Sendable {
 extension Replica {
     /// Sends a `Hello` every 250 ms to each peer whose state is not known yet.
     mutating func sendHellos() {
-        guard now >= bootstrap.nextHelloAt else { return }
         bootstrap.nextHelloAt = now + .milliseconds(250)
         decide()
         for (at, peer) in bootstrap.peers.enumerated() where !bootstrap.isSettled(at) {
             // Only the node with the lowest id offers the cluster's id, and only once it is durable there.
             let isLowest = bootstrap.peers.allSatisfy { settings.node < $0 }
-            let hello = ownHello(offering: isLowest && !bootstrap.hasHistory ? bootstrap.cluster : nil)
-            var head: [UInt8] = []
-            hello.encode(into: &head)
+            let head = ownHello(offering: isLowest && !bootstrap.hasHistory ? bootstrap.cluster : nil)
             effects.append(.send(PeerRequest(to: peer, channel: .votes, route: .hello, head: head)))
         }
         if !bootstrap.isComplete, !bootstrap.hasLostData, !bootstrap.missingPeers.isEmpty {
@@ -129,22 +126,20 @@ extension Replica {
         }
     }
 
-    private func ownHello(offering offer: ClusterID? = nil, admitting entry: EntryID = .zero) -> Hello {
-        let hasHistory = bootstrap.hasHistory || raft.term > .zero || raft.log.lastIndex > .zero
-        return Hello(
+    private func ownHello(offering offer: ClusterID? = nil, admitting entry: EntryID = .zero) -> [UInt8] {
+        var bytes: [UInt8] = []
+        Hello(
             node: settings.node, incarnation: raft.incarnation, cluster: bootstrap.cluster,
-            hasHistory: hasHistory,
-            isCorrupted: raft.votingStatus == .corrupted, hasLostData: bootstrap.hasLostData,
-            url: settings.url, offer: offer,
-            admitted: entry)
+            hasHistory: bootstrap.hasHistory || raft.term > .zero || raft.log.lastIndex > .zero,
+            isCorrupted: raft.votingStatus == .corrupted, hasLostData: bootstrap.hasLostData, url: settings.url,
+            offer: offer, admitted: entry
+        ).encode(into: &bytes)
+        return bytes
     }
 
     mutating func receivedHelloRequest(_ hello: Hello, _ exchange: Exchange) {
         bootstrap.recheck(hello)
-        if bootstrap.peers.contains(hello.node) {
-            identities.announcements.removeAll { $0.node == hello.node }
-            identities.announcements.append(PeerIdentity(hello))
-        }
+        if bootstrap.peers.contains(hello.node) { identity.note(request: hello) }
         guard isStarted else {
             effects.append(.refuse(exchange, .notReady("this node is starting")))
             return
@@ -156,20 +151,15 @@ extension Replica {
                 return
             }
         }
-        let entry = hello.hasLostData ? admission(of: hello.node, incarnation: hello.incarnation) : .zero
-        answerHello(exchange, admitting: entry)
-    }
-
-    private mutating func answerHello(_ exchange: Exchange, admitting entry: EntryID = .zero) {
-        var bytes: [UInt8] = []
-        ownHello(admitting: entry).encode(into: &bytes)
-        effects.append(.answer(exchange, bytes))
+        let entry = hello.hasLostData ? admit(hello) : .zero
+        effects.append(.answer(exchange, ownHello(admitting: entry)))
     }
 
     mutating func receivedHelloResponse(by peer: NodeID, _ hello: Hello) {
         if hello.node == peer {
-            learnURL(hello)
-            note(hello)
+            if !hello.url.isEmpty, bootstrap.peers.contains(peer) { effects.append(.learnURL(peer, hello.url)) }
+            identity.note(response: hello, in: bootstrap.cluster, &effects)
+            updateIdentity()
         }
         bootstrap.receive(hello, from: peer)
         decide()
@@ -206,12 +196,11 @@ extension Replica {
         if bootstrap.isComplete, !wasComplete { begin() }
     }
 
-    mutating func identityStored() {
+    /// The cluster's id is durable.
+    public mutating func storedIdentity() {
         bootstrap.storedCluster()
-        updateClusterIdentity()
-        let offers = bootstrap.offers
-        bootstrap.offers.removeAll()
-        for exchange in offers { answerHello(exchange) }
+        updateIdentity()
+        for offer in exchange(&bootstrap.offers, with: []) { effects.append(.answer(offer, ownHello())) }
         // The peers must learn about the stored id before any node campaigns.
         bootstrap.nextHelloAt = now
         if bootstrap.isComplete || bootstrap.admitted != nil { begin() }
@@ -227,10 +216,5 @@ extension Replica {
         effects.append(.report(.joinedCluster(cluster)))
         // The disk may have failed while this node waited for its peers.
         if disk.hasFailed, isRunning { step(.retire) }
-    }
-
-    private mutating func learnURL(_ hello: Hello) {
-        guard !hello.url.isEmpty, bootstrap.peers.contains(hello.node) else { return }
-        effects.append(.learnURL(hello.node, hello.url))
     }
 }

@@ -39,7 +39,7 @@ extension Replica {
 
     /// Whether the applied state is known to have been the cluster's within `limit`.
     public func isFresh(within limit: Interval) -> Bool {
-        guard clusterIdentity == .consistent else { return false }
+        guard identity.state == .consistent else { return false }
         guard let peers = raft.leadership?.peers else {
             return freshness.time(applied: applied).map { now - $0 <= limit } ?? false
         }

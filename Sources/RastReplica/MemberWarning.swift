@@ -19,16 +19,21 @@ public struct MemberWarning: Hashable, Sendable {
 }
 
 extension Replica {
-    /// A learner is behind if it has not reached an earlier end of the leader's log for this long.
-    private static let catchUpTimeMax = Interval.milliseconds(10_000)
-
     public var warnings: [MemberWarning] {
         if isRemoved {
             let text = "Node \(settings.node) was removed from the cluster. Stop it, and delete its data."
             return [MemberWarning("removed", settings.node, text)]
         }
         guard isRunning, knownConfiguration.index > .zero else { return [] }
-        let members = latestMembership
+        return survey.warnings(about: latestMembership)
+    }
+}
+
+extension MemberSurvey {
+    /// A learner is behind if it has not reached an earlier end of the leader's log for this long.
+    private static let catchUpTimeMax = Interval.milliseconds(10_000)
+
+    fileprivate func warnings(about members: Membership) -> [MemberWarning] {
         var warnings = members.all.compactMap { warning(about: $0, in: members) }
         let count = members.voters.count
         let isGrowing = members.rising.contains { members.roster[$0]?.replaces == nil && isAnswering($0) }
@@ -41,19 +46,19 @@ extension Replica {
                         + "Add or remove one.",
                     command: learner.map { "rast members promote \($0)" } ?? joinCommand + " --role voter"))
         }
-        for holder in holders(of: settings.newestFormat) {
-            let text = "Format \(settings.newestFormat) is not active, because \(holder)."
+        for holder in holders(of: own.reads) {
+            let text = "Format \(own.reads) is not active, because \(holder)."
             warnings.append(MemberWarning("format_held_back", holder.id, text))
         }
         return warnings
     }
 
     private var joinCommand: String {
-        "rast serve --join \(settings.urls.peer) --listen HOST:PORT --data DIR"
+        "rast serve --join \(own.urls.peer) --listen HOST:PORT --data DIR"
     }
 
     private func warning(about id: NodeID, in members: Membership) -> MemberWarning? {
-        guard id != settings.node else { return nil }
+        guard id != raft.id else { return nil }
         if let reads = contacts[id]?.reads, reads < members.roster.format {
             let text =
                 "Member \(id) cannot read format \(members.roster.format), and gets no data. Upgrade it."

@@ -25,12 +25,6 @@ extension Replica {
     /// Whether committed entries wait for the next iteration.
     public var hasUnappliedEntries: Bool { applied < progress.committed }
 
-    /// Entries up to `index` are committed.
-    mutating func apply(through index: LogIndex) {
-        progress.committed = max(progress.committed, index)
-        applyCommitted()
-    }
-
     /// Applies committed entries until the iteration's effort is spent. The next iteration continues.
     mutating func applyCommitted() {
         let began = progress.stopwatch?()
@@ -48,7 +42,7 @@ extension Replica {
             }
             guard isHere else { preconditionFailure("entries that are not applied are in the cache") }
             applied = next
-            if checkpoints.isCheckpoint(next) { checkpoints.add(next, store.hash) }
+            if verifier.checkpoints.isCheckpoint(next) { verifier.checkpoints.add(next, store.hash) }
             let bytes = cache.lineBytes(at: next)
             progress.effortLeft -= 1 + bytes / ApplyProgress.bytesPerEffort + store.effort - effort
             proposalBytes = max(0, proposalBytes - bytes)
@@ -56,12 +50,17 @@ extension Replica {
             if storeLimit.shares.hasReservations {
                 storeLimit.shares.settle(next, bytes: store.lastStoredReplyBytes, at: now)
             }
-            if leaseClock != nil { noteLease(reply, at: next) }
+            if leading.leaseClock != nil { leading.noteLease(reply, at: next, in: store, now: now) }
             if !isAwaited { continue }
             answerWaiting(for: next, reply)
         }
         clusterClock.follow(store.clusterTime, at: now, leads: raft.role == .leader)
-        updateLeases()
+        leading.leaseEnds.forgetRevocations(through: applied)
+        // A leader measures leases from its first entry on.
+        if raft.role == .leader, leading.leaseClock == nil, raft.log.term(at: applied) == raft.term {
+            leading.leaseClock = LeaseClock(at: now)
+            leading.leaseClock?.load(from: store, limit: settings.leasesPerIteration)
+        }
     }
 
     private mutating func answerWaiting(for index: LogIndex, _ reply: Reply) {

@@ -100,7 +100,7 @@ extension Replica {
                 Command.appendRevoke(lease, idempotencyKey: idempotencyKey, at: $0, to: &$1)
             }
         }
-        if let place { proposedLeaseEnds.addRevocation(of: lease, at: place.index) }
+        if let place { leading.leaseEnds.addRevocation(of: lease, at: place.index) }
     }
 
     /// Drops the history before a revision. Answered by `.replied` or `.failed`.
@@ -128,7 +128,7 @@ extension Replica {
             return
         }
         // The named peers may be a cluster that has acknowledged later writes.
-        if let conflict = clusterConflict {
+        if let conflict = identity.unavailability {
             return effects.append(.failed(ticket, .noLeader(conflict)))
         }
         guard waiting.readsCount < settings.readsMax else {
@@ -197,11 +197,11 @@ extension Replica {
             effects.append(.failed(ticket, .diskFull))
             return nil
         }
-        guard !hashCheck.lacksMajority else {
+        guard !leading.hashCheck.lacksMajority else {
             effects.append(.failed(ticket, .noLeader(.noStateMajority)))
             return nil
         }
-        if let unavailability = clusterConflict {
+        if let unavailability = identity.unavailability {
             effects.append(.failed(ticket, .noLeader(unavailability)))
             return nil
         }
@@ -234,16 +234,6 @@ extension Replica {
 
     var isServing: Bool { isRunning && !isClosing && !disk.hasFailed && stateIntegrity == .trusted }
 
-    /// The reason why this node accepts no writes beside the named peers.
-    @inline(__always)
-    var clusterConflict: Unavailability? {
-        switch clusterIdentity {
-        case .consistent: nil
-        case .checking(let peers): .starting(waitingFor: peers)
-        case .conflicting: .otherCluster
-        }
-    }
-
     /// The leader, if it is this node or was active within the election timeout.
     var knownLeader: NodeID? {
         guard isRunning, let leader = raft.leader else { return nil }
@@ -268,7 +258,7 @@ extension Replica {
         guard isRunning else { return .starting(waitingFor: bootstrap.missingPeers) }
         if raft.votingStatus == .corrupted { return .corrupted }
         if stateIntegrity != .trusted { return .divergedState }
-        if case .conflicting = clusterIdentity { return .otherCluster }
+        if case .conflicting = identity.state { return .otherCluster }
         guard let since = leaderlessSince else { return .election }
         let isLong = (now - since).nanoseconds > 2 * settings.electionTimeout.nanoseconds
         return isLong ? .noQuorum : .election

@@ -64,7 +64,7 @@ extension Replica {
             let record = latest.roster[id] ?? raft.membership.roster[id] ?? known.membership.roster[id]
             contact.update(record, at: now, isSecure: isSecure)
             contact.chooseAddress(at: now, timeout: settings.electionTimeout, isSecure: isSecure)
-            let match = raft.leadership?.peers.first { $0.id == id }?.match
+            let match = raft.progress(of: id)?.match
             if match.map({ $0 >= contact.lag?.goal ?? .zero }) ?? true {
                 contact.lag = (raft.log.lastIndex, now)
             }
@@ -81,7 +81,6 @@ extension Replica {
 
     /// Sends `announce` to each contact once a second, and more often while it is unknown or has no data.
     mutating func announce() {
-        guard now >= contacts.nextRoundAt else { return }
         contacts.nextRoundAt = now + .milliseconds(250)
         updateContacts()
         guard settings.newestFormat > .first else { return }
@@ -157,7 +156,7 @@ extension Replica {
             let configuration = ClusterConfiguration(index: report.configuration, membership: members)
             contacts.reported = ReportedMembers(cluster: cluster, configuration: configuration)
             updateContacts()
-            updateClusterIdentity()
+            updateIdentity()
         }
         guard isNew else { return }
         contacts.version += 1

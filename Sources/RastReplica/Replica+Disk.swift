@@ -1,10 +1,10 @@
 // Completed disk operations, and entries read from disk.
 public import RaftCore
-internal import RastKeyValue
+public import RastKeyValue
 public import RastWire
 
 /// The space and the health of this node's disk, as the journal has reported them.
-struct DiskCondition: Sendable {
+public struct DiskCondition: Sendable {
     /// The free space for entries; nil if there is plenty.
     var bytesLeft: UInt64?
     /// The space that a refused append needed. All entries are refused until there is that much.
@@ -17,19 +17,27 @@ struct DiskCondition: Sendable {
     var deleted: (through: Revision, at: Instant)?
     /// The last reported value of ``OperatorEvent/majorityDiskFull(_:)``.
     var isMajorityFull = false
-    /// See ``Replica/takeDroppedHistory()``.
-    var droppedHistory: Revision?
+    /// The revision before which this leader has dropped the history for space, until the host has logged it.
+    public var droppedHistory: Revision?
     var hasFailed = false
     /// The time since which the disk has pending writes and has completed none.
     var busySince: Instant?
+
+    /// The maximum size of a batch without its entries: its header and padding.
+    static let headBytes: UInt64 = 8 << 10
+
+    /// Entries of this size are written.
+    mutating func subtract(_ bytes: Int) {
+        bytesLeft = bytesLeft.map { $0 - min($0, UInt64(bytes) + Self.headBytes) }
+    }
 }
 
 extension Replica {
     /// The shell has stored everything that must be durable before the first message to a peer.
     public mutating func started() {
         isStarted = true
-        identities.checkEnds = now + settings.electionTimeout + settings.electionTimeout
-        updateClusterIdentity()
+        identity.checkEnds = now + settings.electionTimeout + settings.electionTimeout
+        updateIdentity()
     }
 
     public mutating func persisted(_ write: WriteID) {
@@ -39,10 +47,6 @@ extension Replica {
     }
 
     public mutating func stored(_ hardState: HardState) { step(.persistedVote(hardState)) }
-
-    public mutating func storedIdentity() { identityStored() }
-
-    public mutating func clearedCorruption() { effects.append(.report(.recovered)) }
 
     /// A write or sync has failed, so no further write becomes durable in this process (rule 10). This node
     /// neither leads nor votes nor acknowledges. It still answers local reads.
@@ -55,15 +59,15 @@ extension Replica {
     /// The lines requested by `.load` for a peer. Blocks that are no longer in the log are dropped. By Log
     /// Matching, a block whose last entry is in the log belongs to it completely.
     public mutating func loaded(_ blocks: [EntryBlock], for peer: NodeID) {
-        if peer == settings.node { return loadedForRepair(blocks) }
-        loadedBlocks.removeAll { $0.peer == peer }
+        if peer == settings.node { return verifier.repair?.loaded(blocks, through: applied) ?? () }
+        leading.loadedBlocks.removeAll { $0.peer == peer }
         if raft.role == .leader {
             for block in blocks where block.count > 0 {
                 let line = Int(block.starts[block.count - 1])
                 guard let entry = try? EntryLine.read(block.bytes.span, at: line),
                     raft.log.term(at: entry.id.index) == entry.id.term, entry.id.index == block.last
                 else { continue }
-                loadedBlocks.append(LoadedBlock(peer: peer, block: block))
+                leading.loadedBlocks.append((peer, block))
             }
         }
         step(.fetched(for: peer))
@@ -73,10 +77,9 @@ extension Replica {
     /// that a failing disk is not overloaded.
     public mutating func notLoaded(for peer: NodeID) {
         if peer == settings.node {
-            repair?.isLoading = false
-            repair?.resumeAt = now + settings.heartbeat
+            verifier.repair?.notLoaded(until: now + settings.heartbeat)
         } else {
-            loadedBlocks.removeAll { $0.peer == peer }
+            leading.loadedBlocks.removeAll { $0.peer == peer }
             step(.fetched(for: peer))
             step(.connectionLost(to: peer))
         }

@@ -1,6 +1,6 @@
 // Free disk space (rule 13): the replica reports the journal's free space to consensus, and compacts the log.
 internal import RaftCore
-public import RastKeyValue
+internal import RastKeyValue
 internal import RastWire
 
 extension Replica {
@@ -55,7 +55,7 @@ extension Replica {
     /// Whether this leader's log takes an entry that adds nothing to the store. Such entries continue on a
     /// full disk, because only they let snapshots shrink.
     var hasSpaceForDeletes: Bool {
-        disk.bytesLeft.map { UInt64(proposalBytes) + Self.headBytes < $0 } ?? true
+        disk.bytesLeft.map { UInt64(proposalBytes) + DiskCondition.headBytes < $0 } ?? true
     }
 
     /// Whether this node refuses writes because its own disk or a majority's is full.
@@ -69,19 +69,11 @@ extension Replica {
 
     /// Refuses the received entries if they may not fit.
     mutating func refuseIfTooLarge(_ block: EntryBlock) {
-        let needed = UInt64(block.bytes.count) + Self.headBytes
+        let needed = UInt64(block.bytes.count) + DiskCondition.headBytes
         guard let left = disk.bytesLeft, needed > left else { return }
         disk.refusedBytes = needed
         updateDiskSpace()
     }
-
-    mutating func subtractDiskSpace(_ bytes: Int) {
-        guard let left = disk.bytesLeft else { return }
-        disk.bytesLeft = left - min(left, UInt64(bytes) + Self.headBytes)
-    }
-
-    /// The maximum size of a batch without its entries: its header and padding.
-    private static let headBytes: UInt64 = 8 << 10
 
     /// Reports a full majority, and helps full members to free space.
     mutating func reviewDiskSpace() {
@@ -116,15 +108,12 @@ extension Replica {
         (disk.deleted, disk.droppedHistory) = (nil, deleted.through)
     }
 
-    /// The revision before which this leader has dropped the history for space. Returns it once.
-    public mutating func takeDroppedHistory() -> Revision? { disk.droppedHistory.take() }
-
     /// The time in which watchers receive the deletes, and snapshots may free enough space.
     private static let historyGraceTime = Interval.milliseconds(3_000)
 
     /// Whether this node may propose a small entry that no client has requested.
     var mayProposeUpkeep: Bool {
-        raft.role == .leader && isServing && hasSpaceForDeletes && !hashCheck.lacksMajority
-            && clusterIdentity == .consistent
+        raft.role == .leader && isServing && hasSpaceForDeletes && !leading.hashCheck.lacksMajority
+            && identity.state == .consistent
     }
 }

@@ -84,7 +84,7 @@ extension Replica {
         if let one = incomingSnapshot, canReceiveAnother, stateIntegrity == .trusted,
             raft.votingStatus == .healthy, one.snapshot.index <= applied
         {
-            dropIncomingSnapshot(one.snapshot)
+            endTransfer(isInstalled: false)
         }
         return incomingSnapshot == nil
     }
@@ -110,9 +110,7 @@ extension Replica {
 
     /// The disk had no space for the chunk. The transfer starts again, after a pause.
     public mutating func notReceived() {
-        guard let one = incomingSnapshot, case .receiving = one.phase else { return }
-        answerChunk(next: 0, isInstalled: false)
-        incomingSnapshot = nil
+        if case .receiving = incomingSnapshot?.phase { endTransfer(isInstalled: false) }
     }
 
     private mutating func answerChunk(next: UInt64, isInstalled: Bool) {
@@ -129,9 +127,7 @@ extension Replica {
             opened.sum == one.sum, opened.bytes == one.bytes, isRunning, !disk.hasFailed
         else {
             effects.append(.report(.invalidSnapshot(one.snapshot)))
-            answerChunk(next: 0, isInstalled: false)
-            incomingSnapshot = nil
-            return
+            return endTransfer(isInstalled: false)
         }
         if stateIntegrity != .trusted {
             // A repair ends at the last applied entry, which must not be before the snapshot's.
@@ -139,9 +135,10 @@ extension Replica {
             if hasUnappliedEntries { applyCommitted() }
         }
         if stateIntegrity != .trusted, opened.head.last.index <= raft.commit {
-            guard stateIntegrity == .diverged, beginRepair(opened) else {
-                return dropIncomingSnapshot(one.snapshot)
-            }
+            guard stateIntegrity == .diverged,
+                let repair = StateRepair(from: opened, in: raft.log, checkpointsEvery: settings.checkpointInterval)
+            else { return endTransfer(isInstalled: false) }
+            verifier.repair = repair
             incomingSnapshot?.phase = .repairing
             return
         }
@@ -150,9 +147,9 @@ extension Replica {
         self.opened = nil
     }
 
-    /// The snapshot is no longer needed, because the log has caught up by itself.
-    mutating func dropIncomingSnapshot(_ snapshot: EntryID) {
-        answerChunk(next: 0, isInstalled: false)
+    /// Answers the last chunk. Without `isInstalled`, the leader starts again if the snapshot is still needed.
+    mutating func endTransfer(isInstalled: Bool) {
+        answerChunk(next: isInstalled ? incomingSnapshot?.bytes ?? 0 : 0, isInstalled: isInstalled)
         incomingSnapshot = nil
     }
 
@@ -175,14 +172,13 @@ extension Replica {
         }
         effects.append(.release(store))
         store = opened.store
-        checkpoints.forget()
-        repair = nil
+        verifier = StateVerifier(checkpoints: StateHashCheckpoints(every: settings.checkpointInterval))
         applied = id.index
         nextSnapshot.logBytes = 0
         nextSnapshot.overheadBytes = 0
         clusterClock.follow(store.clusterTime, at: now, leads: false)
         waiting.skip(through: id.index) { effects.append(.failed($0, .timedOut(.unknown))) }
-        markDirectory(for: opened.head.configuration)
+        formats.markDirectory(for: opened.head.configuration, &effects)
         effects.append(.installSnapshot(id, discardsLog: discardsLog, write))
     }
 
@@ -191,17 +187,9 @@ extension Replica {
         guard let one = incomingSnapshot, case .installing(let own, let stored) = one.phase,
             own.sequence <= write.sequence
         else { return }
-        adopt(stored)
+        nextSnapshot.replace(&snapshot, by: stored)
         effects.append(.report(.installedSnapshot(stored.id, bytes: stored.bytes)))
-        answerChunk(next: stored.bytes, isInstalled: true)
-        incomingSnapshot = nil
+        endTransfer(isInstalled: true)
         becomeTrusted()
-    }
-
-    /// The snapshot has repaired this node's state.
-    mutating func answerRepaired() {
-        guard let one = incomingSnapshot else { return }
-        answerChunk(next: one.bytes, isInstalled: true)
-        incomingSnapshot = nil
     }
 }

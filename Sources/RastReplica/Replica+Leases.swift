@@ -30,31 +30,28 @@ extension Replica {
     public mutating func keepAlive(
         _ lease: UInt64, since arrival: Instant, for ticket: Ticket, until deadline: Instant
     ) -> KeepAliveResult {
-        guard raft.role == .leader, leaseClock != nil else { return .failed(unavailableFailure) }
-        if let expiry = proposedLeaseEnds.expiry, expiry.leases.contains(lease) {
+        guard raft.role == .leader, leading.leaseClock != nil else { return .failed(unavailableFailure) }
+        if let expiry = leading.leaseEnds.expiry, expiry.leases.contains(lease) {
             waiting.add(
                 Waiting.LocalRead(ticket: ticket, deadline: deadline, threshold: .index(expiry.index)))
             return .held
         }
         // The client's lease may have ended since the arrival, and its id may belong to a new lease.
-        guard let found = store.lease(lease), leaseClock?.wasGranted(lease, by: arrival) == true else {
+        guard let found = store.lease(lease), leading.leaseClock?.wasGranted(lease, by: arrival) == true else {
             return .absent
         }
         let end = arrival + .milliseconds(found.ttlMilliseconds)
         // A later keepalive may have been processed before this one.
-        if let known = leaseClock?.deadline(of: found), known < end { leaseClock?.set(lease, until: end) }
+        if let known = leading.leaseClock?.deadline(of: found), known < end { leading.leaseClock?.set(lease, until: end) }
         return .alive(found)
     }
 
     /// The time of the last `tick`.
     public var time: Instant { now }
 
-    /// The time until the lease expires without a further keepalive. Nil if this node does not lead.
-    public func remaining(_ lease: UInt64) -> Interval? { remainingTimes(lease) }
-
-    /// A function like ``remaining(_:)``, for the current state of all leases.
+    /// The time until each lease expires without a further keepalive. Nil if this node does not lead.
     public var remainingTimes: (UInt64) -> Interval? {
-        let (clock, now) = (leaseClock, now)
+        let (clock, now) = (leading.leaseClock, now)
         let unloaded = clock?.isLoading == true ? store.forNewCluster() : nil
         return { lease in
             let deadline =
@@ -72,9 +69,9 @@ extension Replica {
 
     /// Proposes an entry that ends expired leases and keys. Only one is in progress at a time.
     mutating func proposeExpiry() {
-        leaseClock?.isBehind = false
-        leaseClock?.load(from: store, limit: settings.leasesPerIteration)
-        guard mayProposeUpkeep, proposedLeaseEnds.expiry == nil, let isLeaseDue = leaseClock?.isDue(now)
+        leading.leaseClock?.isBehind = false
+        leading.leaseClock?.load(from: store, limit: settings.leasesPerIteration)
+        guard mayProposeUpkeep, leading.leaseEnds.expiry == nil, let isLeaseDue = leading.leaseClock?.isDue(now)
         else { return }
         let time = clusterTime
         let nextExpiry = store.nextExpiry
@@ -87,50 +84,15 @@ extension Replica {
             }
             return
         }
-        let due = isLeaseDue ? takeDueLeases() : []
+        // After an entry that revokes a lease, its id may belong to a new one.
+        let revoked = leading.leaseEnds.revokedLeases
+        let due = isLeaseDue ? leading.leaseClock?.takeDue(now, checks: Self.expiredMax, except: revoked) ?? [] : []
         guard !due.isEmpty || isKeyDue else { return }
         guard let place = proposeEntry() else {
-            for lease in due { leaseClock?.set(lease, until: now) }
+            for lease in due { leading.leaseClock?.set(lease, until: now) }
             return
         }
         append(at: place) { Command.appendExpire(due, at: $0, to: &$1) }
-        proposedLeaseEnds.expiry = ProposedLeaseEnds.Expiry(index: place.index, leases: due)
-    }
-
-    /// The expired leases without those that a proposed entry revokes: after that entry, the id may belong to
-    /// a new lease.
-    private mutating func takeDueLeases() -> [UInt64] {
-        leaseClock?.takeDue(now, checks: Self.expiredMax, except: proposedLeaseEnds.revokedLeases) ?? []
-    }
-
-    /// The leader has applied the entry at `index`. Its effect is recorded before the next entry is applied,
-    /// which may grant the same id again.
-    mutating func noteLease(_ reply: Reply, at index: LogIndex) {
-        switch reply {
-        case .granted(let lease, let ttl): leaseClock?.grant(lease, at: now, until: now + .milliseconds(ttl))
-        case .revoked(let lease, _, _): leaseClock?.remove(lease)
-        case .none, .malformed:
-            finishExpiry(through: index)
-        case .written, .deleted, .conditionFailed, .transacted, .tooManyKeys, .answerTooLarge, .leaseExists,
-            .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull, .leaseForbidden, .failed:
-            return
-        }
-    }
-
-    /// The expired leases have ended. Leases with too many keys for one revision are still due.
-    private mutating func finishExpiry(through index: LogIndex) {
-        guard let expiry = proposedLeaseEnds.expiry, expiry.index <= index else { return }
-        proposedLeaseEnds.expiry = nil
-        leaseClock?.isBehind = true
-        for lease in expiry.leases where store.lease(lease) != nil { leaseClock?.set(lease, until: now) }
-    }
-
-    /// Entries were applied. If the leader's first entry is among them, the leader starts to measure leases.
-    mutating func updateLeases() {
-        proposedLeaseEnds.forgetRevocations(through: applied)
-        guard raft.role == .leader, leaseClock == nil, raft.log.term(at: applied) == raft.term else { return }
-        var clock = LeaseClock(at: now)
-        clock.load(from: store, limit: settings.leasesPerIteration)
-        leaseClock = clock
+        leading.leaseEnds.expiry = ProposedLeaseEnds.Expiry(index: place.index, leases: due)
     }
 }

@@ -94,13 +94,19 @@ extension Replica {
             storeLimit.shares.reserve(growth.answerBytes, for: owner, at: index)
             return nil
         }
-        guard let before = projectedStore() else { return .overloaded }
+        guard let before = storeLimit.project(store, to: raft.log.lastIndex, in: raft.term, from: cache) else {
+            return .overloaded
+        }
         var command: [UInt8] = []
         encode(clusterTime, &command)
         var after = before
         storeLimit.trialEffortLeft -= after.tryOut(command.span, index: index)
         guard fits || storeLimit.admits(after, insteadOf: before, digitBytes: growth.digitBytes) else {
-            return refuseGrowth(by: growth.bytes)
+            let bytesMax = settings.storeBytesMax
+            if storeLimit.warnings.refuse(growth.bytes, beside: storeBytesTaken, of: bytesMax) {
+                effects.append(.report(.storeFull(bytes: store.memoryBytes, bytesMax: bytesMax)))
+            }
+            return storeFullFailure
         }
         let reply = after.lastStoredReplyBytes
         // Before format 4, only writes remove expired replies.
@@ -114,44 +120,14 @@ extension Replica {
         return nil
     }
 
-    /// The store after all proposed entries; nil if this iteration has no time left to apply them.
-    private mutating func projectedStore() -> Store? {
-        dropOutdatedProjection()
-        var projected = storeLimit.projection.take()?.store ?? store
-        defer { storeLimit.projection = StoreProjection(store: projected, base: applied, term: raft.term) }
-        var index = max(LogIndex(projected.appliedIndex), applied)
-        while index < raft.log.lastIndex, storeLimit.trialEffortLeft > 0 {
-            index = index.next
-            var effort = 0
-            let isHere = cache.withCommand(at: index) { effort = projected.tryOut($0, index: index) }
-            guard isHere else { return nil }
-            storeLimit.trialEffortLeft -= effort
-        }
-        return storeLimit.trialEffortLeft > 0 ? projected : nil
-    }
-
-    /// A projection has its own copies of the records that the store has gained since.
-    private mutating func dropOutdatedProjection() {
-        guard let base = storeLimit.projection?.base else { return }
-        if base != applied || storeLimit.projection?.term != raft.term { storeLimit.projection = nil }
-    }
-
-    /// Reports the first refusal to the operator.
-    private mutating func refuseGrowth(by bytes: Int) -> RequestFailure {
-        let (taken, bytesMax) = (storeBytesTaken, settings.storeBytesMax)
-        if storeLimit.warnings.refuse(bytes, beside: taken, of: bytesMax) {
-            effects.append(.report(.storeFull(bytes: store.memoryBytes, bytesMax: bytesMax)))
-        }
-        return storeFullFailure
-    }
-
     /// The time for which writes can remove expired replies, before the leader proposes an entry for it.
     private static let replyExpiryDelay: UInt64 = 5_000
 
     /// Releases what the limit no longer needs. Called once an iteration.
     mutating func maintainStoreLimit() {
         storeLimit.trialEffortLeft = StoreLimit.trialEffortMax
-        dropOutdatedProjection()
+        storeLimit.dropProjection(unlessOf: applied, in: raft.term)
+        defer { storeLimit.warn(about: store, plus: proposedGrowthBytes, &effects) }
         storeLimit.shares.expire(by: now)
         guard raft.role == .leader else {
             storeLimit.leastDataBytes = .max
@@ -164,23 +140,11 @@ extension Replica {
         storeLimit.lastReplyExpiry = place.index
         append(at: place) { Command.appendExpireReplies(at: $0, to: &$1) }
     }
-
-    /// Warns the operator when the store approaches this node's limit. Followers warn too: they must apply
-    /// entries for which the leader had enough memory.
-    mutating func reportStoreSize() {
-        let bytes = storeLimit.countedBytes(of: store)
-        if storeLimit.warnings.reachesNextStep(bytes, of: settings.storeBytesMax) {
-            effects.append(.report(.storeNearsLimit(bytes: bytes, bytesMax: settings.storeBytesMax)))
-        }
-        if storeLimit.warnings.isOver(bytes + proposedGrowthBytes, of: settings.storeBytesMax) {
-            effects.append(.report(.storeBelowLimit))
-        }
-    }
 }
 
 extension Store {
     /// Applies a command to a projection, and returns the effort.
-    fileprivate mutating func tryOut(_ command: Span<UInt8>, index: LogIndex) -> Int {
+    mutating func tryOut(_ command: Span<UInt8>, index: LogIndex) -> Int {
         let before = effort
         _ = apply(command, index: index.rawValue, isAwaited: false)
         return 1 + command.count / (4 * ApplyProgress.bytesPerEffort) + effort - before

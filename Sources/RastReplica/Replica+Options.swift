@@ -124,5 +124,16 @@ extension Replica {
             self.isCorrupted = isCorrupted
             self.hasLostData = hasLostData
         }
+
+        var votingStatus: Raft.VotingStatus {
+            hasLostData ? .lostData(until: nil) : isCorrupted ? .corrupted : .healthy
+        }
+
+        /// All configurations back to the last one that cannot be removed: that of the snapshot or the
+        /// initial one, and then those of later entries.
+        func configurations(naming peers: [NodeID]) -> [ClusterConfiguration] {
+            let named = ClusterConfiguration(index: .zero, membership: Membership(voters: peers))
+            return [snapshot?.configuration ?? named] + replay.configurations + tail.flatMap(\.configurations)
+        }
     }
 }

@@ -31,33 +31,44 @@ extension Replica {
         case .send(let message): send(message)
         case .answer(let exchange, let message): answer(exchange, message)
         case .commit(let index):
-            noteQuorum(ofCommit: index)
-            apply(through: index)
-        case .readable(let id, let index): confirm(id, at: index)
-        case .unreadable(let id): refuseRead(id)
+            leading.appends.noteCommit(index, in: raft)
+            progress.committed = max(progress.committed, index)
+            applyCommitted()
+        case .readable(let id, let index):
+            if let ticket = waiting.confirm(id, at: index, applied: applied) { effects.append(.readable(ticket)) }
+        case .unreadable(let id):
+            if let ticket = waiting.finish(id) { effects.append(.failed(ticket, unavailableFailure)) }
         case .became(let role, let term, let leader): became(role, term, leader)
         case .transferred(let isDone):
             effects.append(.report(.transferred(isDone)))
             stepDownIfDiverged()
         case .recovered: effects.append(.clearCorruption)
         case .configurationAppended(let configuration, let term): appendMembership(configuration, in: term)
-        case .changeRefused: proposedChange = nil
+        case .changeRefused: leading.admissions.noteChange(at: nil, &effects)
         case .configurationChanged(let configuration, let isCommitted):
             configurationChanged(configuration, isCommitted)
         case .rejoined:
             bootstrap.hasLostData = false
             effects.append(.rejoined(raft.hardState))
             effects.append(.report(.rejoined))
-        case .rolledBack(let peer, let incarnation): noteRollback(by: peer, incarnation: incarnation)
+        case .rolledBack(let peer, let incarnation):
+            leading.admissions.noteRollback(by: peer, incarnation: incarnation, goal: raft.log.lastIndex)
         case .commitContradicted(let leader, let commit):
             effects.append(.report(.setsDataAside(leader: leader, commit: commit)))
             effects.append(.setDataAside)
-        case .needsSnapshot(let peer): beginSnapshot(to: peer)
+        case .needsSnapshot(let peer):
+            guard let snapshot, stateIntegrity == .trusted else { return }
+            leading.snapshots.begin(snapshot, to: peer, at: now, &effects)
         case .chunk(let exchange, let message): receivedChunk(exchange, message)
         case .chunkReceived(let peer, let id, let next, let isInstalled):
-            chunkReceived(peer, id, next: next, isInstalled: isInstalled)
+            if leading.snapshots.acknowledged(id, upTo: next, isInstalled: isInstalled, by: peer, at: now, settings) {
+                return
+            }
+            // The file on this node's disk may be corrupted, so the leader writes a new one from memory.
+            nextSnapshot.isForced = true
+            step(.connectionLost(to: peer))
         case .installed(let write, let id, let discardsLog): install(write, id, discardsLog: discardsLog)
-        case .staleSnapshot(let id): dropIncomingSnapshot(id)
+        case .staleSnapshot: endTransfer(isInstalled: false)
         }
     }
 
@@ -70,8 +81,7 @@ extension Replica {
 
     /// The initial membership, as first entry of a new log, or a change of the membership.
     private mutating func appendMembership(_ configuration: ClusterConfiguration, in term: Term) {
-        if let proposedChange { noteChange(proposedChange, at: configuration.index) }
-        proposedChange = nil
+        leading.admissions.noteChange(at: configuration.index, &effects)
         let time = clusterClock.time(at: now).milliseconds
         cache.append(index: configuration.index, term: term) {
             MembershipCommand.append(configuration.membership, atMilliseconds: time, to: &$0)
@@ -80,17 +90,17 @@ extension Replica {
     }
 
     private mutating func configurationChanged(_ configuration: ClusterConfiguration, _ isCommitted: Bool) {
-        markDirectory(for: configuration)
-        if isCommitted {
-            admit(under: configuration)
-            finishMemberRequest(under: configuration)
+        formats.markDirectory(for: configuration, &effects)
+        if isCommitted, let cluster = bootstrap.cluster {
+            leading.admissions.noteCommit(of: configuration)
+            let members = ReportedMembers(cluster: cluster, configuration: configuration)
+            leading.memberChanges.noteCommit(of: members, &effects)
         }
         updateContacts()
-        reportActiveFormat()
-        updateClusterIdentity()
-        deferredAppends.peers.removeAll { !configuration.membership.contains($0.id) }
-        // The quorum has changed, so the leader compares the state hashes again.
-        hashCheck.round = nil
+        formats.report(active: activeFormat, &effects)
+        updateIdentity()
+        leading.appends.keep(configuration.membership)
+        leading.hashCheck.restart()
         effects.append(.report(.membership(configuration.membership, isCommitted: isCommitted)))
     }
 
@@ -107,7 +117,7 @@ extension Replica {
         incoming = nil
         let kept = first == block.first ? block : block.part(from: first, through: last)
         proposalBytes += kept.bytes.count
-        subtractDiskSpace(kept.bytes.count)
+        disk.subtract(kept.bytes.count)
         cache.append(kept)
     }
 
@@ -118,15 +128,17 @@ extension Replica {
         }
         effects.append(.persist(write, lines.slices, first: submitted.next, last: through))
         submitted = through.index
-        for slice in lines.slices { deferredAppends.submittedBytes += slice.count }
+        for slice in lines.slices { leading.appends.submittedBytes += slice.count }
     }
 
     private mutating func replicate(to peer: NodeID, after: EntryID, through: LogIndex) {
-        if defersAppend(to: peer) { return }
+        if let delay = settings.appendDelay, leading.appends.defers(appendTo: peer, by: delay, in: raft) {
+            return
+        }
         // An append may describe at most `runsMax` terms. This many entries can never have more.
         let through = min(through, after.index + UInt64(Envelope.runsMax))
         if let lines = lines(for: peer, after: after.index, through: through) {
-            noteAppend(to: peer, through: lines.through)
+            leading.appends.noteAppend(to: peer, isComplete: lines.through >= submitted, at: now)
             raft.step(.sent(to: peer, through: lines.through), into: &outputs)
         } else {
             effects.append(.load(after: after.index, through: through, for: peer))
@@ -139,15 +151,8 @@ extension Replica {
         for peer: NodeID, after: LogIndex, through: LogIndex
     ) -> (slices: [ByteSlice], through: LogIndex)? {
         let limit = settings.appendBytesMax
-        if let lines = cache.lines(after: after, through: through, bytesMax: limit) { return lines }
-        for one in loadedBlocks where one.peer == peer {
-            let block = one.block
-            guard block.first <= after.next, after.next <= block.last else { continue }
-            let last = min(block.last, through)
-            let end = max(block.fit(from: after.next, through: last, in: limit), after.next)
-            return ([ByteSlice(block.bytes, block.range(from: after.next, through: end))], end)
-        }
-        return nil
+        return cache.lines(after: after, through: through, bytesMax: limit)
+            ?? leading.loadedLines(for: peer, after: after, through: through, bytesMax: limit)
     }
 
     /// Sends a request to a peer. The entries of an append are looked up here, and the bytes of a chunk are
@@ -157,7 +162,9 @@ extension Replica {
         var head: [UInt8] = []
         head.reserveCapacity(192)
         var hashExchange: StateHashExchange?
-        if case .heartbeat = message.body { hashExchange = hashRequest(for: message.to) }
+        if case .heartbeat = message.body {
+            hashExchange = leading.hashCheck.request(for: message.to, verifier.checkpoints, in: raft)
+        }
         var envelope = Envelope(cluster: cluster, message: message, hashExchange: hashExchange)
         envelope.format = logFormat
         if case .heartbeat = message.body, raft.log.term(at: raft.commit) == raft.term {
@@ -171,7 +178,7 @@ extension Replica {
                 lines.through == through
             else { preconditionFailure("entries are sent in the iteration in which they were offered") }
             body = lines.slices
-            loadedBlocks.removeAll { $0.peer == message.to && $0.block.last <= through }
+            leading.loadedBlocks.removeAll { $0.peer == message.to && $0.block.last <= through }
         }
         effects.append(
             .send(
@@ -185,40 +192,18 @@ extension Replica {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(160)
         var hashExchange: StateHashExchange?
-        if case .heard = message.body { hashExchange = hashAnswer }
+        if case .heard = message.body { hashExchange = verifier.answer(isDiverged: stateIntegrity == .diverged) }
         Envelope(cluster: cluster, message: message, hashExchange: hashExchange).encode(into: &bytes)
         effects.append(.answer(exchange, bytes))
-    }
-
-    private mutating func confirm(_ id: ReadID, at index: LogIndex) {
-        guard let ticket = waiting.confirm(id, at: index, applied: applied) else { return }
-        effects.append(.readable(ticket))
-    }
-
-    private mutating func refuseRead(_ id: ReadID) {
-        guard let ticket = waiting.finish(id) else { return }
-        effects.append(.failed(ticket, unavailableFailure))
     }
 
     private mutating func became(_ role: Role, _ term: Term, _ leader: NodeID?) {
         leaderlessSince = leader == nil ? leaderlessSince ?? now : nil
         lastLeader = leader ?? lastLeader
         formats.ofLeader = .first
-        deferredAppends = DeferredAppends()
-        if role == .leader {
-            clusterClock.begin(at: now, from: store.clusterTime)
-        } else {
-            leaseClock = nil
-            proposedLeaseEnds = ProposedLeaseEnds()
-            loadedBlocks.removeAll()
-            outgoingSnapshots.removeAll()
-            admissions.removeAll()
-            failMemberRequests()
-            hashCheck.diverged.removeAll()
-            hashCheck.round = nil
-            hashCheck.lacksMajority = false
-            stepDownIfDiverged()
-        }
+        effects += leading.memberChanges.failures(unavailableFailure)
+        leading = LeaderTasks()
+        if role == .leader { clusterClock.begin(at: now, from: store.clusterTime) } else { stepDownIfDiverged() }
         effects.append(.report(.became(role, term, leader: leader)))
     }
 }

@@ -38,13 +38,13 @@ extension Replica {
             } else if case .chunk = message.body {
                 incomingChunk = unsafe body.extracting(rest).withUnsafeBufferPointer { unsafe Array($0) }
             } else if case .readIndex = message.body {
-                noteRead(on: message.from)
+                leading.appends.noteRead(on: message.from, until: now + settings.heartbeat)
             }
-            requestedHash = envelope.hashExchange
+            verifier.request = envelope.hashExchange
             step(.received(message, exchange: exchange))
             incoming = nil
             incomingChunk = nil
-            requestedHash = nil
+            verifier.request = nil
             if message.term == raft.term, raft.leader == message.from { learn(fromLeader: envelope) }
         } catch {
             effects.append(.refuse(exchange, .malformed(error.description)))
@@ -55,7 +55,7 @@ extension Replica {
     private mutating func learn(fromLeader envelope: Envelope) {
         formats.ofLeader = max(formats.ofLeader, envelope.format)
         if let commit = envelope.leaderCommit { freshness.heard(commit: commit, applied: applied, at: now) }
-        if let hashExchange = envelope.hashExchange { learnMajorityHash(hashExchange) }
+        if let hash = envelope.hashExchange, verifier.differs(from: hash) { becomeDiverged(at: hash.index) }
     }
 
     /// Processes a peer's response with status 200 to a request of this incarnation.
@@ -81,8 +81,11 @@ extension Replica {
             // An address that answers heartbeats or votes stays, even if an `announce` is lost.
             if route != .append, let at = contacts.position(of: peer) { contacts.all[at].answered() }
             step(.received(envelope.message, exchange: Exchange(0)))
-            if case .heard = envelope.message.body, raft.role == .leader, envelope.message.term == raft.term {
-                receivedHash(envelope.hashExchange ?? .nothing, from: peer, in: envelope.message.incarnation)
+            if case .heard = envelope.message.body, raft.role == .leader, envelope.message.term == raft.term,
+                let index = leading.hashCheck.received(
+                    envelope.hashExchange ?? .nothing, in: envelope.message, raft, &effects)
+            {
+                becomeDiverged(at: index)
             }
         } catch {
             effects.append(.report(.refusedPeer(peer, error.description)))
@@ -99,7 +102,7 @@ extension Replica {
     public mutating func connectionLost(_ peer: NodeID, _ channel: PeerChannel) {
         switch channel {
         case .appends: if isRunning { step(.connectionLost(to: peer)) }
-        case .snapshots: abandonChunk(to: peer)
+        case .snapshots: leading.snapshots.abandonChunk(to: peer, until: now + settings.heartbeat)
         case .votes, .quick, .announcements: return
         }
     }

@@ -1,7 +1,7 @@
 // This node's own snapshots, and the compaction of the log after them (§7, rule 26).
 public import RaftCore
-internal import RastKeyValue
-internal import RastWire
+public import RastKeyValue
+public import RastWire
 
 /// A complete and durable snapshot on this node's disk.
 public struct StoredSnapshot: Hashable, Sendable {
@@ -36,12 +36,12 @@ struct SnapshotInProgress: Sendable {
 }
 
 /// Decides when this node takes its next snapshot.
-struct SnapshotSchedule: Sendable {
+public struct SnapshotSchedule: Sendable {
     var inProgress: SnapshotInProgress?
     /// The bytes of the entries applied since the last snapshot.
     var logBytes = 0
     /// The further disk space that the log has taken since then, mostly for padding.
-    var overheadBytes = 0
+    public var overheadBytes = 0
     /// The end of the pause after a failed snapshot.
     var notBefore = Instant(nanoseconds: 0)
     /// A snapshot is needed even though the log is short.
@@ -54,8 +54,8 @@ struct SnapshotSchedule: Sendable {
     var allowsCompaction = false
     /// Snapshots that were replaced before the journal knew them. The next compaction removes them.
     var outdated: [EntryID] = []
-    /// The number of snapshots that this process has stored.
-    var storedCount: UInt64 = 0
+    /// The number of snapshots that this process has stored. It tells two files of the same entry apart.
+    public private(set) var storedCount: UInt64 = 0
     /// ``Replica/stateBytes`` when the last snapshot began; nil before the first one of this process.
     var lastStateBytes: Int?
     /// A full disk causes no further snapshot before this time.
@@ -63,6 +63,32 @@ struct SnapshotSchedule: Sendable {
 
     /// The disk space of the log since the last snapshot.
     var diskBytes: Int { logBytes + overheadBytes }
+
+    /// The last snapshot's file is corrupted or missing. A new one is written from memory (rule 33).
+    public mutating func replaceLast() { replacesLast = true }
+
+    /// The log is compacted as soon as a snapshot covers `index`, and that snapshot is taken (rule 33).
+    public mutating func replaceLog(through index: LogIndex) {
+        mustCover = max(mustCover, index, LogIndex(1))
+        allowsCompaction = true
+    }
+
+    /// Returns the snapshot in progress, if it is this one.
+    fileprivate mutating func end(_ id: EntryID, at now: Instant) -> SnapshotInProgress? {
+        guard let taken = inProgress, taken.id == id else { return nil }
+        inProgress = nil
+        // Snapshots take at most half of the time of a node with a full disk.
+        pausedUntil = now + (now - taken.began) + .milliseconds(100)
+        return taken
+    }
+
+    /// A snapshot is durable, and replaces the last one.
+    mutating func replace(_ last: inout StoredSnapshot?, by stored: StoredSnapshot) {
+        if allowsCompaction, let id = last?.id, id != stored.id { outdated.append(id) }
+        last = stored
+        storedCount += 1
+        (replacesLast, allowsCompaction) = (false, true)
+    }
 }
 
 extension Replica {
@@ -99,19 +125,15 @@ extension Replica {
     /// The least log for which a disk that is short of space gets an early snapshot: a segment.
     private static let shortSpaceLogBytes = 64 << 20
 
-    /// The log has taken this much disk space besides its entries.
-    public mutating func logOverheadGrew(by bytes: Int) { nextSnapshot.overheadBytes += bytes }
-
-    /// The number of snapshots that this process has stored. It tells two files of the same entry apart.
-    public var storedSnapshotCount: UInt64 { nextSnapshot.storedCount }
-
-    /// The last snapshot's file is corrupted or missing. Writes a new one from memory (rule 33).
-    public mutating func replaceSnapshot() { nextSnapshot.replacesLast = true }
-
-    /// Compacts the log as soon as a snapshot covers `index`, and takes that snapshot (rule 33).
-    public mutating func replaceLog(through index: LogIndex) {
-        nextSnapshot.mustCover = max(nextSnapshot.mustCover, index, LogIndex(1))
-        nextSnapshot.allowsCompaction = true
+    /// The applied state and its metadata, for long work beside further writes. Nil before the first entry.
+    public var frozen: (metadata: SnapshotMetadata, store: Store)? {
+        guard applied > .zero, let term = raft.log.term(at: applied), let cluster = bootstrap.cluster else {
+            return nil
+        }
+        let metadata = SnapshotMetadata(
+            cluster: cluster, last: EntryID(term: term, index: applied),
+            configuration: raft.configuration(at: applied))
+        return (metadata, store)
     }
 
     /// The index of the last snapshot, or nil if no new one is needed or possible.
@@ -151,12 +173,13 @@ extension Replica {
 
     /// The snapshot was written, synced, read back and verified.
     public mutating func snapshotTaken(_ id: EntryID, sum: UInt32, bytes: UInt64) {
-        guard let taken = endSnapshot(id) else { return }
+        guard let taken = nextSnapshot.end(id, at: now) else { return }
         // A snapshot installed meanwhile may be newer.
         if let snapshot, snapshot.id.index > id.index {
             nextSnapshot.outdated.append(id)
         } else if snapshot?.id != id || stateIntegrity == .repaired || nextSnapshot.replacesLast {
-            adopt(StoredSnapshot(id: id, configuration: taken.configuration, sum: sum, bytes: bytes))
+            let stored = StoredSnapshot(id: id, configuration: taken.configuration, sum: sum, bytes: bytes)
+            nextSnapshot.replace(&snapshot, by: stored)
             nextSnapshot.overheadBytes = max(0, nextSnapshot.overheadBytes - taken.overheadBytes)
             nextSnapshot.logBytes = max(0, nextSnapshot.logBytes - taken.bytes)
             effects.append(.report(.snapshotTaken(id, bytes: bytes)))
@@ -166,28 +189,9 @@ extension Replica {
         if stateIntegrity == .repaired, taken.isOfRepairedState { becomeTrusted() }
     }
 
-    private mutating func endSnapshot(_ id: EntryID) -> SnapshotInProgress? {
-        guard let taken = nextSnapshot.inProgress, taken.id == id else { return nil }
-        nextSnapshot.inProgress = nil
-        // Snapshots take at most half of the time of a node with a full disk.
-        nextSnapshot.pausedUntil = now + (now - taken.began) + .milliseconds(100)
-        return taken
-    }
-
-    /// A snapshot is durable, and replaces the last one.
-    mutating func adopt(_ stored: StoredSnapshot) {
-        if nextSnapshot.allowsCompaction, let last = snapshot?.id, last != stored.id {
-            nextSnapshot.outdated.append(last)
-        }
-        snapshot = stored
-        nextSnapshot.storedCount += 1
-        nextSnapshot.replacesLast = false
-        nextSnapshot.allowsCompaction = true
-    }
-
     /// The snapshot could not be written. The log keeps its entries, and the replica retries later.
     public mutating func snapshotFailed(_ id: EntryID) {
-        guard let taken = endSnapshot(id) else { return }
+        guard let taken = nextSnapshot.end(id, at: now) else { return }
         // A repaired node does not serve until its state is durable, so it retries sooner.
         let isRepaired = stateIntegrity == .repaired
         nextSnapshot.notBefore = now + (isRepaired ? settings.repairRetryTime : settings.snapshotRetryTime)
@@ -211,10 +215,7 @@ extension Replica {
     /// Whether a peer holds a part of an outdated snapshot, and gets the rest. A full disk does not wait for
     /// that.
     private var isCompactionDelayed: Bool {
-        disk.bytesLeft == nil
-            && outgoingSnapshots.contains {
-                $0.snapshot != snapshot && $0.isResponsive(at: now) && !$0.hasStartedOver
-            }
+        disk.bytesLeft == nil && leading.snapshots.sendsOther(than: snapshot, at: now)
     }
 
     /// The disk no longer has the entries up to `index`.

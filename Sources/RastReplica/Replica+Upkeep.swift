@@ -11,24 +11,40 @@ struct StoreUpkeep: Sendable {
     /// Whether the last step found events to index.
     fileprivate var isIndexing = false
     fileprivate var relocation: Relocation?
-    fileprivate var isRelocating = false
+    fileprivate(set) var isRelocating = false
 
     /// So indexing takes about a hundredth of the time while entries are applied.
-    fileprivate static let indexingPause: Interval = .milliseconds(100)
+    private static let indexingPause: Interval = .milliseconds(100)
     /// These move about 2,000 records.
-    fileprivate static let relocationSteps = 8
+    private static let relocationSteps = 8
+
+    /// Indexes for a few milliseconds, if that is due.
+    mutating func indexHistory(of store: inout Store, applied index: LogIndex, at now: Instant) {
+        guard now >= nextIndexing || isIndexing && applied == index else { return }
+        // Several steps in a row follow only on a pause without entries.
+        isIndexing = store.indexHistory() && applied == index
+        (applied, nextIndexing) = (index, now + Self.indexingPause)
+    }
+
+    mutating func relocate(_ store: inout Store, hasSecondStore: Bool) {
+        guard var progress = relocation.take() else { return }
+        // There is no memory for a third copy.
+        if hasSecondStore { isRelocating = false }
+        for _ in 0..<Self.relocationSteps where isRelocating { isRelocating = store.relocate(&progress) }
+        relocation = progress
+    }
 }
 
 extension Replica {
     /// Whether the next iteration has work on the store or on leases, though no event arrives.
     public var hasUpkeep: Bool {
         upkeep.isRelocating || upkeep.isIndexing && upkeep.applied == applied
-            || isRunning && (leaseClock?.isLoading == true || leaseClock?.isBehind == true)
+            || isRunning && (leading.leaseClock?.isLoading == true || leading.leaseClock?.isBehind == true)
     }
 
     /// Whether a snapshot holds a second copy of the store, or soon will.
     public var hasSecondStore: Bool {
-        nextSnapshot.inProgress != nil || incomingSnapshot != nil || repair != nil
+        nextSnapshot.inProgress != nil || incomingSnapshot != nil || verifier.repair != nil
     }
 
     /// Drops the cached entries that are durable and applied. Peers get them from the disk.
@@ -45,25 +61,5 @@ extension Replica {
     /// The store's old records, once all are moved. Freeing them takes long.
     public mutating func takeRelocatedStore() -> Store? {
         upkeep.isRelocating ? nil : upkeep.relocation.take()?.original
-    }
-
-    /// Does a few milliseconds of the work.
-    mutating func continueUpkeep() {
-        if upkeep.isRelocating { continueRelocation() }
-        guard now >= upkeep.nextIndexing || upkeep.isIndexing && upkeep.applied == applied else { return }
-        // Several steps in a row follow only on a pause without entries.
-        upkeep.isIndexing = store.indexHistory() && upkeep.applied == applied
-        upkeep.applied = applied
-        upkeep.nextIndexing = now + StoreUpkeep.indexingPause
-    }
-
-    private mutating func continueRelocation() {
-        guard var relocation = upkeep.relocation.take() else { return }
-        // There is no memory for a third copy.
-        if hasSecondStore { upkeep.isRelocating = false }
-        for _ in 0..<StoreUpkeep.relocationSteps where upkeep.isRelocating {
-            upkeep.isRelocating = store.relocate(&relocation)
-        }
-        upkeep.relocation = relocation
     }
 }

@@ -60,7 +60,7 @@ extension Replica {
             firstIndex: raft.log.base.index.next, lastIndex: raft.log.lastIndex,
             unavailability: unavailability,
             votingStatus: raft.votingStatus, stateIntegrity: stateIntegrity,
-            hasNoStateMajority: hashCheck.lacksMajority, clusterIdentity: clusterIdentity,
+            hasNoStateMajority: leading.hashCheck.lacksMajority, clusterIdentity: identity.state,
             isRunning: isRunning,
             hasLostData: bootstrap.hasLostData, hasDiskFailed: disk.hasFailed,
             diskSpace: raft.diskSpace, lacksDiskSpace: raft.lacksDiskSpace,
@@ -77,7 +77,7 @@ extension Replica {
             return MemberView(
                 id: id, isVoter: isVoter, match: raft.durable, isHealthy: true, isFull: isOwnDiskFull)
         }
-        for peer in raft.leadership?.peers ?? [] where peer.id == id {
+        if let peer = raft.progress(of: id) {
             let hasStarted = peer.incarnation != nil || raft.membership.roster[id]?.hasStarted != false
             let isHealthy = now - peer.lastHeard <= settings.electionTimeout && hasStarted
             return MemberView(
@@ -89,12 +89,12 @@ extension Replica {
     /// Whether this node knows the leader, and has applied almost all committed entries.
     public var isReady: Bool {
         knownLeader != nil && raft.commit.rawValue <= applied.rawValue + 1_000 && !disk.hasFailed
-            && !isClosing && stateIntegrity == .trusted && clusterIdentity == .consistent
+            && !isClosing && stateIntegrity == .trusted && identity.state == .consistent
     }
 
     /// Whether clients are waiting. Then `tick` must be called every 10 ms, otherwise every half heartbeat
     /// interval.
-    public var hasWaiting: Bool { !waiting.isEmpty || !memberRequests.isEmpty }
+    public var hasWaiting: Bool { !waiting.isEmpty || !leading.memberChanges.isEmpty }
 
     /// Checks the invariants between consensus, store and journal after an iteration. The simulator calls it.
     public func checkInvariants() {

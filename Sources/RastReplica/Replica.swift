@@ -28,52 +28,26 @@ public struct Replica: Sendable {
     var submitted: LogIndex
     /// The bytes of all entries that are proposed and not applied.
     var proposalBytes = 0
-    /// Blocks that were read from disk for a peer, until they are sent.
-    var loadedBlocks: [LoadedBlock] = []
-    var deferredAppends = DeferredAppends()
+    var leading = LeaderTasks()
     /// The last durable snapshot.
     public internal(set) var snapshot: StoredSnapshot?
-    var nextSnapshot = SnapshotSchedule()
-    /// Snapshots that are being sent to peers, and the one that is being received.
-    var outgoingSnapshots: [OutgoingSnapshotTransfer] = []
+    public var nextSnapshot = SnapshotSchedule()
     var incomingSnapshot: IncomingSnapshotTransfer?
     /// The received snapshot, while consensus decides whether to install it.
     var opened: OpenedSnapshot?
-    var identities = PeerIdentities()
-    public internal(set) var clusterIdentity = ClusterIdentity.consistent
-    /// On the leader: peers that started from an older state of their disks.
-    var rolledBackPeers: [RolledBackPeer] = []
-    var nextReadmission = Instant(nanoseconds: 0)
-    /// On the leader: nodes without data that asked to be admitted.
-    var admissions: [Admission] = []
-    /// The membership change that is being proposed.
-    var proposedChange: MembershipChange?
-    /// On the leader: requests to change the members. At most one of them is proposed.
-    var memberRequests: [PendingMemberRequest] = []
+    var identity = NodeIdentity()
     public internal(set) var contacts = ContactList()
     var formats = FormatProgress()
     var freshness = Freshness()
-    /// The state hashes of this member, and whether its state matches the majority's.
-    var checkpoints: StateHashCheckpoints
+    var verifier: StateVerifier
     public internal(set) var stateIntegrity = StateIntegrity.trusted
-    /// A correct state, while this member applies its own log to it.
-    var repair: Repair?
-    var hashCheck = StateHashCheck()
-    /// The hash request in the heartbeat that is being processed.
-    var requestedHash: StateHashExchange?
-    /// The term in which this leader has proposed its limits of the store.
-    var settingsTerm: Term?
     var bootstrap: Bootstrap
     var isStarted = false
     var isClosing = false
-    var disk = DiskCondition()
+    public var disk = DiskCondition()
     var storeLimit: StoreLimit
     var upkeep = StoreUpkeep()
     var clusterClock: ClusterClock
-    /// Deadlines of leases, on a leader that has applied its first entry.
-    var leaseClock: LeaseClock?
-    /// On the leader: proposed entries that end leases.
-    var proposedLeaseEnds = ProposedLeaseEnds()
     var now = Instant(nanoseconds: 0)
     var leaderlessSince: Instant?
     /// The last known leader, for display.
@@ -81,11 +55,6 @@ public struct Replica: Sendable {
     var nextExpiry = Instant(nanoseconds: 0)
 
     public var progress = ApplyProgress()
-
-    struct LoadedBlock: Sendable {
-        let peer: NodeID
-        let block: EntryBlock
-    }
 
     /// Creates a member from its recovered state.
     ///
@@ -96,7 +65,7 @@ public struct Replica: Sendable {
         store = recovered.replay.store
         storeLimit = StoreLimit(settings)
         clusterClock = ClusterClock(store.clusterTime)
-        checkpoints = recovered.replay.checkpoints
+        verifier = StateVerifier(checkpoints: recovered.replay.checkpoints)
         snapshot = recovered.snapshot
         nextSnapshot.logBytes = recovered.replay.bytes
         applied = recovered.commit
@@ -113,10 +82,10 @@ public struct Replica: Sendable {
         var random = Random(seed: seed)
         let hardState = recovered.hardState ?? HardState(term: .zero, vote: nil, count: 0)
         raft = Raft(
-            settings: raftSettings, configurations: Self.configurations(settings, recovered),
+            settings: raftSettings, configurations: recovered.configurations(naming: settings.peers),
             incarnation: recovered.incarnation,
             hardState: hardState, log: log, commit: recovered.commit,
-            votingStatus: Self.votingStatus(recovered), seed: random.next())
+            votingStatus: recovered.votingStatus, seed: random.next())
         let hasHistory =
             hardState.term > .zero || log.lastIndex > .zero || recovered.isCorrupted || recovered.hasLostData
         bootstrap = Bootstrap(
@@ -126,22 +95,6 @@ public struct Replica: Sendable {
         contacts.reported = settings.joinedMembers
         formats = FormatProgress(stored: logFormat, logged: activeFormat)
         updateContacts()
-    }
-
-    private static func votingStatus(_ recovered: RecoveredState) -> Raft.VotingStatus {
-        if recovered.hasLostData { return .lostData(until: nil) }
-        return recovered.isCorrupted ? .corrupted : .healthy
-    }
-
-    /// All configurations back to the last one that cannot be removed: that of the snapshot or the initial
-    /// one, and then those of later entries.
-    private static func configurations(
-        _ settings: Options, _ recovered: RecoveredState
-    ) -> [ClusterConfiguration] {
-        let named = ClusterConfiguration(index: .zero, membership: Membership(voters: settings.peers))
-        var all = [recovered.snapshot?.configuration ?? named] + recovered.replay.configurations
-        for block in recovered.tail { all += block.configurations }
-        return all
     }
 
     /// Whether this member takes part in consensus.
@@ -157,20 +110,24 @@ public struct Replica: Sendable {
         }
         self.now = max(now, self.now)
         if isStarted {
-            sendHellos()
-            announce()
+            if self.now >= bootstrap.nextHelloAt { sendHellos() }
+            if self.now >= contacts.nextRoundAt { announce() }
         }
-        if case .checking = clusterIdentity { updateClusterIdentity() }
-        continueUpkeep()
+        if case .checking = identity.state { updateIdentity() }
+        if upkeep.isRelocating { upkeep.relocate(&store, hasSecondStore: hasSecondStore) }
+        upkeep.indexHistory(of: &store, applied: applied, at: self.now)
         if isRunning {
             step(.tick(now: self.now))
             if hasUnappliedEntries { applyCommitted() }
-            readmitRolledBackPeers()
+            if leading.admissions.isReadmissionDue(at: self.now),
+                let change = leading.admissions.readmission(in: raft, identity)
+            {
+                step(.changeMembership(change))
+            }
             transferIfDiskStalls()
             proposeExpiry()
             reviewDiskSpace()
             maintainStoreLimit()
-            reportStoreSize()
         }
         guard self.now >= nextExpiry else { return }
         nextExpiry = self.now + .milliseconds(10)
@@ -196,14 +153,13 @@ public struct Replica: Sendable {
 
     /// All events of this iteration are processed. Sends and writes what they produced.
     public mutating func iterationEnded() {
-        deferredAppends.deadline = nil
+        leading.appends.deadline = nil
         if isRunning {
             proposeSettingsIfDue()
-            if !memberRequests.isEmpty { continueMemberRequests() }
+            if !leading.memberChanges.isEmpty { continueMemberChanges() }
             step(.iterationEnded)
-            sendToDivergedPeers()
-            continueSnapshots()
-            continueRepair()
+            sendSnapshots()
+            if verifier.repair != nil { continueRepair() }
             takeSnapshotIfDue()
             compactIfDue()
         }
@@ -211,6 +167,21 @@ public struct Replica: Sendable {
         waiting.release(through: store.revision, applied: applied) { effects.append(.readable($0)) }
         cache.trim(to: settings.cacheBytesMax, keepingAfter: min(raft.durable, applied))
         progress.effortLeft = ApplyProgress.effortMax
+    }
+
+    /// The time by which an iteration must end, so that peers get their deferred appends.
+    public var appendDeadline: Instant? { leading.appends.deadline }
+
+    /// Proposes this leader's limits of the store, if that has others: they are part of the state (rule 20).
+    ///
+    /// It does so once a term, when its first entry is applied. A later leader proposes its own.
+    private mutating func proposeSettingsIfDue() {
+        // The entry is refused during a leadership transfer. If that fails, the leader proposes again.
+        guard store.settings != settings.store, !leading.hasProposedSettings, mayProposeUpkeep,
+            raft.log.term(at: applied) == raft.term, !raft.lacksDiskSpace, let entry = proposeEntry()
+        else { return }
+        append(at: entry) { [limits = settings.store] in Command.append(limits, at: $0, to: &$1) }
+        leading.hasProposedSettings = true
     }
 
     /// Moves the effects into `taken`, which must be empty. Its capacity is reused for later effects.

@@ -39,10 +39,4 @@ struct StateHashCheckpoints: Sendable {
     var last: LogIndex? {
         checkpoints.isEmpty ? nil : checkpoints[(oldest + checkpoints.count - 1) % checkpoints.count].index
     }
-
-    /// Removes all checkpoints, because another state has replaced the one that they describe.
-    mutating func forget() {
-        checkpoints = []
-        oldest = 0
-    }
 }

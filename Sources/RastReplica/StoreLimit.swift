@@ -42,6 +42,36 @@ struct StoreLimit: Sendable {
         store.dataMemoryBytes + max(0, store.storedReplyMemoryBytes - replyBytes)
     }
 
+    /// The store after the entries up to `last`; nil if this iteration has no time left to apply them.
+    mutating func project(_ store: Store, to last: LogIndex, in term: Term, from cache: LogCache) -> Store? {
+        let applied = LogIndex(store.appliedIndex)
+        dropProjection(unlessOf: applied, in: term)
+        var projected = projection.take()?.store ?? store
+        defer { projection = StoreProjection(store: projected, base: applied, term: term) }
+        while LogIndex(projected.appliedIndex) < last, trialEffortLeft > 0 {
+            let index = LogIndex(projected.appliedIndex).next
+            let isHere = cache.withCommand(at: index) { trialEffortLeft -= projected.tryOut($0, index: index) }
+            guard isHere else { return nil }
+        }
+        return trialEffortLeft > 0 ? projected : nil
+    }
+
+    /// A projection has its own copies of the records that the store has gained since.
+    mutating func dropProjection(unlessOf applied: LogIndex, in term: Term) {
+        guard let base = projection?.base else { return }
+        if base != applied || projection?.term != term { projection = nil }
+    }
+
+    /// Warns the operator when the store approaches this node's limit. Followers warn too: they must apply
+    /// entries for which the leader had enough memory.
+    mutating func warn(about store: borrowing Store, plus proposed: Int, _ out: inout [Effect]) {
+        let bytes = countedBytes(of: store)
+        if warnings.reachesNextStep(bytes, of: bytesMax) {
+            out.append(.report(.storeNearsLimit(bytes: bytes, bytesMax: bytesMax)))
+        }
+        if warnings.isOver(bytes + proposed, of: bytesMax) { out.append(.report(.storeBelowLimit)) }
+    }
+
     /// Whether a write may change the keys and leases in this way. `digitBytes` is from its ``StoreGrowth``.
     mutating func admits(_ after: borrowing Store, insteadOf before: borrowing Store, digitBytes: Int) -> Bool
     {

@@ -34,7 +34,7 @@ extension Service {
         case .stored(let hardState): replica.stored(hardState)
         case .storedIdentity: replica.storedIdentity()
         case .storedCorruption: log(.warning, "this node has recorded that its log is corrupted")
-        case .clearedCorruption: replica.clearedCorruption()
+        case .clearedCorruption: tasks.append(.report(.recovered))
         case .received(let next): replica.received(upTo: next)
         case .notReceived(let failure):
             log(
@@ -120,7 +120,7 @@ extension Service {
 
     /// Tells the replica, before it decides, whether the disk is full. A full leader transfers leadership.
     mutating func reportDiskSpace() {
-        replica.logOverheadGrew(by: journal.takeOverheadBytes())
+        replica.nextSnapshot.overheadBytes += journal.takeOverheadBytes()
         if journal.isFull {
             replica.diskSpaceLeft(journal.remainingCapacity)
             if diskSpace.fullLoggedAt.map({ now >= $0 + Self.fullLogInterval }) ?? true { logFullDisk() }

@@ -107,14 +107,14 @@ extension Service {
     /// Has the scrubber take its next step (rule 33).
     private mutating func scrub() {
         guard scrubber.isDue(at: now), replica.mayScrub else { return }
-        let version = replica.storedSnapshotCount
+        let version = replica.nextSnapshot.storedCount
         let snapshot = replica.snapshot.map {
             ScrubbedSnapshot(id: $0.id, sum: $0.sum, bytes: $0.bytes, version: version)
         }
         for event in scrubber.advance(now: now, &journal, snapshot: snapshot, into: &operations) {
             switch event {
-            case .replaceSnapshot: replica.replaceSnapshot()
-            case .replaceLog(let index): replica.replaceLog(through: index)
+            case .replaceSnapshot: replica.nextSnapshot.replaceLast()
+            case .replaceLog(let index): replica.nextSnapshot.replaceLog(through: index)
             case .read, .found, .repaired, .passCompleted: tasks.append(.scrub(event))
             }
         }

@@ -204,7 +204,7 @@ extension Service {
             }
             reply(pinning: .backup(metadata, store, staleness: isLocal ? staleness : nil), to: ticket)
         case .lease(let lease), .keepAlive(let lease, _):
-            let remaining = replica.remaining(lease)
+            let remaining = replica.remainingTimes(lease)
             let result = ServiceResult.leases(replica.store, LeaseTimes { $0 == lease ? remaining : nil })
             let isLarge = replica.store.lease(lease)?.keyCount ?? 0 >= ServiceResult.largeEntries
             if isLarge { reply(pinning: result, to: ticket) } else { reply(result, to: ticket) }
@@ -214,8 +214,9 @@ extension Service {
 
     private mutating func answerWatch(after id: EventID, for ticket: SlotToken) {
         let revision = replica.store.revision
-        if let cursor = replica.watchPosition(after: id) {
-            reply(.watch(after: cursor, revision: revision), to: ticket)
+        // A node that has not reached the event yet sends nothing before it (rule 24).
+        if replica.store.history.holds(after: id) {
+            reply(.watch(after: id, revision: revision), to: ticket)
         } else {
             reply(.compacted(oldest: replica.store.history.floor, revision: revision), to: ticket)
         }

@@ -143,7 +143,7 @@ extension Service {
         case .storeFull(let bytes, let bytesMax): return .storeFull(bytes: bytes, bytesMax: bytesMax)
         case .idempotencyFull: return .refused(.keysFull)
         case .formatNotActive(let format):
-            return .refused(Refusal(409, .formatNotActive, replica.explanation(ofInactive: format)))
+            return .refused(Refusal(409, .formatNotActive, replica.survey.explanation(ofInactive: format)))
         case .snapshotFailed:
             let detail = "The snapshot could not be written; this node's log says why."
             return .refused(Refusal(507, .diskFull, detail))

@@ -42,7 +42,7 @@ extension Service {
         status.nextMemberID = replica.nextMemberID.rawValue
         status.format = Status.FormatStatus(
             active: replica.activeFormat.rawValue, supported: FormatVersion.newest.rawValue,
-            heldBackBy: replica.holders(of: .newest).map {
+            heldBackBy: replica.survey.holders(of: .newest).map {
                 .init(id: $0.id.rawValue, reason: $0.cause.rawValue)
             })
         status.warnings = replica.warnings.map {

@@ -23,7 +23,7 @@ struct FormatTests {
             guard $0.node == NodeID(3) else { return }
             if cause == .holdFormat { $0.heldFormat = .first } else { $0.newestFormat = .first }
         }
-        let holders = network.members[0].replica.holders(of: .newest)
+        let holders = network.members[0].replica.survey.holders(of: .newest)
         #expect(holders.map(\.id) == [NodeID(3)] && holders.map(\.cause) == [cause])
         #expect(network.change(.remove(NodeID(3))) == .failure(.formatNotActive(.memberRecords, holders)))
         for at in 0...1 {
@@ -35,7 +35,7 @@ struct FormatTests {
         // A stopped member may return with any version. Only its removal need not wait for it.
         network.isDown.insert(2)
         network.advance(2_000)
-        #expect(network.members[0].replica.holders(of: .newest).map(\.cause) == [.unreachable])
+        #expect(network.members[0].replica.survey.holders(of: .newest).map(\.cause) == [.unreachable])
         #expect(network.change(.remove(NodeID(3))) == .success(.done))
         #expect(network.members[0].replica.activeFormat == .newest)
     }
@@ -48,7 +48,7 @@ struct FormatTests {
         ] {
             network.isDown.insert(at)
             network.advance(1_000)
-            let holders = network.members[0].replica.holders(of: .newest)
+            let holders = network.members[0].replica.survey.holders(of: .newest)
             #expect(network.change(request) == .failure(.formatNotActive(.memberRecords, holders)))
         }
         #expect(network.change(.remove(NodeID(5)), isForced: true) == .success(.done))

@@ -100,7 +100,7 @@ struct FullDiskDeleteTests {
         member.advance(3_000)
         #expect((member.replica.nextSnapshotBytes < 10_000) == staysFull)
         #expect((member.completeSnapshot() != nil) == staysFull)
-        let dropped = member.replica.takeDroppedHistory()
+        let dropped = member.replica.disk.droppedHistory.take()
         #expect(dropped == (staysFull ? member.replica.store.revision : nil))
     }
 }

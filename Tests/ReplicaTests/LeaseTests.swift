@@ -59,7 +59,7 @@ extension Member {
     }
 
     /// The remaining time of a lease in milliseconds.
-    fileprivate func left(_ lease: UInt64) -> UInt64? { replica.remaining(lease)?.milliseconds }
+    fileprivate func left(_ lease: UInt64) -> UInt64? { replica.remainingTimes(lease)?.milliseconds }
 
     fileprivate var last: UInt64 { replica.raft.log.lastIndex.rawValue }
 

@@ -71,11 +71,10 @@ struct Member {
             case .persist(let write, _, _, _): replica.persisted(write)
             case .storeVote(let hardState): replica.stored(hardState)
             case .storeIdentity: replica.storedIdentity()
-            case .clearCorruption: replica.clearedCorruption()
             case .installSnapshot(_, _, let write): replica.persisted(write)
             case .replied, .readable, .failed, .send, .answer, .refuse, .learnURL, .load, .report,
                 .takeSnapshot, .snapshotted, .compact, .loadChunk, .receiveChunk, .openSnapshot, .release,
-                .rejoined, .storeDataLoss, .setDataAside, .storeFormat, .changedMembers:
+                .rejoined, .storeDataLoss, .setDataAside, .storeFormat, .changedMembers, .clearCorruption:
                 continue
             }
             isMore = true

@@ -150,7 +150,7 @@ struct MemberRequestTests {
         older.effects = []
         network.members[0] = older
         network.advance(2_000)
-        #expect(network.members[0].replica.clusterIdentity == .checking([two]))
+        #expect(network.members[0].replica.view.clusterIdentity == .checking([two]))
     }
 
     @Test("the earlier disk of a readmitted member completes no majority")

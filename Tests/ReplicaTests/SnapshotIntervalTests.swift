@@ -39,7 +39,7 @@ struct SnapshotIntervalTests {
     /// The number of small writes until the next snapshot. Each takes `overhead` bytes besides its entry.
     private func writes(_ member: consuming Member, overhead: Int) -> Int? {
         (1...2_000).first { _ in
-            member.replica.logOverheadGrew(by: overhead)
+            member.replica.nextSnapshot.overheadBytes += overhead
             member.put("a", "1", ticket: 2)
             return member.completeSnapshot() != nil
         }
@@ -54,7 +54,7 @@ struct SnapshotIntervalTests {
     @Test("the interval follows a snapshot that is larger than the store, as with binary values")
     func binary() {
         var member = node()
-        member.replica.replaceSnapshot()
+        member.replica.nextSnapshot.replaceLast()
         #expect(member.completeSnapshot(bytes: 140_000) != nil)
         #expect(writes(member, overhead: 0) == 210_000 / 128)
     }
@@ -91,10 +91,10 @@ struct SnapshotIntervalTests {
     @Test("a bad snapshot is written again even if no entry follows it")
     func badSnapshot() {
         var member = node()
-        let (id, count) = (member.replica.snapshot?.id, member.replica.storedSnapshotCount)
-        member.replica.replaceSnapshot()
+        let (id, count) = (member.replica.snapshot?.id, member.replica.nextSnapshot.storedCount)
+        member.replica.nextSnapshot.replaceLast()
         #expect(member.completeSnapshot(bytes: 7) == id)
-        #expect(member.replica.snapshot?.bytes == 7 && member.replica.storedSnapshotCount == count + 1)
+        #expect(member.replica.snapshot?.bytes == 7 && member.replica.nextSnapshot.storedCount == count + 1)
         #expect(member.completeSnapshot() == nil)
     }
 
@@ -103,10 +103,10 @@ struct SnapshotIntervalTests {
         var member = node()
         let id = try #require(member.replica.snapshot?.id)
         _ = member.takeEffects()
-        member.replica.replaceLog(through: id.index)
+        member.replica.nextSnapshot.replaceLog(through: id.index)
         member.endIteration()
         #expect(member.effects.compactions == [id] && member.completeSnapshot() == nil)
-        member.replica.replaceLog(through: id.index + 2)
+        member.replica.nextSnapshot.replaceLog(through: id.index + 2)
         member.put("a", "1", ticket: 2)
         #expect(member.completeSnapshot() == nil)
         member.put("a", "2", ticket: 3)

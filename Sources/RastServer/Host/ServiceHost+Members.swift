@@ -44,7 +44,7 @@ extension ServiceHost {
         // Until it runs, a node reports the peers that its first start waits for.
         guard service.replica.view.isRunning, !service.replica.isRemoved else { return }
         reportOutdatedPeers()
-        if let revision = service.replica.takeDroppedHistory()?.rawValue {
+        if let revision = service.replica.disk.droppedHistory.take()?.rawValue {
             log.warning(
                 "disks are still full after deletes: the history before revision \(revision) is dropped")
         }

@@ -1,0 +1,66 @@
+// A busy leader sends each batch only to a quorum, and several batches together to the other peers (rule 32).
+internal import RaftCore
+
+/// The leader's facts that decide whether an append to a peer may wait.
+struct DeferredAppends: Sendable {
+    private struct PeerBacklog: Sendable {
+        let id: NodeID
+        /// The peer had the entries of the last commit when they were committed.
+        var isInQuorum = true
+        /// When the peer was last sent the end of the log, and ``submittedBytes`` at that time. Nil while it
+        /// catches up.
+        var lastComplete: (at: Instant, submittedBytes: Int)?
+        /// Until this time, reads on the peer may wait for new entries.
+        var readsUntil = Instant(nanoseconds: 0)
+    }
+
+    private var peers: [PeerBacklog] = []
+    /// The bytes of all entries that were submitted to the disk since the last change of role.
+    var submittedBytes = 0
+    /// The earliest time at which a deferred append is due.
+    var deadline: Instant?
+
+    /// Larger appends do not wait, because their bytes cost more than their message and their sync.
+    private static let bytesMax = 256 << 10
+
+    /// Whether the entries that consensus offers to this peer wait. It offers them again in each iteration.
+    mutating func defers(appendTo peer: NodeID, by delay: Interval, in raft: borrowing Raft) -> Bool {
+        // During a transfer, writes wait until the successor has the whole log.
+        guard let backlog = peers.first(where: { $0.id == peer }), !backlog.isInQuorum,
+            raft.leadership?.isTransferring == false, raft.now >= backlog.readsUntil,
+            let last = backlog.lastComplete, raft.now < last.at + delay,
+            submittedBytes - last.submittedBytes <= Self.bytesMax
+        else { return false }
+        // The members that made the last commit must be a quorum of the present configuration.
+        let leader = raft.id
+        let isQuorum = raft.membership.isQuorum { voter in
+            voter == leader || peers.contains { $0.id == voter && $0.isInQuorum }
+        }
+        if isQuorum { deadline = min(deadline ?? last.at + delay, last.at + delay) }
+        return isQuorum
+    }
+
+    /// The peer is sent entries; with `isComplete`, up to the end of the log.
+    mutating func noteAppend(to peer: NodeID, isComplete: Bool, at now: Instant) {
+        let at = peers.firstIndex { $0.id == peer } ?? peers.count
+        if at == peers.count { peers.append(PeerBacklog(id: peer)) }
+        peers[at].lastComplete = isComplete ? (now, submittedBytes) : nil
+    }
+
+    /// The peers that have just committed `index` get the next batches at once.
+    mutating func noteCommit(_ index: LogIndex, in raft: borrowing Raft) {
+        guard !peers.isEmpty, let progress = raft.leadership?.peers else { return }
+        for at in peers.indices {
+            let id = peers[at].id
+            let hasEntries = progress.contains { $0.id == id && $0.match >= index }
+            peers[at].isInQuorum = hasEntries ? raft.membership.isVoter(id) : false
+        }
+    }
+
+    /// The peer has requested a read index. It answers the read when it has the entries up to that index.
+    mutating func noteRead(on peer: NodeID, until moment: Instant) {
+        if let at = peers.firstIndex(where: { $0.id == peer }) { peers[at].readsUntil = moment }
+    }
+
+    mutating func keep(_ members: Membership) { peers.removeAll { !members.contains($0.id) } }
+}

@@ -1,0 +1,207 @@
+// The leader checks requested changes of the members against their present health (rule 30).
+public import RaftCore
+internal import RastKeyValue
+internal import RastWire
+
+/// A request to change the members, until it is answered.
+struct PendingMemberRequest: Sendable {
+    enum Requester: Sendable {
+        case client(Ticket)
+        case joiningNode(Exchange)
+
+        func effect(of failure: RequestFailure) -> Effect {
+            switch self {
+            case .client(let ticket): .failed(ticket, failure)
+            case .joiningNode(let exchange):
+                .refuse(exchange, .notReady("This node knows no leader that can add a member."))
+            }
+        }
+
+        /// `members` are the committed ones.
+        func effect(of result: Result<MemberOutcome, MemberRefusal>, _ members: ReportedMembers) -> Effect {
+            switch (self, result) {
+            case (.client(let ticket), _): return .changedMembers(ticket, result)
+            case (.joiningNode(let exchange), .failure(let refusal)):
+                let text = refusal.description
+                return .refuse(exchange, refusal.isTemporary ? .notReady(text) : .wrongCluster(text))
+            case (.joiningNode(let exchange), .success(.added(let id))),
+                (.joiningNode(let exchange), .success(.known(let id))):
+                return .answer(exchange, JoinResponse.joined(id, members).encoded)
+            case (.joiningNode, .success(.replacing)), (.joiningNode, .success(.done)):
+                preconditionFailure("a join adds a member, or finds it")
+            }
+        }
+    }
+
+    let request: MemberRequest
+    let isForced: Bool
+    let requester: Requester
+    let deadline: Instant
+    /// Until then, the request waits for answers of members, and for an earlier change.
+    let patienceEnd: Instant
+    /// The last heartbeat round and the commit index at its arrival. Only a member that answers a later round
+    /// counts as healthy: one that ended a moment ago has not missed a timeout yet.
+    let round: UInt64
+    let commit: LogIndex
+    /// Set once the change is in the log.
+    var proposal: (index: LogIndex, outcome: MemberOutcome)?
+
+    /// The membership that the request leads to, if the members' health allows it.
+    func plan(in replica: Replica) throws(MemberRefusal) -> (Membership, MemberOutcome) {
+        let (raft, survey) = (replica.raft, replica.survey)
+        var members = raft.membership
+        let unhealthy = members.all.filter { id in
+            guard let peer = raft.progress(of: id) else { return id != raft.id }
+            return peer.round <= round || peer.match < commit || peer.isFull == true
+                || replica.leading.hashCheck.diverged.contains(id)
+        }
+        guard raft.acceptsMembershipChange else {
+            throw .inProgress(blockers: unhealthy.filter(members.isVoter))
+        }
+        // This also proves that no later leader has changed the members.
+        guard isForced || members.isQuorum(where: { !unhealthy.contains($0) }) else {
+            throw .quorumAtRisk(
+                voters: members.voters, blockers: unhealthy.filter(members.isVoter), isReversible: false)
+        }
+        if members.roster.format < .memberRecords {
+            // Otherwise a dead member would hold back the very format that its removal needs.
+            members.roster = survey.roster(without: members.all.filter { !awaitsFormat(of: $0, survey) })
+            guard members.roster.format >= .memberRecords else {
+                throw .formatNotActive(.memberRecords, survey.holders(of: .memberRecords))
+            }
+        }
+        var planner = MemberPlanner(members: members, freeID: replica.nextMemberID)
+        let outcome = try planner.apply(request)
+        let target = planner.members
+        if case .join = request, case .known(let id) = outcome, members.roster[id]?.hasStarted == true {
+            // A node that joins answers no heartbeats yet, so another one runs with the same URL.
+            if !unhealthy.contains(id) { throw .urlTaken(members.roster[id]?.urls.peer ?? "", by: id) }
+            if survey.isAnswering(id) { throw .inProgress(blockers: []) }
+        }
+        for id in target.voters where !members.isVoter(id) && (unhealthy.contains(id) || !raft.isCaughtUp(id))
+        {
+            throw .notCaughtUp(id)
+        }
+        guard isForced || target.isQuorum(where: { !unhealthy.contains($0) }) else {
+            throw .quorumAtRisk(
+                voters: target.voters, blockers: unhealthy.filter(target.isVoter), isReversible: true)
+        }
+        return (target, outcome)
+    }
+
+    /// The format of a silent member does not count for its removal or replacement, or for a forced one.
+    private func awaitsFormat(of id: NodeID, _ survey: MemberSurvey) -> Bool {
+        guard let leaving = request.leaving, !survey.isAnswering(id) else { return true }
+        // A member that is being replaced stays a voter for now, and may return with its older version.
+        let isKnownHolder = (survey.contacts[leaving]?.allows ?? .newest) < .memberRecords
+        return !isForced && (id != leaving || request != .remove(leaving) && isKnownHolder)
+    }
+}
+
+/// A leader's requests to change the members, in the order of their arrival. At most one is proposed.
+struct MemberChanges: Sendable {
+    fileprivate var requests: [PendingMemberRequest] = []
+    fileprivate static let countMax = 64
+
+    var isEmpty: Bool { requests.isEmpty }
+
+    /// A configuration is committed. Unless it is a joint one, it completes the proposed request.
+    mutating func noteCommit(of members: ReportedMembers, _ out: inout [Effect]) {
+        guard members.configuration.membership.outgoing.isEmpty,
+            let at = requests.firstIndex(where: { $0.proposal != nil }),
+            let proposal = requests[at].proposal, proposal.index <= members.configuration.index
+        else { return }
+        out.append(requests.remove(at: at).requester.effect(of: .success(proposal.outcome), members))
+    }
+
+    /// The responses to all requests, if this node no longer leads.
+    func failures(_ failure: RequestFailure) -> [Effect] {
+        requests.map { $0.requester.effect(of: $0.proposal == nil ? failure : .timedOut(.unknown)) }
+    }
+}
+
+extension Replica {
+    /// Changes the members. Answered by `.changedMembers` or `.failed`.
+    ///
+    /// With `isForced`, the change is proposed even if too few voters are healthy to commit it.
+    public mutating func changeMembers(
+        _ request: MemberRequest, isForced: Bool = false, for ticket: Ticket, until deadline: Instant
+    ) {
+        enqueue(request, isForced: isForced, for: .client(ticket), until: deadline)
+    }
+
+    /// An id above those of all present, former and named members; or the lowest free one, if there is none.
+    public var nextMemberID: NodeID {
+        let used = latestMembership.all + latestMembership.roster.removed + settings.peers
+        let highest = used.max()?.rawValue ?? 0
+        var id = highest < maxSafeInteger ? highest + 1 : 1
+        while used.contains(NodeID(id)) { id += 1 }
+        return NodeID(id)
+    }
+
+    mutating func receivedJoin(_ request: JoinRequest, _ exchange: Exchange) {
+        if let leader = knownLeader, let url = contacts[leader]?.peerURL {
+            let own = latestMembership.roster[leader]?.urls.peer
+            return effects.append(.answer(exchange, JoinResponse.redirected(to: own ?? url).encoded))
+        }
+        let deadline = now + settings.electionTimeout + settings.electionTimeout
+        enqueue(.join(request), isForced: false, for: .joiningNode(exchange), until: deadline)
+    }
+
+    private mutating func enqueue(
+        _ request: MemberRequest, isForced: Bool, for requester: PendingMemberRequest.Requester,
+        until deadline: Instant
+    ) {
+        guard isServing, let round = raft.leadership?.lastRound else {
+            return effects.append(requester.effect(of: unavailableFailure))
+        }
+        guard leading.memberChanges.requests.count < MemberChanges.countMax else {
+            return effects.append(requester.effect(of: .overloaded))
+        }
+        leading.memberChanges.requests.append(
+            PendingMemberRequest(
+                request: request, isForced: isForced, requester: requester, deadline: deadline,
+                patienceEnd: now + settings.electionTimeout, round: round, commit: raft.commit))
+        raft.advanceHeartbeat()
+        step(.tick(now: now))
+    }
+
+    /// Proposes, refuses or expires the waiting requests.
+    mutating func continueMemberChanges() {
+        var at = 0
+        while at < leading.memberChanges.requests.count {
+            if let response = advance(leading.memberChanges.requests[at], at: at) {
+                effects.append(response)
+                leading.memberChanges.requests.remove(at: at)
+            } else {
+                at += 1
+            }
+        }
+    }
+
+    /// Returns the response, if the request has ended.
+    private mutating func advance(_ pending: PendingMemberRequest, at: Int) -> Effect? {
+        let requester = pending.requester
+        if now >= pending.deadline {
+            return requester.effect(of: .timedOut(pending.proposal == nil ? .notApplied : .unknown))
+        }
+        guard pending.proposal == nil, let cluster = bootstrap.cluster else { return nil }
+        guard mayChangeMembers else {
+            return requester.effect(
+                of: raft.lacksDiskSpace ? .diskFull : .noLeader(identity.unavailability ?? unavailability))
+        }
+        let committed = ReportedMembers(cluster: cluster, configuration: raft.configuration(at: raft.commit))
+        do throws(MemberRefusal) {
+            let (target, outcome) = try pending.plan(in: self)
+            if target == raft.membership { return requester.effect(of: .success(outcome), committed) }
+            let index = raft.log.lastIndex.next
+            step(.changeMembership(.become(target, isForced: pending.isForced)))
+            guard raft.configuration.index == index else { throw .inProgress(blockers: []) }
+            leading.memberChanges.requests[at].proposal = (index, outcome)
+            return nil
+        } catch {
+            if error.isTemporary, now < pending.patienceEnd { return nil }
+            return requester.effect(of: .failure(error), committed)
+        }
+    }
+}

@@ -117,7 +117,8 @@ extension Replica {
         else { return .zero }
         // A late `Hello` of an earlier incarnation must not replace a later one that is already active. A
         // node that really restarted sends it again, and soon no other incarnation answers.
-        if let peer = raft.progress(of: hello.node), peer.incarnation ?? hello.incarnation != hello.incarnation,
+        if let peer = raft.progress(of: hello.node),
+            peer.incarnation ?? hello.incarnation != hello.incarnation,
             now - peer.lastHeard <= settings.electionTimeout
         {
             return .zero

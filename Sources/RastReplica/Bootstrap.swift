@@ -131,7 +131,8 @@ extension Replica {
         Hello(
             node: settings.node, incarnation: raft.incarnation, cluster: bootstrap.cluster,
             hasHistory: bootstrap.hasHistory || raft.term > .zero || raft.log.lastIndex > .zero,
-            isCorrupted: raft.votingStatus == .corrupted, hasLostData: bootstrap.hasLostData, url: settings.url,
+            isCorrupted: raft.votingStatus == .corrupted, hasLostData: bootstrap.hasLostData,
+            url: settings.url,
             offer: offer, admitted: entry
         ).encode(into: &bytes)
         return bytes
@@ -157,7 +158,9 @@ extension Replica {
 
     mutating func receivedHelloResponse(by peer: NodeID, _ hello: Hello) {
         if hello.node == peer {
-            if !hello.url.isEmpty, bootstrap.peers.contains(peer) { effects.append(.learnURL(peer, hello.url)) }
+            if !hello.url.isEmpty, bootstrap.peers.contains(peer) {
+                effects.append(.learnURL(peer, hello.url))
+            }
             identity.note(response: hello, in: bootstrap.cluster, &effects)
             updateIdentity()
         }

@@ -65,7 +65,9 @@ struct NodeIdentity: Sendable {
     /// The state that the evidence leads to.
     func verdict(on replica: Replica) -> ClusterIdentity {
         guard let mine = replica.bootstrap.cluster else { return .consistent }
-        let (node, members, known) = (replica.settings.node, replica.raft.membership, replica.knownConfiguration)
+        let (node, members, known) = (
+            replica.settings.node, replica.raft.membership, replica.knownConfiguration
+        )
         // No configuration is committed without a sole voter. If a peer has a later one, this disk is older.
         if members.voters == [node], !replica.bootstrap.hasLostData,
             known.index > replica.raft.configuration.index
@@ -82,11 +84,15 @@ struct NodeIdentity: Sendable {
             if data.cluster == mine { own += 1 } else if data.cluster != nil { foreign.append(peer) }
         }
         let mayAsk = !silent.isEmpty && (checkEnds.map { replica.now < $0 } ?? true)
-        if !foreign.isEmpty, 2 * own <= named.count { return mayAsk ? .checking(silent) : .conflicting(foreign) }
+        if !foreign.isEmpty, 2 * own <= named.count {
+            return mayAsk ? .checking(silent) : .conflicting(foreign)
+        }
         guard 2 * members.voters.count(where: named.contains) <= named.count else { return .consistent }
         // A peer gets the cluster's id after the entry that admits it. If this log lacks that entry, the disk
         // is an older one, and the peer's leader will contact this node.
-        let unknown = responses.filter { $0.cluster == mine && named.contains($0.node) && !members.contains($0.node) }
+        let unknown = responses.filter {
+            $0.cluster == mine && named.contains($0.node) && !members.contains($0.node)
+        }
         if !unknown.isEmpty { return .checking(unknown.map(\.node)) }
         return mayAsk ? .checking(silent) : .consistent
     }

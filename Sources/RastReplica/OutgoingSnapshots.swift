@@ -125,7 +125,8 @@ extension Replica {
         }
         let chunk = Message.Chunk(snapshot: id, sum: sent.sum, bytes: sent.bytes, offset: offset)
         let message = Message(
-            from: settings.node, to: peer, incarnation: raft.incarnation, term: raft.term, body: .chunk(chunk))
+            from: settings.node, to: peer, incarnation: raft.incarnation, term: raft.term, body: .chunk(chunk)
+        )
         send(message, [ByteSlice(bytes)])
     }
 

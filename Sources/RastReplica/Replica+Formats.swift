@@ -41,7 +41,8 @@ extension Replica {
 
     public var survey: MemberSurvey {
         MemberSurvey(
-            raft: raft, contacts: contacts, own: ownReport, named: namedPeers, activeFormat: activeFormat, now: now)
+            raft: raft, contacts: contacts, own: ownReport, named: namedPeers, activeFormat: activeFormat,
+            now: now)
     }
 
     /// On the leader: proposes a newer format, or changed addresses.

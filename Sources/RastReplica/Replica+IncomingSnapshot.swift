@@ -136,7 +136,8 @@ extension Replica {
         }
         if stateIntegrity != .trusted, opened.head.last.index <= raft.commit {
             guard stateIntegrity == .diverged,
-                let repair = StateRepair(from: opened, in: raft.log, checkpointsEvery: settings.checkpointInterval)
+                let repair = StateRepair(
+                    from: opened, in: raft.log, checkpointsEvery: settings.checkpointInterval)
             else { return endTransfer(isInstalled: false) }
             verifier.repair = repair
             incomingSnapshot?.phase = .repairing
@@ -147,7 +148,7 @@ extension Replica {
         self.opened = nil
     }
 
-    /// Answers the last chunk. Without `isInstalled`, the leader starts again if the snapshot is still needed.
+    /// Answers the last chunk. Without `isInstalled`, the leader starts again if need be.
     mutating func endTransfer(isInstalled: Bool) {
         answerChunk(next: isInstalled ? incomingSnapshot?.bytes ?? 0 : 0, isInstalled: isInstalled)
         incomingSnapshot = nil

@@ -37,12 +37,15 @@ extension Replica {
             return .held
         }
         // The client's lease may have ended since the arrival, and its id may belong to a new lease.
-        guard let found = store.lease(lease), leading.leaseClock?.wasGranted(lease, by: arrival) == true else {
+        guard let found = store.lease(lease), leading.leaseClock?.wasGranted(lease, by: arrival) == true
+        else {
             return .absent
         }
         let end = arrival + .milliseconds(found.ttlMilliseconds)
         // A later keepalive may have been processed before this one.
-        if let known = leading.leaseClock?.deadline(of: found), known < end { leading.leaseClock?.set(lease, until: end) }
+        if let known = leading.leaseClock?.deadline(of: found), known < end {
+            leading.leaseClock?.set(lease, until: end)
+        }
         return .alive(found)
     }
 
@@ -71,7 +74,8 @@ extension Replica {
     mutating func proposeExpiry() {
         leading.leaseClock?.isBehind = false
         leading.leaseClock?.load(from: store, limit: settings.leasesPerIteration)
-        guard mayProposeUpkeep, leading.leaseEnds.expiry == nil, let isLeaseDue = leading.leaseClock?.isDue(now)
+        guard mayProposeUpkeep, leading.leaseEnds.expiry == nil,
+            let isLeaseDue = leading.leaseClock?.isDue(now)
         else { return }
         let time = clusterTime
         let nextExpiry = store.nextExpiry
@@ -86,7 +90,8 @@ extension Replica {
         }
         // After an entry that revokes a lease, its id may belong to a new one.
         let revoked = leading.leaseEnds.revokedLeases
-        let due = isLeaseDue ? leading.leaseClock?.takeDue(now, checks: Self.expiredMax, except: revoked) ?? [] : []
+        let due =
+            isLeaseDue ? leading.leaseClock?.takeDue(now, checks: Self.expiredMax, except: revoked) ?? [] : []
         guard !due.isEmpty || isKeyDue else { return }
         guard let place = proposeEntry() else {
             for lease in due { leading.leaseClock?.set(lease, until: now) }

@@ -94,7 +94,8 @@ extension Replica {
             storeLimit.shares.reserve(growth.answerBytes, for: owner, at: index)
             return nil
         }
-        guard let before = storeLimit.project(store, to: raft.log.lastIndex, in: raft.term, from: cache) else {
+        guard let before = storeLimit.project(store, to: raft.log.lastIndex, in: raft.term, from: cache)
+        else {
             return .overloaded
         }
         var command: [UInt8] = []

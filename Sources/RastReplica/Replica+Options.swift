@@ -57,7 +57,7 @@ extension Replica {
         public var growsSnapshotEntries = false
         /// The time after which a failed snapshot is tried again.
         public var snapshotRetryTime: Interval = .milliseconds(30_000)
-        /// The same for the snapshot of a repaired state.
+        /// The same for a snapshot that repairs the state or a file.
         public var repairRetryTime: Interval = .milliseconds(5_000)
         /// The number of entries between state-hash checks. A power of two, equal on all members.
         public var checkpointInterval: UInt64 = Replay.checkpointInterval

@@ -35,7 +35,9 @@ extension Replica {
             progress.committed = max(progress.committed, index)
             applyCommitted()
         case .readable(let id, let index):
-            if let ticket = waiting.confirm(id, at: index, applied: applied) { effects.append(.readable(ticket)) }
+            if let ticket = waiting.confirm(id, at: index, applied: applied) {
+                effects.append(.readable(ticket))
+            }
         case .unreadable(let id):
             if let ticket = waiting.finish(id) { effects.append(.failed(ticket, unavailableFailure)) }
         case .became(let role, let term, let leader): became(role, term, leader)
@@ -61,7 +63,9 @@ extension Replica {
             leading.snapshots.begin(snapshot, to: peer, at: now, &effects)
         case .chunk(let exchange, let message): receivedChunk(exchange, message)
         case .chunkReceived(let peer, let id, let next, let isInstalled):
-            if leading.snapshots.acknowledged(id, upTo: next, isInstalled: isInstalled, by: peer, at: now, settings) {
+            if leading.snapshots.acknowledged(
+                id, upTo: next, isInstalled: isInstalled, by: peer, at: now, settings)
+            {
                 return
             }
             // The file on this node's disk may be corrupted, so the leader writes a new one from memory.
@@ -192,7 +196,9 @@ extension Replica {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(160)
         var hashExchange: StateHashExchange?
-        if case .heard = message.body { hashExchange = verifier.answer(isDiverged: stateIntegrity == .diverged) }
+        if case .heard = message.body {
+            hashExchange = verifier.answer(isDiverged: stateIntegrity == .diverged)
+        }
         Envelope(cluster: cluster, message: message, hashExchange: hashExchange).encode(into: &bytes)
         effects.append(.answer(exchange, bytes))
     }
@@ -203,7 +209,11 @@ extension Replica {
         formats.ofLeader = .first
         effects += leading.memberChanges.failures(unavailableFailure)
         leading = LeaderTasks()
-        if role == .leader { clusterClock.begin(at: now, from: store.clusterTime) } else { stepDownIfDiverged() }
+        if role == .leader {
+            clusterClock.begin(at: now, from: store.clusterTime)
+        } else {
+            stepDownIfDiverged()
+        }
         effects.append(.report(.became(role, term, leader: leader)))
     }
 }

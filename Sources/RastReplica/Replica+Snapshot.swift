@@ -192,9 +192,11 @@ extension Replica {
     /// The snapshot could not be written. The log keeps its entries, and the replica retries later.
     public mutating func snapshotFailed(_ id: EntryID) {
         guard let taken = nextSnapshot.end(id, at: now) else { return }
-        // A repaired node does not serve until its state is durable, so it retries sooner.
+        // A repaired node does not serve until its state is durable, and a corrupted file may fail a start.
         let isRepaired = stateIntegrity == .repaired
-        nextSnapshot.notBefore = now + (isRepaired ? settings.repairRetryTime : settings.snapshotRetryTime)
+        let isUrgent =
+            isRepaired || nextSnapshot.replacesLast || nextSnapshot.mustCover > snapshot?.id.index ?? .zero
+        nextSnapshot.notBefore = now + (isUrgent ? settings.repairRetryTime : settings.snapshotRetryTime)
         if isRepaired { nextSnapshot.isForced = true }
         for ticket in taken.tickets { effects.append(.failed(ticket, .snapshotFailed)) }
     }

@@ -33,7 +33,9 @@ struct StateHashCheck: Sendable {
     mutating func request(
         for peer: NodeID, _ checkpoints: StateHashCheckpoints, in raft: borrowing Raft
     ) -> StateHashExchange? {
-        if let last = checkpoints.last, last > round?.index ?? .zero { begin(at: last, checkpoints, in: raft) }
+        if let last = checkpoints.last, last > round?.index ?? .zero {
+            begin(at: last, checkpoints, in: raft)
+        }
         guard let round else { return nil }
         let incarnation = raft.progress(of: peer)?.incarnation
         let answer = round.answers.first { $0.node == peer && $0.incarnation == incarnation }
@@ -44,7 +46,8 @@ struct StateHashCheck: Sendable {
     /// Compares the newest checkpoint, once all members have answered for the previous one, or an election
     /// timeout has passed.
     private mutating func begin(at index: LogIndex, _ checkpoints: StateHashCheckpoints, in raft: Raft) {
-        if let round, round.answers.count < raft.membership.all.count, checkpoints.hash(at: round.index) != nil,
+        if let round, round.answers.count < raft.membership.all.count,
+            checkpoints.hash(at: round.index) != nil,
             raft.now - round.since < raft.settings.electionTimeout
         {
             return
@@ -88,7 +91,8 @@ struct StateHashCheck: Sendable {
         }
         // Whether the members that have not answered could still complete a majority.
         let isOpen =
-            isQuorum(of: nil, withSilent: true) || answers.contains { isQuorum(of: $0.hash, withSilent: true) }
+            isQuorum(of: nil, withSilent: true)
+            || answers.contains { isQuorum(of: $0.hash, withSilent: true) }
         if !isOpen, !lacksMajority { out.append(.report(.noStateMajority(at: current.index))) }
         lacksMajority = !isOpen
         return nil

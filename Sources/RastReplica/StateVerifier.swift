@@ -117,7 +117,10 @@ extension Replica {
         if repair.advance(to: applied, from: cache, at: now) {
             effects.append(.load(after: repair.applied, through: applied, for: settings.node))
         }
-        guard repair.applied == applied else { return verifier.repair = repair }
+        guard repair.applied == applied else {
+            verifier.repair = repair
+            return
+        }
         effects.append(.release(store))
         (store, verifier.checkpoints, stateIntegrity) = (repair.store, repair.checkpoints, .repaired)
         clusterClock.follow(store.clusterTime, at: now, leads: raft.role == .leader)

@@ -50,7 +50,9 @@ struct StoreLimit: Sendable {
         defer { projection = StoreProjection(store: projected, base: applied, term: term) }
         while LogIndex(projected.appliedIndex) < last, trialEffortLeft > 0 {
             let index = LogIndex(projected.appliedIndex).next
-            let isHere = cache.withCommand(at: index) { trialEffortLeft -= projected.tryOut($0, index: index) }
+            let isHere = cache.withCommand(at: index) {
+                trialEffortLeft -= projected.tryOut($0, index: index)
+            }
             guard isHere else { return nil }
         }
         return trialEffortLeft > 0 ? projected : nil

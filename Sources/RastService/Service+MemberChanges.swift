@@ -22,7 +22,8 @@ extension Service {
         }
         if followsFirstRelease {
             changedMembers(
-                ticket, .failure(.formatNotActive(.memberRecords, replica.survey.holders(of: .memberRecords))))
+                ticket, .failure(.formatNotActive(.memberRecords, replica.survey.holders(of: .memberRecords)))
+            )
         } else {
             replica.changeMembers(request, isForced: isForced, for: ticket, until: deadline)
         }

@@ -26,7 +26,7 @@ final class WorkloadClient {
     var lease: UInt64?
     var holdsKey = false
     /// The accounts as last read.
-    var accounts: [Account?] = Array(repeating: nil, count: SimulatedCluster.accountsCount)
+    var accounts: [Account?] = Array(repeating: nil, count: Workloads.accountsCount)
     /// The list that it is paging through.
     var traversal: ListTraversal?
 

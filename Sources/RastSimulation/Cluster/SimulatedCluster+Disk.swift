@@ -19,7 +19,7 @@ extension SimulatedCluster {
         if case .rename = operation.action { time /= 4 }
         if hasFaults, node.random.happens(profile.slowSync) {
             counts.count(.syncSlow)
-            time = node.random.draw(20 * Self.millisecond...1_500 * Self.millisecond)
+            time = node.random.draw(20 * millisecond...1_500 * millisecond)
         }
         if node.diskStalledUntil > now { time += node.diskStalledUntil - now }
         queue.add(.disk(node.index, generation: node.generation), at: after(time))
@@ -38,7 +38,7 @@ extension SimulatedCluster {
         guard isAwake(node, generation: generation, else: event), node.isDiskBusy else { return }
         node.isDiskBusy = false
         let operation = node.operations.removeFirst()
-        if !node.hasDiskFailed { try checkMark(before: operation.action, on: node) }
+        if !node.hasDiskFailed { try faults.checkMark(before: operation.action, on: node) }
         let failure = node.hasDiskFailed ? Self.failure(.failed) : drawFailure(node, operation)
         if let failure {
             fail(operation, by: failure, node)
@@ -118,7 +118,7 @@ extension SimulatedCluster {
             guard node.disk.isNameSynced(file) else { return }
             let first = try node.durable.apply(action)
             if let id = node.durable.snapshot { node.durable.useSnapshot(id, table) }
-            if node.health == .healthy { try checkStated(node.durable.statedCommit, by: node) }
+            if node.health == .healthy { try checkers.checkStated(node.durable.statedCommit, by: node) }
             guard let first else { return }
             for index in first...max(first, node.durable.log.count) where index <= node.durable.log.count {
                 try table.becameDurable(node.durable.log[index - 1], at: index, on: node.index)
@@ -156,14 +156,14 @@ extension SimulatedCluster {
     /// Records the progress of the journal before the replica learns of it.
     private func observe(_ completion: JournalCompletion, _ node: SimulatedNode) throws(Violation) {
         switch completion {
-        case .started: try started(node)
+        case .started: try checkers.started(node)
         case .stored(let hardState):
             guard node.isRegainingVote, hardState.count >= node.regainedVoteCount else { return }
             // The disk now records that the node has its vote back.
             node.isRegainingVote = false
             if node.health == .lostData { node.health = .healthy }
         case .clearedCorruption:
-            try checkRepaired(node)
+            try checkers.checkRepaired(node)
             if node.health == .corrupted { node.health = .healthy }
         case .failed: node.hasDiskFailed = true
         case .persisted, .storedIdentity, .received, .notReceived, .compacted, .storedCorruption, .notRemoved,

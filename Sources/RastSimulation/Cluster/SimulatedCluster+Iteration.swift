@@ -19,10 +19,10 @@ extension SimulatedCluster {
 
     /// Sets the timer for the moment that the process asks for.
     private func tickLater(_ node: SimulatedNode) {
-        guard after(Self.millisecond) < node.nextTick, let process = node.process else { return }
+        guard after(millisecond) < node.nextTick, let process = node.process else { return }
         let (due, clock) = (process.wakeAt, node.clock(at: now))
         let rest = (max(due, clock) - clock).nanoseconds * 1_000 / node.clockRate
-        let moment = after(max(rest, Self.millisecond))
+        let moment = after(max(rest, millisecond))
         guard moment < node.nextTick else { return }
         node.nextTick = moment
         queue.add(.tick(node.index), at: moment)
@@ -35,15 +35,15 @@ extension SimulatedCluster {
 
     /// Updates the member's clock. Each iteration begins with this.
     func updateClock(of node: SimulatedNode) {
-        noteLeader(node)
+        workloads.noteLeader(node)
         guard let process = node.process else { return }
         let clock = node.clock(at: now)
         process.host.time = clock.nanoseconds
         process.exchanges.now = clock.nanoseconds
         process.service.beginIteration(at: clock)
         process.frontend.beginIteration(at: clock.nanoseconds, process.service.state)
-        noteLeader(node)
-        checkClusterTime(node)
+        workloads.noteLeader(node)
+        checkers.checkClusterTime(node)
     }
 
     /// The member has new input. The iteration ends now, or within 0.3 ms together with further input.
@@ -74,12 +74,12 @@ extension SimulatedCluster {
             process.frontend.take(&process.service.replies[0], process.service.state)
             process.frontend.continueAnswered()
         }
-        if hasPeerConnections { process.exchanges.keepConnected() }
+        if network.hasPeerConnections { process.exchanges.keepConnected() }
         process.exchanges.expireTimers(for: &process.service)
         process.exchanges.reportLostRequests(to: &process.service)
         process.service.decide()
         for effect in process.service.effects { try observe(effect, node) }
-        try check(node)
+        try checkers.check(node)
         let hasty = bug == nil ? [] : process.service.effects
         process.service.carryOutEffects()
         for effect in hasty { bug?.anticipate(effect, in: &process.replica) }
@@ -87,8 +87,8 @@ extension SimulatedCluster {
         for task in exchange(&process.service.tasks, with: []) { try carryOut(task, node) }
         process.frontend.respond(after: &process.service)
         process.frontend.serveWatchers(from: process.service)
-        sendOutput(of: process)
-        flushLinks(of: node)
+        network.sendOutput(of: process)
+        network.flushLinks(of: node)
         startDisk(node)
         tickLater(node)
     }
@@ -98,15 +98,15 @@ extension SimulatedCluster {
         switch effect {
         case .persist(_, let slices, let first, _): try recordNewEntries(node, slices, first)
         case .report(.membership(let members, _)):
-            try checkFormat(of: members, on: node)
-            try checkMembers(committedBy: node)
+            try faults.checkFormat(of: members, on: node)
+            try faults.checkMembers(committedBy: node)
         case .report(.admitted): node.wasReadmitted = true
         case .installSnapshot(let id, let discardsLog, _):
             try installed(id, on: node, discardsLog: discardsLog)
         case .clearCorruption: node.knowsCorruption = false
         case .rejoined(let hardState): node.regainedVoteCount = hardState.count
         case .changedMembers(let ticket, let result):
-            try answered(SlotToken(rawValue: ticket.rawValue), try? result.get())
+            try faults.answered(SlotToken(rawValue: ticket.rawValue), try? result.get())
         case .setDataAside:
             throw Violation("leader completeness: the leader lacks committed entries of node \(node.id)")
         default: return
@@ -131,7 +131,7 @@ extension SimulatedCluster {
     private func carryOut(_ task: ServiceTask, _ node: SimulatedNode) throws(Violation) {
         guard let process = node.process else { return }
         switch task {
-        case .send(let request): try send(request, from: node)
+        case .send(let request): try network.send(request, from: node)
         case .readEntries(let extents, let after, let peer):
             finishRead(
                 .load(node.index, generation: node.generation, extents, after: after, peer: peer), on: node)
@@ -161,7 +161,7 @@ extension SimulatedCluster {
         trace.node(node.index)
         switch operatorEvent {
         case .became(let role, let term, let leader):
-            if role == .leader, availability.isActive { availability.elections += 1 }
+            if role == .leader, faults.availability.isActive { faults.availability.elections += 1 }
             if let leader, leader != node.id {
                 trace.text("follower of ", leader.rawValue)
             } else {

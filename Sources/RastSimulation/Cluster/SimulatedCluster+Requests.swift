@@ -41,7 +41,8 @@ extension SimulatedCluster {
         guard let process = node.process else { return }
         if case .peer(let call, let body, let number, _) = request.operation {
             if TicketOwner(rawValue: request.ticket.slot) == nil {
-                note(call, body, PeerRequestNumber(connection: request.ticket, number: number), on: node)
+                network.note(
+                    call, body, PeerRequestNumber(connection: request.ticket, number: number), on: node)
             }
             return process.service.execute(request)
         }
@@ -50,12 +51,12 @@ extension SimulatedCluster {
         if case .read(_, .bounded(_, let age)) = request.operation,
             process.service.replies[0].count > replyCount
         {
-            try checkContact(of: node, within: age)
+            try workloads.checkContact(of: node, within: age)
         }
         let last = process.replica.raft.log.last
         let entry = last.index == before ? nil : EntryID(term: last.term, index: before.next)
         process.proposals[request.ticket] = entry
-        if let entry { noteProposal(entry, by: node) }
+        if let entry { checkers.noteProposal(entry, by: node) }
     }
 
     /// Checks all replies, and takes those that are not for the frontend.
@@ -64,23 +65,23 @@ extension SimulatedCluster {
         for reply in exchange(&process.service.replies[0], with: []) {
             var result = reply.result
             if case .pinned(let inner, _) = result { result = inner }
-            try check(result, for: reply.ticket, by: node)
+            try checkers.check(result, for: reply.ticket, by: node)
             let number = Int(reply.ticket.generation)
             switch TicketOwner(rawValue: reply.ticket.slot) {
-            case .workloadClient: answer(workloadAttempt: number, with: result, node)
-            case .admin: if case .failed = result { try answered(reply.ticket, nil) }
+            case .workloadClient: workloads.answer(workloadAttempt: number, with: result, node)
+            case .admin: if case .failed = result { try faults.answered(reply.ticket, nil) }
             case .peer:
                 if case .peerResponse(let body, _) = result {
-                    try answer(number, body, from: node)
+                    try network.answer(number, body, from: node)
                 } else {
-                    refuse(number, from: node)
+                    network.refuse(number, from: node)
                 }
             case nil:
                 process.service.replies[0].append(reply)
                 guard case .peerResponse(let body, let number) = result else { continue }
                 let request = PeerRequestNumber(connection: reply.ticket, number: number)
                 guard let row = process.peerRequests.removeValue(forKey: request) else { continue }
-                try check(answer: body, to: row, from: node)
+                try network.check(answer: body, to: row, from: node)
             }
         }
     }

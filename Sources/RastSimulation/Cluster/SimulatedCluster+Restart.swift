@@ -8,6 +8,15 @@ internal import RastService
 internal import RastSnapshot
 internal import RastWire
 
+/// The result of a recovery.
+struct RecoveryResult {
+    let journal: Journal
+    let recovered: RecoveryReport
+    let snapshot: StoredSnapshot?
+    let replay: Replay
+    let log: [LogRecord]
+}
+
 extension SimulatedCluster {
     /// Ends the process at once. A power loss (`isPower`) also affects unsynced data.
     func crash(_ node: SimulatedNode, isPower: Bool) {
@@ -29,9 +38,9 @@ extension SimulatedCluster {
             if loss == .everything, !plan.faults.contains(.sectorLost) { loss = .nothing }
             node.disk.losePower(loss, &node.random, &counts)
         }
-        copyDisk(of: node)
+        faults.copyDisk(of: node)
         node.lastMemberships = node.memberships
-        breakConnections(of: node)
+        network.breakConnections(of: node)
         node.process = nil
         node.generation += 1
         node.isPaused = false
@@ -46,7 +55,7 @@ extension SimulatedCluster {
         node.isStarted = false
         queue.add(
             .restart(node.index),
-            at: after(node.random.draw(10 * Self.millisecond...2_000 * Self.millisecond)))
+            at: after(node.random.draw(10 * millisecond...2_000 * millisecond)))
     }
 
     /// The crash interrupts the operation: part of it has reached the page cache.
@@ -83,15 +92,15 @@ extension SimulatedCluster {
 
     func restart(_ node: SimulatedNode) throws(Violation) {
         guard !node.isUp, node.health != .unusable else { return }
-        try checkMissingFolders(of: node)
+        try faults.checkMissingFolders(of: node)
         let read: RecoveryResult
-        let disk = StartingDisk(node.disk, failingAfter: hasFaults ? readFaults.next() : nil, bug)
+        let disk = StartingDisk(node.disk, failingAfter: hasFaults ? faults.readFaults.next() : nil, bug)
         do throws(RecoveryError) {
             read = try recoverWithNewIncarnation(node, from: disk)
             node.loadsDifferentState = false
         } catch {
-            if disk.hasFailed, case .disk = error { return refuseStart(node) }
-            if node.health == .corrupted, error == .missingLog { return replaceDisk(of: node) }
+            if disk.hasFailed, case .disk = error { return faults.refuseStart(node) }
+            if node.health == .corrupted, error == .missingLog { return faults.replaceDisk(of: node) }
             guard node.health == .corrupted else {
                 throw Violation("recovery: node \(node.id) does not start: \(error)")
             }
@@ -101,9 +110,9 @@ extension SimulatedCluster {
             trace.text("does not start: \(error)")
             return trace.end()
         }
-        if read.recovered.cluster == nil, try awaitsJoin(node) { return }
-        try checkRecovered(node, read)
-        try checkCorruptedCopy(of: node, read)
+        if read.recovered.cluster == nil, try faults.awaitsJoin(node) { return }
+        try checkers.checkRecovered(node, read)
+        try checkers.checkCorruptedCopy(of: node, read)
         // Rule 2: each start has a higher incarnation number than any earlier start that sent a message.
         guard
             read.recovered.incarnation > node.lastActiveIncarnation || node.health != .healthy
@@ -125,7 +134,7 @@ extension SimulatedCluster {
                 settings, replica, read.journal,
                 Scrubber(scrubSettings, replacing: read.recovered.unneededCorruption),
                 addresses: AnyAddress(), now: node.clock(at: now)), frontendSettings(node),
-            hasTokens ? Self.credentials : AccessCredentials())
+            network.hasTokens ? SimulatedNetwork.credentials : AccessCredentials())
         node.process?.host.nanosecondsPerReading = node.random.happens(200_000) ? 400_000 : 0
         describePeers(to: node)
         trace.begin(now)
@@ -136,9 +145,9 @@ extension SimulatedCluster {
         if read.recovered.corruption != nil { trace.text(" with a corrupted log") }
         if read.recovered.hasLostData { trace.text(" without its data") }
         trace.end()
-        try checkFormat(of: replica.raft.membership, on: node)
+        try faults.checkFormat(of: replica.raft.membership, on: node)
         startDisk(node)
-        tickSoon(node, within: 10 * Self.millisecond)
+        tickSoon(node, within: 10 * millisecond)
     }
 
     private func recoverWithNewIncarnation(
@@ -153,7 +162,7 @@ extension SimulatedCluster {
 
     private func frontendSettings(_ node: SimulatedNode) -> FrontendSettings {
         var settings = FrontendSettings(node: node.id)
-        settings.access.authenticatesClients = hasTokens
+        settings.access.authenticatesClients = network.hasTokens
         settings.idleTime = .milliseconds(node.random.draw(2_000...20_000))
         return settings
     }
@@ -169,7 +178,7 @@ extension SimulatedCluster {
         settings.namedURLs = isJoining ? [] : node.installation.namedURLs
         settings.isJoining = isJoining
         settings.joinedMembers = node.installation.joined.take()
-        settings.newestFormat = startingFormat(of: node)
+        settings.newestFormat = faults.startingFormat(of: node)
         settings.cacheBytesMax = 1 << Int(node.random.draw(10...17))
         settings.appendBytesMax = 1 << Int(node.random.draw(9...16))
         settings.appendsInFlightMax = 1 + node.random.index(8)
@@ -187,8 +196,8 @@ extension SimulatedCluster {
         settings.appendDelay = .milliseconds(10)
         settings.snapshotBytesPerSecond = 8 << 20
         settings.checkpointInterval = Self.checkpointInterval
-        if hasFaults, let storeBytesMax { settings.storeBytesMax = storeBytesMax }
-        settings.store = limits ?? Self.drawLimits(&node.random)
+        if hasFaults, let storeBytesMax = checkers.storeBytesMax { settings.storeBytesMax = storeBytesMax }
+        settings.store = workloads.limits ?? Workloads.drawLimits(&node.random)
         return settings
     }
 
@@ -206,15 +215,6 @@ extension SimulatedCluster {
             replay: read.replay, isCorrupted: recovered.corruption != nil, hasLostData: recovered.hasLostData)
         bug?.spoil(&origin, of: node.health, in: clusterID)
         return origin
-    }
-
-    /// The result of a recovery.
-    struct RecoveryResult {
-        let journal: Journal
-        let recovered: RecoveryReport
-        let snapshot: StoredSnapshot?
-        let replay: Replay
-        let log: [LogRecord]
     }
 
     /// Recovers a node from a disk. With `applies` false, entries are read for comparison only, and not

@@ -23,7 +23,7 @@ extension SimulatedCluster {
         let isPower = node.random.happens(600_000) && plan.faults.contains(.powerLost)
         queue.add(
             .crash(node.index, generation: node.generation, isPower: isPower),
-            at: after(node.random.draw(0...milliseconds * Self.millisecond)))
+            at: after(node.random.draw(0...milliseconds * millisecond)))
     }
 
     private func workLater(_ node: SimulatedNode) {
@@ -132,7 +132,7 @@ extension SimulatedCluster {
         }
         node.log.install(id, table, discardsLog: discardsLog)
         node.checkedIndex = max(node.checkedIndex, index)
-        try checkState(node, at: index)
+        try checkers.checkState(node, at: index)
     }
 
     /// Traces and checks events about snapshots, membership and state hashes.

@@ -100,8 +100,8 @@ extension FaultProfile {
     /// Ends all faults. Messages and disks are fast from now on.
     mutating func disable() {
         var calm = FaultProfile.none
-        calm.messageTime = min(messageTime, SimulatedCluster.millisecond)
-        calm.diskTime = min(diskTime, 2 * SimulatedCluster.millisecond)
+        calm.messageTime = min(messageTime, millisecond)
+        calm.diskTime = min(diskTime, 2 * millisecond)
         calm.burstMax = burstMax
         self = calm
     }

@@ -80,18 +80,18 @@ final class StartingDisk: Storage {
     private static let failure = DiskFailure(reason: .failed, message: "simulated: a read error")
 }
 
-extension SimulatedCluster {
+extension FaultInjector {
     /// A start may find `snapshot` or `log` empty, and the next one finds its files again. The first one must
     /// refuse, or find everything in the other files: otherwise it would write that the log is corrupted.
     func checkMissingFolders(of node: SimulatedNode) throws(Violation) {
         // A corrupted file that is not needed any more is found again without the snapshot.
         let corrupting: [Fault] = [.bitRotted, .bitRottedWhileRunning, .logLost]
-        guard node.health == .healthy, node.generation % 16 == 4, bug == nil,
+        guard node.health == .healthy, node.generation % 16 == 4, cluster.bug == nil,
             corrupting.allSatisfy({ counts.counts[$0.rawValue] == 0 })
         else { return }
         for folder in [Folder.snapshot, .log] {
             let disk = StartingDisk(node.disk, without: folder)
-            guard let read = try? recover(node, from: disk, applies: false) else { continue }
+            guard let read = try? cluster.recover(node, from: disk, applies: false) else { continue }
             if let corruption = read.recovered.corruption {
                 throw Violation(
                     "recovery: node \(node.id) starts while its folder \(folder) is missing: \(corruption)")

@@ -3,7 +3,7 @@ internal import RaftCore
 internal import RastKeyValue
 internal import RastReplica
 
-extension SimulatedCluster {
+extension Workloads {
     /// Ids that competing clients choose. Ids that the server chooses are entry indexes, which never grow
     /// this large.
     private static let contestedIDs: [UInt64] = [1 << 40, 1 << 41]

@@ -3,7 +3,7 @@ internal import RaftCore
 internal import RastKeyValue
 internal import RastReplica
 
-extension SimulatedCluster {
+extension Workloads {
     private static let bankRange = KeyRange(prefix: bank)
     /// A key that is not UTF-8, as etcd's clients may write.
     private static let auditKey = Array("~audit/".utf8) + [0xFF]

@@ -51,7 +51,7 @@ enum RequestEnd {
     case lost
 }
 
-extension SimulatedCluster {
+extension SimulatedNetwork {
     /// In these runs, clients need tokens.
     var hasTokens: Bool { plan.seed % 5 == 1 }
     static let credentials = MemoryHost().credentials([
@@ -87,7 +87,7 @@ extension SimulatedCluster {
         connection.requestCount += 1
         connection.isWaiting = true
         queue.add(.clientTimeout(connection, request: connection.requestCount), at: after(patience))
-        if isClientMessageLost { connection.isStalled = true }
+        if workloads.isClientMessageLost { connection.isStalled = true }
         send(request, on: connection)
     }
 
@@ -125,7 +125,7 @@ extension SimulatedCluster {
             pipe.hasNodeEnded = true
             return deliverSoon(connection)
         }
-        guard isAwake(node, generation: node.generation, else: event) else { return }
+        guard cluster.isAwake(node, generation: node.generation, else: event) else { return }
         if connection.generation == nil { process.connections.append(connection) }
         connection.generation = node.generation
         pipe.unread += connection.inTransit.prefix(count)
@@ -133,11 +133,11 @@ extension SimulatedCluster {
         if connection.isClosed, connection.inTransit.isEmpty {
             (pipe.hasClientEnded, pipe.capacity) = (true, 0)
         }
-        updateClock(of: node)
+        cluster.updateClock(of: node)
         pipe.notify(
             &process.frontend,
             as: hasTokens ? Caller(address: "here", isLoopback: true, isAtPeerPort: false) : nil)
-        try endIterationSoon(node)
+        try cluster.endIterationSoon(node)
     }
 
     /// Sends the output of an iteration to the clients.
@@ -161,7 +161,7 @@ extension SimulatedCluster {
     private func deliverSoon(_ connection: SimulatedConnection) {
         if case .watcher = connection.owner { return }
         if connection.isDeliveryDue || connection.isClosed || connection.isStalled { return }
-        connection.isStalled = connection.isWaiting && isClientMessageLost
+        connection.isStalled = connection.isWaiting && workloads.isClientMessageLost
         if connection.isStalled { return }
         connection.isDeliveryDue = true
         queue.add(.toClient(connection), at: after(random.longTailed(profile.messageTime)))
@@ -200,8 +200,8 @@ extension SimulatedCluster {
         }
         guard wasWaiting else { return }
         switch connection.owner {
-        case .keyClient(let index): try take(end, for: clients[index])
-        case .etcdClient(let index): try take(end, for: etcdClients[index])
+        case .keyClient(let index): try workloads.take(end, for: workloads.clients[index])
+        case .etcdClient(let index): try workloads.take(end, for: workloads.etcdClients[index])
         case .intruder(let line):
             close(connection)
             guard case .response(let response) = end, response.status != 401, response.status != 403 else {
@@ -225,6 +225,6 @@ extension SimulatedCluster {
         var connection: SimulatedConnection?
         send(
             request(line, body: body.map { Array($0.utf8) }, as: token), on: &connection,
-            to: random.index(nodes.count), for: .intruder(line), patience: 3_000 * Self.millisecond)
+            to: random.index(nodes.count), for: .intruder(line), patience: 3_000 * millisecond)
     }
 }

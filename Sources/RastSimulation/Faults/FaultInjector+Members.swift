@@ -6,7 +6,7 @@ internal import RastService
 internal import RastWire
 
 /// The operator's requests, and the committed members that they have led to.
-struct SimulatedOperator {
+struct MemberRequests {
     struct SentRequest {
         let request: MemberRequest
         let node: Int
@@ -42,7 +42,7 @@ extension SimulatedNode {
     var urls: MemberURLs { MemberURLs(client: url, peer: url) }
 }
 
-extension SimulatedCluster {
+extension FaultInjector {
     var changesMembers: Bool {
         plan.faults.contains(.membersChanged) && (plan.changesMembers || plan.seed % 8 == 3)
     }
@@ -53,7 +53,7 @@ extension SimulatedCluster {
     }
 
     func operatorStep() throws(Violation) {
-        queue.add(.operatorStep, at: after(random.draw(Self.millisecond...1_200 * Self.millisecond)))
+        queue.add(.operatorStep, at: after(random.draw(millisecond...1_200 * millisecond)))
         if mixesVersions { changeVersion() }
         guard changesMembers, let members = admin.committed?.membership else { return }
         guard hasFaults else {
@@ -91,12 +91,12 @@ extension SimulatedCluster {
             case .promote(let id): permit(id, joining: false, voting: true)
             case .replace, .demote, .remove, .join: break
             }
-            if trace.isEnabled { line(node, "is asked to \(request)") }
+            if trace.isEnabled { cluster.line(node, "is asked to \(request)") }
             let ticket = TicketOwner.admin.ticket(admin.requests.count)
             admin.requests.append(.init(request: request, node: node.index, generation: node.generation))
-            updateClock(of: node)
-            try execute(.changeMembers(request, isForced: false), for: ticket, on: node)
-            try endIterationSoon(node)
+            cluster.updateClock(of: node)
+            try cluster.execute(.changeMembers(request, isForced: false), for: ticket, on: node)
+            try cluster.endIterationSoon(node)
         }
     }
 
@@ -115,15 +115,15 @@ extension SimulatedCluster {
         else { return }
         counts.count(.memberMoved)
 
-        crash(node, isPower: false)
+        cluster.crash(node, isPower: false)
         node.installation.moves += 1
-        line(node, "moves to \(node.url)")
+        cluster.line(node, "moves to \(node.url)")
     }
 
     /// Deletes the data of a removed node. It returns with its old `--peers`, or with `--join`.
     private func reinstall(_ node: SimulatedNode) {
         guard isSettled, node.health != .unusable else { return }
-        crash(node, isPower: false)
+        cluster.crash(node, isPower: false)
         becomeEmpty(node)
 
         node.installation.isJoining = random.happens(600_000)
@@ -145,7 +145,7 @@ extension SimulatedCluster {
     func awaitsJoin(_ node: SimulatedNode) throws(Violation) -> Bool {
         guard node.installation.isJoining, node.installation.joined == nil else { return false }
         try submit(.join(JoinRequest(node: node.id, urls: node.urls, isVoter: false)))
-        queue.add(.restart(node.index), at: after(400 * Self.millisecond))
+        queue.add(.restart(node.index), at: after(400 * millisecond))
         return true
     }
 
@@ -170,7 +170,7 @@ extension SimulatedCluster {
         case .remove(let id): isFulfilled = !members.contains(id)
         case .replace(let id, _, _): isFulfilled = members.contains(id) == (outcome == .replacing)
         case .join(let request):
-            guard let id = request.node, let cluster = clusterID else { return }
+            guard let id = request.node, let cluster = cluster.clusterID else { return }
             nodes[Int(id.rawValue) - 1].installation.joined = ReportedMembers(
                 cluster: cluster, configuration: configuration)
             isFulfilled = members.contains(id)

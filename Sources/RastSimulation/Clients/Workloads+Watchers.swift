@@ -4,7 +4,7 @@ internal import RaftCore
 internal import RastKeyValue
 internal import RastReplica
 
-extension SimulatedCluster {
+extension Workloads {
     /// Adds one to three watchers, and chooses the limits of the event history. Most runs use the same limits
     /// on all nodes; in the others, each new leader changes them.
     func drawWatchers() {
@@ -30,7 +30,7 @@ extension SimulatedCluster {
     func take(_ watcher: SimulatedWatcher) throws(Violation) {
         queue.add(
             .watcherStep(watcher.index),
-            at: after(watcher.random.draw(Self.millisecond...(hasFaults ? 300 : 60) * Self.millisecond)))
+            at: after(watcher.random.draw(millisecond...(hasFaults ? 300 : 60) * millisecond)))
         guard let connection = watcher.connection else { return connect(watcher) }
         let pipe = connection.pipe
         let isLost = hasFaults && watcher.random.happens(60_000)
@@ -41,7 +41,7 @@ extension SimulatedCluster {
         pipe.written = []
         if !hasFaults { pipe.capacity = .max }
         if wasFull { queue.add(.toNode(connection, bytes: 0), at: after(profile.messageTime)) }
-        let refusal = try nextResponse(on: connection)
+        let refusal = try network.nextResponse(on: connection)
         while connection.reader.partial?.status == 200,
             let end = connection.reader.partial?.body.firstIndex(of: 0x0A)
         {
@@ -53,7 +53,7 @@ extension SimulatedCluster {
         // A connection that a paused node has not accepted may be forgotten.
         let isForgotten = connection.generation == nil && watcher.random.happens(300_000)
         guard isLost || refusal != nil || pipe.hasNodeEnded || isForgotten else { return }
-        close(connection)
+        network.close(connection)
         watcher.connection = nil
         if watcher.random.happens(700_000) { watcher.node = watcher.random.index(plan.nodes) }
     }
@@ -74,14 +74,16 @@ extension SimulatedCluster {
         } else {
             target += "&since=\(watcher.id.text)"
         }
-        if trace.isEnabled { line(nodes[watcher.node], "gets \(target) of watcher \(watcher.index + 1)") }
+        if trace.isEnabled {
+            cluster.line(nodes[watcher.node], "gets \(target) of watcher \(watcher.index + 1)")
+        }
         let connection = SimulatedConnection(.watcher, to: watcher.node)
         // A slow reader falls behind, and continues from the history.
         if hasFaults, watcher.random.happens(500_000) {
             connection.pipe.capacity = 200 + watcher.random.index(3_000)
         }
         watcher.connection = connection
-        send(request(target, fields), on: connection)
+        network.send(network.request(target, fields), on: connection)
     }
 
     private func take(_ refusal: ReceivedResponse, by watcher: SimulatedWatcher) throws(Violation) {

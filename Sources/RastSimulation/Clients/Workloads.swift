@@ -8,14 +8,30 @@ internal import RastReplica
 internal import RastService
 internal import RastWire
 
-extension SimulatedCluster {
+/// All clients of a run.
+final class Workloads: SimulationPart {
+    var clients: [KeyClient] = []
+    var etcdClients: [EtcdClient] = []
+    var workloadClients: [WorkloadClient] = []
+    var watchers: [SimulatedWatcher] = []
+    var history = CallHistory()
+    var workloadAttempts: [WorkloadAttempt] = []
+    /// In the order in which clients learned of them.
+    var leasesSeen: [UInt64] = []
+    /// The highest revision that any client has received.
+    var highestReceived = Revision.empty
+    /// Store limits of all nodes; nil: each start draws its own.
+    var limits: Store.HistoryLimits?
+    /// Logical time of calls and returns. Each value is used once.
+    var logicalTime: UInt64 = 0
+
     static let accountsCount = 4
     static let accountKeys = (0..<accountsCount).map { Array("~bank/\($0)".utf8) }
     private static let moneyAtFirst = 100
 
     /// Sends the client's next request, or repeats the last one.
     func workloadStep(_ client: WorkloadClient) {
-        guard client.workloadAttempt == nil, now < runEnd else { return }
+        guard client.workloadAttempt == nil, now < cluster.runEnd else { return }
         if client.request == nil {
             client.request = nextRequest(client)
             client.requestNumber += 1
@@ -61,7 +77,7 @@ extension SimulatedCluster {
         let number = workloadAttempts.count
         workloadAttempts.append(WorkloadAttempt(client: client.index, node: client.node))
         client.workloadAttempt = number
-        let patience = client.random.draw(800 * Self.millisecond...3_000 * Self.millisecond)
+        let patience = client.random.draw(800 * millisecond...3_000 * millisecond)
         queue.add(.workloadResponse(number, .lost), at: after(patience))
         guard !isClientMessageLost else { return }
         queue.add(.workloadRequest(number), at: after(client.random.longTailed(profile.messageTime)))
@@ -74,14 +90,14 @@ extension SimulatedCluster {
             queue.add(.workloadResponse(number, .unreachable), at: after(profile.messageTime))
             return
         }
-        guard isAwake(node, generation: node.generation, else: event) else { return }
-        updateClock(of: node)
+        guard cluster.isAwake(node, generation: node.generation, else: event) else { return }
+        cluster.updateClock(of: node)
         let client = workloadClients[workloadAttempts[number].client]
         guard client.workloadAttempt == number, let request = client.request else { return }
         workloadAttempts[number].arrival = node.clock(at: now)
         let operation = operation(request, of: client, arrival: workloadAttempts[number].arrival)
-        try execute(operation, for: TicketOwner.workloadClient.ticket(number), on: node)
-        try endIterationSoon(node)
+        try cluster.execute(operation, for: TicketOwner.workloadClient.ticket(number), on: node)
+        try cluster.endIterationSoon(node)
     }
 
     private func operation(
@@ -254,7 +270,7 @@ extension SimulatedCluster {
     }
 
     private func scheduleStep(_ client: WorkloadClient, after milliseconds: UInt64) {
-        queue.add(.workloadStep(client.index), at: self.after(milliseconds * Self.millisecond))
+        queue.add(.workloadStep(client.index), at: self.after(milliseconds * millisecond))
     }
 
     private func forgetLease(_ client: WorkloadClient) {

@@ -5,7 +5,7 @@ internal import RastKeyValue
 internal import RastReplica
 internal import RastWire
 
-extension SimulatedCluster {
+extension Checkers {
     /// A node never acknowledges an append of an older term, and does not support a candidate while it hears
     /// a leader.
     func check(_ message: Message, of node: SimulatedNode, answering row: PeerExchange) throws(Violation) {
@@ -43,7 +43,7 @@ extension SimulatedCluster {
         }
         guard let process = node.process, process.replica.raft.term < message.term else { return }
         let view = process.replica.view
-        guard view.isRunning, message.to == node.id, view.cluster == clusterID else { return }
+        guard view.isRunning, message.to == node.id, view.cluster == cluster.clusterID else { return }
         throw Violation(
             "term: node \(node.id) receives term \(message.term), and stays in \(view.term)")
     }
@@ -134,8 +134,8 @@ extension SimulatedCluster {
             node.timeWhileLeading = (process.replica.raft.term, time, clock)
             return
         }
-        guard time <= since.time + (clock - since.clock).nanoseconds / Self.millisecond + 1 else {
-            pendingViolation = Violation(
+        guard time <= since.time + (clock - since.clock).nanoseconds / millisecond + 1 else {
+            cluster.pendingViolation = Violation(
                 "time: node \(node.id) leads since cluster time \(since.time), and has advanced it to "
                     + "\(time) in \(clock - since.clock)")
             return

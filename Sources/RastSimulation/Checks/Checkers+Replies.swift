@@ -5,13 +5,13 @@ internal import RastKeyValue
 internal import RastReplica
 internal import RastService
 
-extension SimulatedCluster {
+extension Checkers {
     func check(_ result: ServiceResult, for ticket: SlotToken, by node: SimulatedNode) throws(Violation) {
         switch result {
         case .written(let reply, let revision):
             guard let entry = node.process?.proposals.removeValue(forKey: ticket) else { return }
             try checkReply(reply, revision, for: entry, by: node)
-            noteWritten(entry)
+            faults.noteWritten(entry)
         case .failed(let failure):
             guard let entry = node.process?.proposals.removeValue(forKey: ticket),
                 case .timedOut(.notApplied) = failure

@@ -42,14 +42,14 @@ struct AvailabilityRecord {
     var termAtEnd: Int?
 }
 
-extension SimulatedCluster {
+extension FaultInjector {
     static let electionsMax = 2
     static let servedMinPerCent = 95
     /// After the leader is killed, a write is acknowledged within this time.
     static let failoverMax: UInt64 = 4_000 * millisecond
 
-    var lastingFaultStart: UInt64 { runEnd / 10 }
-    private var lastingFaultEnd: UInt64 { runEnd / 4 * 3 }
+    var lastingFaultStart: UInt64 { cluster.runEnd / 10 }
+    private var lastingFaultEnd: UInt64 { cluster.runEnd / 4 * 3 }
 
     func anyNode(_ random: inout Random) -> Int {
         availability.reachable.isEmpty
@@ -67,7 +67,7 @@ extension SimulatedCluster {
             guard step > 0 || now < availability.refusedStartAt + 2 * lastingFaultStart else {
                 throw Violation("availability: no leader \(now / 1_000_000_000) s after the start")
             }
-            return queue.add(.stepLastingFault(step), at: after(50 * Self.millisecond))
+            return queue.add(.stepLastingFault(step), at: after(50 * millisecond))
         }
         if step == 0 {
             availability.isActive = true
@@ -76,8 +76,8 @@ extension SimulatedCluster {
         if lastingFault == .leaderKilled {
             try noteFailover()
             availability.killed = (now, leader.process?.replica.raft.term ?? .zero)
-            crash(leader, isPower: false)
-            queue.add(.stepLastingFault(step + 1), at: min(after(7_000 * Self.millisecond), lastingFaultEnd))
+            cluster.crash(leader, isPower: false)
+            queue.add(.stepLastingFault(step + 1), at: min(after(7_000 * millisecond), lastingFaultEnd))
         } else {
             cutOff(lastingFault, leader)
             queue.add(.stepLastingFault(1), at: lastingFaultEnd)
@@ -105,19 +105,19 @@ extension SimulatedCluster {
             cutLink(other, one)
         }
         availability.reachable = nodes.indices.filter { !affected.contains($0) }
-        for client in clients where !availability.reachable.contains(client.node) {
+        for client in workloads.clients where !availability.reachable.contains(client.node) {
             client.node = anyNode(&client.random)
         }
         traceCuts()
     }
 
-    private func cutLink(_ from: Int, _ to: Int) { cutLinks[from * nodes.count + to] = true }
+    private func cutLink(_ from: Int, _ to: Int) { network.cutLinks[from * nodes.count + to] = true }
 
     private func endLastingFault() throws(Violation) {
         try noteFailover()
         availability.isActive = false
         availability.reachable = []
-        let isHealed = cutLinks.contains(true)
+        let isHealed = network.cutLinks.contains(true)
         endFaults()
         if isHealed, leaderNow != nil { availability.termAtEnd = table.highestTerm }
     }
@@ -127,7 +127,7 @@ extension SimulatedCluster {
         guard let killed = availability.killed, entry.term > killed.term,
             now - killed.at < Self.failoverMax
         else { return }
-        availability.failovers.append((now - killed.at) / Self.millisecond)
+        availability.failovers.append((now - killed.at) / millisecond)
         availability.killed = nil
     }
 
@@ -144,10 +144,10 @@ extension SimulatedCluster {
             throw Violation("availability: \(availability.elections) leaders elected during \(lastingFault)")
         }
         let calls = availability.calls.filter {
-            availability.isReadMostly || history.calls[$0.number].action != .read
+            availability.isReadMostly || workloads.history.calls[$0.number].action != .read
         }
         let served = calls.filter {
-            let outcome = history.calls[$0.number].outcome
+            let outcome = workloads.history.calls[$0.number].outcome
             return outcome != .unknown && outcome != .refused
         }
         // After a kill of the leader, every client may have to wait for the election.

@@ -4,12 +4,21 @@ internal import RastJournal
 internal import RastReplica
 internal import RastWire
 
-extension SimulatedCluster {
+/// The faults of whole nodes, and the changes of members and versions.
+final class FaultInjector: SimulationPart {
+    lazy var readFaults = ReadFaults(seed: plan.seed, isWanted: plan.faults.contains(.readFailed))
+    var partitionCount: UInt64 = 0
+    /// The only fault of an availability run (see ``LastingFault``); nil in runs with random faults.
+    var lastingFault: LastingFault?
+    var availability = AvailabilityRecord()
+    var outlivedLeader: OutlivedLeader?
+    var admin = MemberRequests()
+
     func injectNodeFault() throws(Violation) {
-        guard now < faultsEnd else { return endFaults() }
+        guard now < cluster.faultsEnd else { return endFaults() }
         let rest = random.draw(
-            min(50 * Self.millisecond, profile.faultIntervalMax)...profile.faultIntervalMax)
-        queue.add(.nodeFault, at: min(after(rest), max(faultsEnd, now + 1)))
+            min(50 * millisecond, profile.faultIntervalMax)...profile.faultIntervalMax)
+        queue.add(.nodeFault, at: min(after(rest), max(cluster.faultsEnd, now + 1)))
         // Other faults are rare during a scripted one, because they usually end it early.
         guard outlivedLeader == nil || random.happens(200_000), let fault = profile.nodeFault(&random) else {
             return
@@ -20,11 +29,11 @@ extension SimulatedCluster {
             if random.happens(660_000), plan.faults.contains(.crashedInOperation) {
                 node.crashesInOperation = true
             } else {
-                crash(node, isPower: fault == .powerLost)
+                cluster.crash(node, isPower: fault == .powerLost)
             }
         case .allPowerLost:
             counts.count(.allPowerLost)
-            for node in nodes { crash(node, isPower: true) }
+            for node in nodes { cluster.crash(node, isPower: true) }
         case .paused:
             // Half of the pauses wait for a round of heartbeats. The responses then arrive while the node is
             // paused, and must not confirm a read that begins after it continues.
@@ -37,7 +46,7 @@ extension SimulatedCluster {
             // The clock changes its rate, returns to the normal one, or jumps forward as after a suspended
             // machine.
             if random.happens(300_000) {
-                node.advanceClock(by: random.draw(0...10_000 * Self.millisecond))
+                node.advanceClock(by: random.draw(0...10_000 * millisecond))
             } else {
                 node.setClock(rate: node.clockRate == 1_000 ? random.draw(400...2_500) : 1_000, at: now)
             }
@@ -59,6 +68,24 @@ extension SimulatedCluster {
         }
     }
 
+    /// Ends all faults: links and clocks are repaired, and paused processes continue.
+    func endFaults() {
+        cluster.hasFaults = false
+        checkers.recoveryStart = now
+        trace.begin(now)
+        trace.text("faults end")
+        trace.end()
+        cluster.profile.disable()
+        for at in network.cutLinks.indices { network.cutLinks[at] = false }
+        for node in nodes {
+            node.crashesInOperation = false
+            node.pausesInRound = false
+            node.diskStalledUntil = 0
+            node.setClock(rate: 1_000, at: now)
+            if node.isPaused { queue.add(.wake(node.index), at: after(millisecond)) }
+        }
+    }
+
     /// Chooses a node. The leader is chosen most often.
     private func victim() -> SimulatedNode {
         let leader = nodes.first { $0.isWorking && $0.process?.leads == true }
@@ -69,8 +96,8 @@ extension SimulatedCluster {
     /// The node's disk stalls.
     private func stall(_ node: SimulatedNode) {
         counts.count(.diskStalled)
-        node.diskStalledUntil = after(random.draw(50 * Self.millisecond...3_000 * Self.millisecond))
-        line(node, "has a stalled disk")
+        node.diskStalledUntil = after(random.draw(50 * millisecond...3_000 * millisecond))
+        cluster.line(node, "has a stalled disk")
         // In four of ten cases, the node and its leader are also cut off from the others, for less time than
         // the stall.
         //
@@ -80,22 +107,15 @@ extension SimulatedCluster {
             nodes.count > (leader === node ? 2 : 3)
         else { return }
         counts.count(.partitioned)
-        let stall = random.draw(2_000 * Self.millisecond...5_000 * Self.millisecond)
+        let stall = random.draw(2_000 * millisecond...5_000 * millisecond)
         node.diskStalledUntil = after(stall)
         let pair = [leader.index, node.index]
         for from in nodes.indices {
             for to in nodes.indices where pair.contains(from) != pair.contains(to) {
-                cutLinks[from * nodes.count + to] = true
+                network.cutLinks[from * nodes.count + to] = true
             }
         }
-        healLater(after: 800 * Self.millisecond...stall)
-    }
-
-    func line(_ node: SimulatedNode, _ text: String) {
-        trace.begin(now)
-        trace.node(node.index)
-        trace.text(text)
-        trace.end()
+        healLater(after: 800 * millisecond...stall)
     }
 
     /// Pauses the process.
@@ -104,8 +124,8 @@ extension SimulatedCluster {
         guard node.isUp, !node.isPaused else { return }
         counts.count(.paused)
         node.isPaused = true
-        line(node, "is paused")
-        queue.add(.wake(node.index), at: after(random.draw(20 * Self.millisecond...3_000 * Self.millisecond)))
+        cluster.line(node, "is paused")
+        queue.add(.wake(node.index), at: after(random.draw(20 * millisecond...3_000 * millisecond)))
     }
 
     /// The process continues. Its clock has jumped. Messages that arrived meanwhile are delivered at once, or
@@ -113,7 +133,7 @@ extension SimulatedCluster {
     func wake(_ node: SimulatedNode) throws(Violation) {
         guard node.isPaused, node.isUp else { return }
         node.isPaused = false
-        line(node, "continues")
+        cluster.line(node, "continues")
         var heldEvents: [SimulationEvent] = []
         swap(&heldEvents, &node.heldEvents)
         let keepsMost = node.random.happens(700_000)
@@ -129,9 +149,9 @@ extension SimulatedCluster {
                 .operatorStep:
                 break
             }
-            if isKept { queue.add(event, at: after(node.random.next(below: Self.millisecond))) }
+            if isKept { queue.add(event, at: after(node.random.next(below: millisecond))) }
         }
-        tickSoon(node, within: 2 * Self.millisecond)
+        cluster.tickSoon(node, within: 2 * millisecond)
     }
 
     // Partitions -------------------------------------------------------------------------------------------
@@ -149,7 +169,7 @@ extension SimulatedCluster {
         for from in nodes.indices {
             for to in nodes.indices where isInside[from] != isInside[to] {
                 if isBridge, from == bridge || to == bridge { continue }
-                cutLinks[from * nodes.count + to] = true
+                network.cutLinks[from * nodes.count + to] = true
             }
         }
         healLater()
@@ -161,14 +181,14 @@ extension SimulatedCluster {
         let node = random.index(nodes.count)
         let isDeaf = random.happens(500_000)
         for other in nodes.indices where other != node && random.happens(800_000) {
-            cutLinks[isDeaf ? other * nodes.count + node : node * nodes.count + other] = true
+            network.cutLinks[isDeaf ? other * nodes.count + node : node * nodes.count + other] = true
         }
         healLater()
     }
 
     private func healLater(
-        after time: ClosedRange<UInt64> = 50 * SimulatedCluster.millisecond...4_000
-            * SimulatedCluster.millisecond
+        after time: ClosedRange<UInt64> = 50 * millisecond...4_000
+            * millisecond
     ) {
         partitionCount += 1
         traceCuts()
@@ -179,7 +199,7 @@ extension SimulatedCluster {
         trace.begin(now)
         trace.text("cut:")
         for from in nodes.indices {
-            for to in nodes.indices where isCut(from, to) {
+            for to in nodes.indices where network.isCut(from, to) {
                 trace.text(" ", UInt64(from) + 1)
                 trace.text("→", UInt64(to) + 1)
             }
@@ -192,7 +212,7 @@ extension SimulatedCluster {
         trace.begin(now)
         trace.text("healed")
         trace.end()
-        for at in cutLinks.indices { cutLinks[at] = false }
+        for at in network.cutLinks.indices { network.cutLinks[at] = false }
     }
 
     // Corruption and lost data
@@ -227,23 +247,23 @@ extension SimulatedCluster {
     private func corrupt(_ node: SimulatedNode, stops: Bool) {
         // Only durable data may be corrupted: nothing shows that unsynced data was ever written.
         guard mayCorrupt(node), let byte = node.disk.afterWorstLoss.durableByte(&random) else { return }
-        if stops { crash(node, isPower: false) }
+        if stops { cluster.crash(node, isPower: false) }
         counts.count(stops ? .bitRotted : .bitRottedWhileRunning)
         node.health = .corrupted
         node.disk.flip(byte.file, at: byte.offset, bit: UInt8(random.index(8)))
         node.flipped.all.append(byte.file)
         node.flipped.last = node.isUp ? (byte.file, node.generation, 0) : nil
-        line(node, "has a bit flipped in \(byte.file) at \(byte.offset)")
+        cluster.line(node, "has a bit flipped in \(byte.file) at \(byte.offset)")
     }
 
     /// Deletes the log. The vote remains, and shows that there was one.
     private func loseLog(_ node: SimulatedNode) {
         guard mayCorrupt(node), node.isStarted, node.durable.term > 0 else { return }
         counts.count(.logLost)
-        crash(node, isPower: true)
+        cluster.crash(node, isPower: true)
         node.disk.removeAll(in: .log)
         node.health = .corrupted
-        line(node, "has lost its log")
+        cluster.line(node, "has lost its log")
     }
 
     /// Deletes all data of a node. Returns false if too few healthy nodes would remain.
@@ -251,7 +271,7 @@ extension SimulatedCluster {
     func eraseData(_ node: SimulatedNode) -> Bool {
         guard mayCorrupt(node) else { return false }
         counts.count(.diskWiped)
-        crash(node, isPower: true)
+        cluster.crash(node, isPower: true)
         becomeEmpty(node)
         return true
     }
@@ -277,7 +297,7 @@ extension SimulatedCluster {
         node.newSegmentBase = nil
         node.durable = DurableState()
         node.unconfirmed = nil
-        line(node, "has lost its disk")
+        cluster.line(node, "has lost its disk")
     }
 
     /// Restarts the node with a different state hash.
@@ -285,23 +305,23 @@ extension SimulatedCluster {
     /// Its keys stay correct: the node may lead until the difference is detected, and its replies are
     /// checked.
     private func changeState(_ node: SimulatedNode) {
-        guard nodes.count % 2 == 1, nodes.count > 1, !stateWasChanged, !changesMembers,
+        guard nodes.count % 2 == 1, nodes.count > 1, !cluster.stateWasChanged, !changesMembers,
             nodes.allSatisfy({ $0.isUp && $0.health == .healthy })
         else { return }
         counts.count(.stateChanged)
-        stateWasChanged = true
+        cluster.stateWasChanged = true
         node.loadsDifferentState = true
         node.hasDivergedState = true
-        line(node, "will start with a different state hash")
-        crash(node, isPower: false)
+        cluster.line(node, "will start with a different state hash")
+        cluster.crash(node, isPower: false)
     }
 
     private func transfer() {
         for node in nodes where node.isWorking && node.process?.leads == true {
             counts.count(.leadershipTransferred)
-            line(node, "is asked to transfer leadership")
+            cluster.line(node, "is asked to transfer leadership")
             let to = random.happens(500_000) ? nil : nodes[random.index(nodes.count)].id
-            updateClock(of: node)
+            cluster.updateClock(of: node)
             node.process?.replica.transferLeadership(to: to)
             queue.add(.endIteration(node.index, generation: node.generation), at: after(10_000))
             node.isIterationDue = true

@@ -7,11 +7,12 @@ internal import RastService
 internal import RastSnapshot
 internal import RastWire
 
-extension SimulatedCluster {
+extension Checkers {
     /// A copy may be corrupted in ways that the cluster would not survive, also that of a single node.
     /// The run does not depend on it.
     func checkCorruptedCopy(of node: SimulatedNode, _ read: RecoveryResult) throws(Violation) {
-        guard node.health == .healthy, node.generation % 8 == 2, read.recovered.last.index > .zero, bug == nil
+        guard node.health == .healthy, node.generation % 8 == 2, read.recovered.last.index > .zero,
+            cluster.bug == nil
         else { return }
         var random = Random(seed: plan.seed &* 31 &+ now)
         var copy = RestartedDisk(disk: node.disk, node: node.id, namesPeers: true)
@@ -65,7 +66,19 @@ private struct RestartedDisk {
 
     struct LogContents: Equatable {
         let last: EntryID
-        let stateHash: UInt64
+        /// Not the state hash: without its history, a node refuses the compactions that it replays.
+        let counts: [UInt64]
+        var records: [Record] = []
+
+        init(_ node: RecoveredNode) {
+            let store = node.applyingTail().store
+            last = node.log.last
+            counts = [store.revision.rawValue, UInt64(store.leaseCount), UInt64(store.storedReplyCount)]
+            store.forEach(in: .all) {
+                records.append($0)
+                return true
+            }
+        }
     }
 
     var segments: [UInt64] {
@@ -82,7 +95,7 @@ private struct RestartedDisk {
         let started = try RecoveredNode(options, from: disk) { [disk] id throws(SnapshotError) in
             try SnapshotReader.decode(.snapshot(id), from: disk)
         }
-        contents = LogContents(last: started.log.last, stateHash: started.applyingTail().store.hash)
+        contents = LogContents(started)
         var journal = started.journal
         var operations: [DiskOperation] = []
         var completions: [JournalCompletion] = []

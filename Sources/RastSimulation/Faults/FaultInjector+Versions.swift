@@ -4,7 +4,7 @@ internal import RastJournal
 internal import RastReplica
 internal import RastWire
 
-extension SimulatedCluster {
+extension FaultInjector {
     /// Whether all nodes begin with the first release.
     var mixesVersions: Bool {
         plan.faults.contains(.versionChanged) && (plan.seed % 8 == 4 || plan.seed % 32 == 3)
@@ -21,12 +21,12 @@ extension SimulatedCluster {
                 continue
             }
             counts.count(.versionChanged)
-            crash(node, isPower: false)
+            cluster.crash(node, isPower: false)
             // Some upgrades stop at the release in between.
             let upgraded: FormatVersion =
                 hasFaults && plan.seed % 16 == 4 && node.disk.format == .first ? .memberRecords : .newest
             node.installation.format = isOld ? upgraded : .first
-            line(node, isOld ? "is upgraded" : "is downgraded")
+            cluster.line(node, isOld ? "is upgraded" : "is downgraded")
         }
     }
 

@@ -28,7 +28,7 @@ final class EtcdClient {
     }
 }
 
-extension SimulatedCluster {
+extension Workloads {
     /// The keys of a lock end with their leases.
     private static let lockName = Array("~lease/lock".utf8)
 
@@ -39,7 +39,7 @@ extension SimulatedCluster {
     }
 
     func step(_ client: EtcdClient) {
-        guard now < runEnd else { return }
+        guard now < cluster.runEnd else { return }
         var (name, key) = ([UInt8](), [UInt8]())
         let own = Array("~own/\(client.index)".utf8)
         name.append(base64: Self.lockName.span)
@@ -47,7 +47,7 @@ extension SimulatedCluster {
         let (nameText, keyText) = (
             String(decoding: name, as: UTF8.self), String(decoding: key, as: UTF8.self)
         )
-        if case .grant = client.step { client.node = anyNode(&client.random) }
+        if case .grant = client.step { client.node = faults.anyNode(&client.random) }
         let (path, body) =
             switch client.step {
             case .grant: ("lease/grant", #"{"TTL":2}"#)
@@ -57,15 +57,16 @@ extension SimulatedCluster {
             case .revoke(let lease): ("lease/revoke", #"{"ID":\#(lease)}"#)
             }
         client.revisionAtStart = highestReceived
-        if trace.isEnabled { line(nodes[client.node], "gets \(path) of etcd client \(client.index)") }
-        send(
-            request("POST /v3/\(path)", body: Array(body.utf8)), on: &client.connection, to: client.node,
-            for: .etcdClient(client.index), patience: client.random.draw(300...4_000) * Self.millisecond)
+        if trace.isEnabled { cluster.line(nodes[client.node], "gets \(path) of etcd client \(client.index)") }
+        network.send(
+            network.request("POST /v3/\(path)", body: Array(body.utf8)), on: &client.connection,
+            to: client.node,
+            for: .etcdClient(client.index), patience: client.random.draw(300...4_000) * millisecond)
     }
 
     func take(_ end: RequestEnd, for client: EtcdClient) throws(Violation) {
         var pause = client.random.draw(100...1_500)
-        defer { queue.add(.etcdStep(client.index), at: after(pause * Self.millisecond)) }
+        defer { queue.add(.etcdStep(client.index), at: after(pause * millisecond)) }
         let step = exchange(&client.step, with: .grant)
         guard case .response(let response) = end, response.status == 200 else { return }
         let members = JSONMembers(response.body)

@@ -24,7 +24,7 @@ final class KeyClient {
     /// The highest revision that any client had received when the call began.
     var revisionAtStart = Revision.empty
     /// By key: the last result.
-    var seen: [ObservedRecord?] = Array(repeating: nil, count: SimulatedCluster.keys.count)
+    var seen: [ObservedRecord?] = Array(repeating: nil, count: Workloads.keys.count)
     /// Calls with a response since the last fault.
     var callsSinceFaults = 0
 
@@ -39,13 +39,29 @@ extension ObservedRecord {
     init(_ record: Record) {
         // A value that no call has written becomes a number that no call uses.
         self.init(
-            value: SimulatedCluster.value(of: record.value) ?? UInt64(UInt32.max), revision: record.revision,
+            value: Workloads.value(of: record.value) ?? UInt64(UInt32.max), revision: record.revision,
             createdRevision: record.createdRevision, version: record.version)
     }
 }
 
-extension SimulatedCluster {
+extension Workloads {
     static let keys = ["a", "b/1", "b/2", "key \"quoted\"\n", "ключ"].map { Array($0.utf8) }
+
+    /// Mean time between calls. Together, clients make about 18 calls a second, and workload clients about 4
+    /// more. A call is skipped if all clients are busy.
+    private static let callPause: UInt64 = 34 * millisecond
+
+    func drawClients() {
+        clients = (0..<8 + random.index(9)).map {
+            KeyClient(index: $0, node: random.index(plan.nodes), random: random.fork())
+        }
+        workloadClients = (0..<random.index(8)).map {
+            WorkloadClient(index: $0, node: random.index(plan.nodes), random: random.fork())
+        }
+        drawWatchers()
+        drawLeaseContenders()
+        drawEtcdClients()
+    }
 
     /// Starts one or several calls at once, by idle clients, and schedules the next ones.
     func beginCalls() {
@@ -54,12 +70,14 @@ extension SimulatedCluster {
             let start = random.index(clients.count)
             for index in clients.indices {
                 let client = clients[(start + index) % clients.count]
-                guard client.call == nil, now < runEnd || client.callsSinceFaults < 2 else { continue }
+                guard client.call == nil, now < cluster.runEnd || client.callsSinceFaults < 2 else {
+                    continue
+                }
                 begin(client)
                 break
             }
         }
-        if hasTokens, random.happens(100_000) { intrude() }
+        if network.hasTokens, random.happens(100_000) { network.intrude() }
         queue.add(.startCalls, at: after(random.draw(1...2 * Self.callPause * UInt64(count))))
     }
 
@@ -69,7 +87,7 @@ extension SimulatedCluster {
         var action = CallAction.read
         var condition = CallCondition.none
         let draw = client.random.index(100)
-        let readsMax = availability.isActive && availability.isReadMostly ? 98 : 45
+        let readsMax = faults.availability.isActive && faults.availability.isReadMostly ? 98 : 45
         if hasFaults || client.callsSinceFaults > 1 ? draw >= readsMax : client.callsSinceFaults == 0 {
             action = draw >= 93 ? .delete : .put(value: UInt64(number))
             if draw % 4 == 1 { condition = .isAbsent }
@@ -88,8 +106,8 @@ extension SimulatedCluster {
         client.tries = 0
         client.hasIdempotencyKey = action != .read && client.random.happens(300_000)
         client.mayBeApplied = false
-        if client.random.happens(150_000) { client.node = anyNode(&client.random) }
-        if availability.isActive { availability.calls.append((number, now)) }
+        if client.random.happens(150_000) { client.node = faults.anyNode(&client.random) }
+        if faults.availability.isActive { faults.availability.calls.append((number, now)) }
         attempt(client)
     }
 
@@ -102,13 +120,13 @@ extension SimulatedCluster {
         trace.text("  call ", UInt64(call))
         trace.call(history.calls[call])
         trace.end()
-        let patience = client.random.draw(800 * Self.millisecond...4_000 * Self.millisecond)
+        let patience = client.random.draw(800 * millisecond...4_000 * millisecond)
         let request = request(for: history.calls[call], number: call, client)
-        send(
+        network.send(
             request, on: &client.connection, to: client.node, for: .keyClient(client.index),
             patience: patience)
-        if bug == .writeTwice, history.calls[call].action != .read, !client.hasIdempotencyKey {
-            send(request, on: SimulatedConnection(.watcher, to: client.node))
+        if cluster.bug == .writeTwice, history.calls[call].action != .read, !client.hasIdempotencyKey {
+            network.send(request, on: SimulatedConnection(.watcher, to: client.node))
         }
     }
 
@@ -131,11 +149,13 @@ extension SimulatedCluster {
         case .isAt(let revision, _): fields += "If-Match: \"\(revision)\"\r\n"
         }
         switch call.action {
-        case .read: return request("GET \(target)" + (bug == .readWithoutRound ? "&consistency=local" : ""))
+        case .read:
+            return network.request(
+                "GET \(target)" + (cluster.bug == .readWithoutRound ? "&consistency=local" : ""))
         case .put(let value):
-            return request(
+            return network.request(
                 "PUT \(target)", fields + "Content-Type: text/plain\r\n", body: Self.bytes(of: value))
-        case .delete: return request("DELETE \(target)", fields)
+        case .delete: return network.request("DELETE \(target)", fields)
         }
     }
 
@@ -173,7 +193,7 @@ extension SimulatedCluster {
         guard let call = client.call else { return }
         switch end {
         case .lost: unknown(client)
-        case .unreachable: retry(client, at: anyNode(&client.random))
+        case .unreachable: retry(client, at: faults.anyNode(&client.random))
         case .response(let response) where [307, 429, 503, 504, 507].contains(response.status):
             failed(client, response)
         case .response(let response):
@@ -185,7 +205,7 @@ extension SimulatedCluster {
             if response.field("idempotency-replayed") != nil { counts.count(.writeReplayed) }
             finish(client, outcome)
         }
-        if let pendingViolation { throw pendingViolation }
+        if let pendingViolation = cluster.pendingViolation { throw pendingViolation }
     }
 
     private static func outcome(of action: CallAction, _ response: ReceivedResponse) -> CallOutcome? {
@@ -222,19 +242,19 @@ extension SimulatedCluster {
         if let url = response.field("location") {
             return retry(client, at: nodes.firstIndex { url.hasPrefix("http://node-\($0.id):") } ?? 0)
         }
-        guard response.status == 504 else { return retry(client, at: anyNode(&client.random)) }
-        if bug == .claimApplied { return claimApplied(client) }
+        guard response.status == 504 else { return retry(client, at: faults.anyNode(&client.random)) }
+        if cluster.bug == .claimApplied { return claimApplied(client) }
         guard JSONMembers(response.body).text("outcome") == "unknown" else {
             return finish(client, client.mayBeApplied ? .unknown : .refused)
         }
-        if bug == .claimNotApplied { finish(client, .refused) } else { unknown(client) }
+        if cluster.bug == .claimNotApplied { finish(client, .refused) } else { unknown(client) }
     }
 
     /// The outcome is unknown. A call with an idempotency key is repeated, and takes effect once.
     private func unknown(_ client: KeyClient) {
         guard client.hasIdempotencyKey, client.tries < 12 else { return finish(client, .unknown) }
         client.mayBeApplied = true
-        retry(client, at: anyNode(&client.random))
+        retry(client, at: faults.anyNode(&client.random))
     }
 
     private func claimApplied(_ client: KeyClient) {
@@ -253,7 +273,7 @@ extension SimulatedCluster {
         client.node = node
         let time =
             client.tries < 2
-            ? profile.messageTime : client.random.draw(20 * Self.millisecond...400 * Self.millisecond)
+            ? profile.messageTime : client.random.draw(20 * millisecond...400 * millisecond)
         queue.add(.repeatCall(client.index), at: after(time))
     }
 
@@ -265,7 +285,7 @@ extension SimulatedCluster {
             if position.revision < client.revisionAtStart
                 || position.isChange && position.revision == client.revisionAtStart
             {
-                pendingViolation = Violation(
+                cluster.pendingViolation = Violation(
                     "linearizability: call \(call) is answered at revision \(position.revision), and began "
                         + "when a client had already received \(client.revisionAtStart)")
             }

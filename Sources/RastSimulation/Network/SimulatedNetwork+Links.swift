@@ -21,10 +21,10 @@ struct PeerRequestNumber: Hashable {
     let number: UInt8
 }
 
-extension SimulatedCluster {
+extension SimulatedNetwork {
     /// Whether the replicas' messages travel on connections too, and not only forwarded requests. In the
     /// other runs, single messages are also duplicated, reordered and corrupted.
-    var hasPeerConnections: Bool { plan.seed % 6 == 0 && !mixesVersions }
+    var hasPeerConnections: Bool { plan.seed % 6 == 0 && !faults.mixesVersions }
 
     /// The time after which TCP sends a lost packet again.
     static let retransmissionTime = 200 * millisecond
@@ -64,16 +64,17 @@ extension SimulatedCluster {
     {
         guard case .peer(let link) = connection.owner else { return }
         let (node, peer) = (nodes[link.from], nodes[connection.node])
-        guard isAwake(node, generation: link.generation, else: event), let process = node.process else {
+        guard cluster.isAwake(node, generation: link.generation, else: event), let process = node.process
+        else {
             return
         }
-        updateClock(of: node)
-        if isSilent || !peer.isUp || changesMembers && process.peerURL(of: peer.id) != peer.url {
+        cluster.updateClock(of: node)
+        if isSilent || !peer.isUp || faults.changesMembers && process.peerURL(of: peer.id) != peer.url {
             process.exchanges.failed(link.attempt)
         } else if process.exchanges.opened(link.attempt, link.pipe.transport, nil) {
             process.links.append(connection)
         }
-        try endIterationSoon(node)
+        try cluster.endIterationSoon(node)
     }
 
     /// Whether a packet of a peer's connection is lost, and arrives again later. A few losses last for ever,
@@ -97,22 +98,22 @@ extension SimulatedCluster {
         let node = nodes[link.from]
         guard !connection.isStalled, !connection.isClosed,
             !retransmits(event, on: connection, from: connection.node, to: link.from),
-            isAwake(node, generation: link.generation, else: event), let process = node.process
+            cluster.isAwake(node, generation: link.generation, else: event), let process = node.process
         else { return }
         connection.isDeliveryDue = false
-        updateClock(of: node)
+        cluster.updateClock(of: node)
         let responses = exchange(&connection.pipe.written, with: [])
         link.pipe.unread += !responses.isEmpty && isProxyFailing(link) ? Self.proxyError : responses
         link.pipe.hasClientEnded = connection.pipe.hasNodeEnded
         process.heardAt[connection.node] = node.clock(at: now)
         process.exchanges.take(link.pipe.event, of: link.attempt.link, for: &process.service)
-        try endIterationSoon(node)
+        try cluster.endIterationSoon(node)
     }
 
     /// Whether a proxy that has passed forwarded requests on answers in place of the leader.
     private func isProxyFailing(_ link: SimulatedLink) -> Bool {
         let isForwarding = link.attempt.link % PeerExchanges.linksPerPeer == PeerChannel.allCases.count
-        guard isForwarding, hasFaults, !availability.isActive, plan.faults.contains(.proxyFailed),
+        guard isForwarding, hasFaults, !faults.availability.isActive, plan.faults.contains(.proxyFailed),
             random.happens(30_000)
         else { return false }
         counts.count(.proxyFailed)

@@ -23,7 +23,14 @@ struct PeerExchange {
     var isAnswered = false
 }
 
-extension SimulatedCluster {
+/// The links between nodes, and the connections of clients.
+final class SimulatedNetwork: SimulationPart {
+    /// By sender and then receiver: whether the link is cut.
+    lazy var cutLinks = Array(repeating: false, count: plan.nodes * plan.nodes)
+    private var exchanges: [PeerExchange] = []
+    /// By sender, receiver and channel: when the last message arrives.
+    private lazy var lastArrival = [UInt64](repeating: 0, count: cutLinks.count * PeerChannel.allCases.count)
+
     func isCut(_ from: Int, _ to: Int) -> Bool { cutLinks[from * nodes.count + to] }
 
     func send(_ peerRequest: PeerRequest, from node: SimulatedNode) throws(Violation) {
@@ -34,7 +41,7 @@ extension SimulatedCluster {
         trace.ends(node.index, "send→", to)
         var term = Term.zero
         if !peerRequest.route.hasEnvelope {
-            if let hello = try? Hello(bytes.span) { try check(hello, leaving: node) }
+            if let hello = try? Hello(bytes.span) { try checkers.check(hello, leaving: node) }
             trace.text(peerRequest.route.rawValue)
         } else {
             do throws(WireError) {
@@ -43,7 +50,7 @@ extension SimulatedCluster {
                 trace.message(envelope.message)
                 try checked(envelope.message, node)
             } catch {
-                if let violation = pendingViolation { throw violation }
+                if let violation = cluster.pendingViolation { throw violation }
                 throw Violation("wire: node \(node.id) sends a message that cannot be decoded: \(error)")
             }
         }
@@ -65,10 +72,10 @@ extension SimulatedCluster {
         _ message: Message, _ node: SimulatedNode, answering row: PeerExchange? = nil
     ) throws(WireError) {
         do throws(Violation) {
-            try check(message, leaving: node)
-            if let row { try check(message, of: node, answering: row) }
+            try checkers.check(message, leaving: node)
+            if let row { try checkers.check(message, of: node, answering: row) }
         } catch {
-            pendingViolation = error
+            cluster.pendingViolation = error
             throw WireError(offset: 0, problem: .order)
         }
     }
@@ -76,11 +83,12 @@ extension SimulatedCluster {
     private func launch(
         _ bytes: [UInt8], _ peerRequest: PeerRequest, in term: Term, from node: SimulatedNode, to: Int
     ) {
-        let isMisaddressed = changesMembers && node.process?.peerURL(of: peerRequest.to) != nodes[to].url
+        let isMisaddressed =
+            faults.changesMembers && node.process?.peerURL(of: peerRequest.to) != nodes[to].url
         if isMisaddressed || isLost(node.index, to) {
             if random.happens(500_000), plan.faults.contains(.laneLost) {
                 counts.count(.laneLost)
-                let time = random.draw(Self.millisecond...600 * Self.millisecond)
+                let time = random.draw(millisecond...600 * millisecond)
                 queue.add(
                     .lost(from: node.index, generation: node.generation, to: to, peerRequest.channel),
                     at: after(time)
@@ -115,7 +123,7 @@ extension SimulatedCluster {
         if hasFaults, random.happens(profile.delay) {
             counts.count(.messageDelayed)
             let longest: UInt64 = random.happens(250_000) ? 3_000 : 400
-            return after(random.draw(5 * Self.millisecond...longest * Self.millisecond))
+            return after(random.draw(5 * millisecond...longest * millisecond))
         }
         if time < lastArrival[way] {
             if hasFaults, random.happens(profile.reorder) {
@@ -153,19 +161,19 @@ extension SimulatedCluster {
                 at: after(random.longTailed(profile.messageTime)))
             return
         }
-        guard isAwake(node, generation: node.generation, else: event) else { return }
-        updateClock(of: node)
+        guard cluster.isAwake(node, generation: node.generation, else: event) else { return }
+        cluster.updateClock(of: node)
         if row.route == .announce, node.installation.format == .first {
             // An empty body stands for the `404` of the first release.
             try answer(delivery.exchange, [], from: node)
-            return try endIterationSoon(node)
+            return try cluster.endIterationSoon(node)
         }
         exchanges[delivery.exchange].arrived = node.process?.replica.raft.now
         node.process?.heardAt[row.from] = node.clock(at: now)
         let request = ServiceOperation.peer(
             PeerCall(delivery.route), body: ByteSlice(delivery.body), number: 0, nil)
-        try execute(request, for: TicketOwner.peer.ticket(delivery.exchange), on: node)
-        try endIterationSoon(node)
+        try cluster.execute(request, for: TicketOwner.peer.ticket(delivery.exchange), on: node)
+        try cluster.endIterationSoon(node)
     }
 
     func answer(_ exchange: Int, _ body: [UInt8], from node: SimulatedNode) throws(Violation) {
@@ -181,7 +189,9 @@ extension SimulatedCluster {
         try check(answer: body, to: row, from: node)
         guard !isLost(node.index, row.from) else { return }
         let flipped = row.route.hasEnvelope ? corrupted(body) : nil
-        if let flipped, let read = try? Envelope.answer(row.route, flipped.span), read.cluster == clusterID {
+        if let flipped, let read = try? Envelope.answer(row.route, flipped.span),
+            read.cluster == cluster.clusterID
+        {
             throw Violation("wire: a corrupted response is accepted: \(read.message)")
         }
         queue.add(
@@ -193,7 +203,7 @@ extension SimulatedCluster {
         trace.begin(now)
         trace.ends(node.index, "answer→", row.from)
         if !row.route.hasEnvelope {
-            if let hello = try? Hello(body.span) { try check(hello, leaving: node) }
+            if let hello = try? Hello(body.span) { try checkers.check(hello, leaving: node) }
             trace.text(row.route.rawValue)
         } else {
             do throws(WireError) {
@@ -201,7 +211,7 @@ extension SimulatedCluster {
                 trace.message(envelope.message)
                 try checked(envelope.message, node, answering: row)
             } catch {
-                if let violation = pendingViolation { throw violation }
+                if let violation = cluster.pendingViolation { throw violation }
                 throw Violation("wire: node \(node.id) sends a response that cannot be decoded: \(error)")
             }
         }
@@ -222,8 +232,8 @@ extension SimulatedCluster {
     ) throws(Violation) {
         let row = exchanges[exchange]
         let node = nodes[row.from]
-        guard isAwake(node, generation: generation, else: event) else { return }
-        updateClock(of: node)
+        guard cluster.isAwake(node, generation: generation, else: event) else { return }
+        cluster.updateClock(of: node)
         node.process?.heardAt[row.to] = node.clock(at: now)
         if body.isEmpty {
             node.process?.replica.announcementNotUnderstood(by: nodes[row.to].id)
@@ -232,23 +242,23 @@ extension SimulatedCluster {
         }
         // A changed bit in the cluster's id makes the message one of another cluster.
         if row.route != .hello, let envelope = try? Envelope.answer(row.route, body.span),
-            envelope.cluster == clusterID,
+            envelope.cluster == cluster.clusterID,
             node.process?.replica.raft.membership.roster.supersedes(
                 envelope.message.incarnation, of: envelope.message.from) == false
         {
-            try checkHeard(envelope.message, by: node)
-            try checkMatch(node, of: nodes[row.to], after: envelope.message)
+            try checkers.checkHeard(envelope.message, by: node)
+            try checkers.checkMatch(node, of: nodes[row.to], after: envelope.message)
         }
-        try endIterationSoon(node)
+        try cluster.endIterationSoon(node)
     }
 
     func lost(
         _ node: SimulatedNode, _ generation: Int, _ to: Int, _ channel: PeerChannel, _ event: SimulationEvent
     ) throws(Violation) {
-        guard isAwake(node, generation: generation, else: event) else { return }
-        updateClock(of: node)
+        guard cluster.isAwake(node, generation: generation, else: event) else { return }
+        cluster.updateClock(of: node)
         node.process?.service.lostRequests(to: nodes[to].id, on: channel)
-        try endIterationSoon(node)
+        try cluster.endIterationSoon(node)
     }
 }
 

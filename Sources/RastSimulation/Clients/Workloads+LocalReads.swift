@@ -3,7 +3,7 @@ internal import RaftCore
 internal import RastKeyValue
 internal import RastReplica
 
-extension SimulatedCluster {
+extension Workloads {
     /// Rule 31: a node answers a read with `max-staleness` by itself only if it has heard a leader within
     /// that time, or as leader a majority.
     func checkContact(of node: SimulatedNode, within age: Interval) throws(Violation) {

@@ -5,45 +5,27 @@ internal import RastKeyValue
 internal import RastReplica
 internal import RastService
 
-extension SimulatedCluster {
-    /// Ends all faults: links and clocks are repaired, and paused processes continue.
-    func endFaults() {
-        hasFaults = false
-        recoveryStart = now
-        trace.begin(now)
-        trace.text("faults end")
-        trace.end()
-        profile.disable()
-        for at in cutLinks.indices { cutLinks[at] = false }
-        for node in nodes {
-            node.crashesInOperation = false
-            node.pausesInRound = false
-            node.diskStalledUntil = 0
-            node.setClock(rate: 1_000, at: now)
-            if node.isPaused { queue.add(.wake(node.index), at: after(Self.millisecond)) }
-        }
-    }
-
+extension Checkers {
     /// Ends the run once the cluster has recovered, and fails after the limit. As an operator would, restarts
     /// a node whose disk has failed, or whose store has a limit.
     func checkEnd() throws(Violation) {
         guard now >= nextEndCheck else { return }
-        nextEndCheck = after(50 * Self.millisecond)
+        nextEndCheck = after(50 * millisecond)
         for node in nodes where node.isUp && !node.isPaused {
             if node.hasDiskFailed || node.process?.replica.raft.votingStatus == .retired
                 || node.process?.replica.settings.storeBytesMax == storeBytesMax
             {
-                crash(node, isPower: false)
+                cluster.crash(node, isPower: false)
             }
         }
         if let problem = unmetCondition() {
-            guard now < max(recoveryStart + Self.recoveryMax, runEnd + Self.recoveryMax / 4) else {
+            guard now < max(recoveryStart + Self.recoveryMax, cluster.runEnd + Self.recoveryMax / 4) else {
                 throw Violation(
                     "liveness: \((now - recoveryStart) / 1_000_000_000) s after the faults: \(problem)")
             }
             return
         }
-        hasEnded = now >= runEnd
+        hasEnded = now >= cluster.runEnd
     }
 
     /// Nodes that must be healthy at the end.
@@ -83,18 +65,21 @@ extension SimulatedCluster {
             }
         }
         guard leaders > 0 else { return "there is no leader" }
-        guard admin.committed?.membership.roster.format == .newest || expected.count < nodes.count else {
+        guard faults.admin.committed?.membership.roster.format == .newest || expected.count < nodes.count
+        else {
             return "the newest format is not active"
         }
-        guard now >= runEnd else { return nil }
-        for client in clients where client.call != nil || client.callsSinceFaults < 2 {
+        guard now >= cluster.runEnd else { return nil }
+        for client in workloads.clients where client.call != nil || client.callsSinceFaults < 2 {
             return "client \(client.index) has no response"
         }
-        if let client = workloadClients.first(where: { isThere($0.ttlKey) }) {
+        if let client = workloads.workloadClients.first(where: { isThere($0.ttlKey) }) {
             return "the key with a TTL of workload client \(client.index) does not expire"
         }
-        if let lease = leasesSeen.last(where: { isThere($0) }) { return "lease \(lease) does not expire" }
-        for watcher in watchers where model.hasMissedEvents(watcher) {
+        if let lease = workloads.leasesSeen.last(where: { isThere($0) }) {
+            return "lease \(lease) does not expire"
+        }
+        for watcher in workloads.watchers where model.hasMissedEvents(watcher) {
             return "watcher \(watcher.index + 1) has not received all events"
         }
         guard let applied, Int(applied.rawValue) >= table.committed.count else {
@@ -114,13 +99,15 @@ extension SimulatedCluster {
     /// Checks all recorded calls: by their revisions, and for each key also without them.
     func checkHistory() throws(Violation) {
         if let leader = expected.first(where: { $0.process?.leads == true }) {
-            for key in Self.keys.indices { finalRead(leader, key: key) }
+            for key in Workloads.keys.indices { workloads.finalRead(leader, key: key) }
         }
         // Keys of workload clients begin with `~`. Their calls are not in the history.
         let others = model.revisions(of: { $0.first == UInt8(ascii: "~") })
-        if let problem = RevisionChecker.problem(in: history, others: others) { throw Violation(problem) }
-        for key in Self.keys.indices {
-            let calls = history.calls.filter { $0.key == key }
+        if let problem = RevisionChecker.problem(in: workloads.history, others: others) {
+            throw Violation(problem)
+        }
+        for key in Workloads.keys.indices {
+            let calls = workloads.history.calls.filter { $0.key == key }
             switch LinearizabilityChecker.verdict(of: calls, stepsMax: 100_000) {
             case .linearizable: break
             case .undecided: undecided += 1

@@ -9,7 +9,7 @@ struct DiskCopy {
     let unconfirmed: DurableState?
 }
 
-extension SimulatedCluster {
+extension FaultInjector {
     /// After a crash, copies the disk. A later fault may restore the copy.
     ///
     /// Not before the cluster has grown: if no other node answered later, the node could not know that there
@@ -27,7 +27,7 @@ extension SimulatedCluster {
     func rollBack(_ node: SimulatedNode) {
         guard let copy = node.diskCopy, mayLoseNewestData(node) else { return }
         counts.count(.diskRolledBack)
-        crash(node, isPower: false)
+        cluster.crash(node, isPower: false)
         node.disk = copy.disk
         node.durable = copy.durable
         node.unconfirmed = copy.unconfirmed
@@ -40,10 +40,10 @@ extension SimulatedCluster {
         node.lastLed = (0, .zero)
         node.forgottenIncarnation = node.lastActiveIncarnation
         node.lastActiveIncarnation = Incarnation(0)
-        line(node, "gets an older copy of its disk")
+        cluster.line(node, "gets an older copy of its disk")
         // It has forgotten votes. A leader of a newer term corrects that, but without one, two nodes could
         // win the same term.
-        queue.add(.restart(node.index), at: after(Self.millisecond))
+        queue.add(.restart(node.index), at: after(millisecond))
     }
 
     /// Whether no data depends on this node alone: all others hold its whole log durably, and one of them

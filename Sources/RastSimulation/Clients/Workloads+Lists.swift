@@ -3,7 +3,7 @@ internal import RaftCore
 internal import RastKeyValue
 internal import RastReplica
 
-extension SimulatedCluster {
+extension Workloads {
     func nextListRequest(_ client: WorkloadClient) -> WorkloadRequest {
         if client.traversal?.last != nil { return .page }
         let draw = client.random.index(100)

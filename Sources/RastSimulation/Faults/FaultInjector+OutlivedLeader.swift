@@ -31,7 +31,7 @@ struct OutlivedLeader {
     var end: UInt64
 }
 
-extension SimulatedCluster {
+extension FaultInjector {
     private static let phaseCheckInterval: UInt64 = 20 * millisecond
 
     func startOutlivedLeader() {
@@ -41,11 +41,11 @@ extension SimulatedCluster {
         else { return }
         let witness = (leader.index + 1 + random.index(nodes.count - 1)) % nodes.count
         outlivedLeader = OutlivedLeader(
-            leader: leader.index, witness: witness, term: term, end: after(1_500 * Self.millisecond))
+            leader: leader.index, witness: witness, term: term, end: after(1_500 * millisecond))
         traceEvent("continues to lead, and reaches only node ", witness)
         leader.setClock(rate: random.draw(10...60), at: now)
         connect { from, to in Self.isWithin([leader.index, witness], from, to) }
-        queue.add(.outlivedLeader, at: after(random.draw(50 * Self.millisecond...500 * Self.millisecond)))
+        queue.add(.outlivedLeader, at: after(random.draw(50 * millisecond...500 * millisecond)))
     }
 
     /// Starts the next phase once its condition holds.
@@ -62,7 +62,7 @@ extension SimulatedCluster {
             guard let replicated = witness?.match, replicated > raft.commit else { return }
             self.outlivedLeader?.replicated = replicated
             self.outlivedLeader?.phase = .alone
-            self.outlivedLeader?.end = after(8_000 * Self.millisecond)
+            self.outlivedLeader?.end = after(8_000 * millisecond)
             traceEvent("reaches no node; its witness has entries up to ", Int(replicated.rawValue) - 1)
             connect { from, to in from != outlivedLeader.leader && to != outlivedLeader.leader }
         case .alone:
@@ -118,7 +118,9 @@ extension SimulatedCluster {
     private func connect(_ reaches: (Int, Int) -> Bool) {
         partitionCount += 1
         for from in nodes.indices {
-            for to in nodes.indices { cutLinks[from * nodes.count + to] = from != to && !reaches(from, to) }
+            for to in nodes.indices {
+                network.cutLinks[from * nodes.count + to] = from != to && !reaches(from, to)
+            }
         }
         traceCuts()
     }

@@ -2,10 +2,10 @@
 internal import RaftCore
 internal import RastReplica
 
-extension SimulatedCluster {
+extension Checkers {
     /// The limit of nodes that start while faults are injected; nil in most runs.
     var storeBytesMax: Int? {
-        plan.seed % 9 == 4 && lastingFault == nil ? 600 + Int(plan.seed % 23) * 100 : nil
+        plan.seed % 9 == 4 && faults.lastingFault == nil ? 600 + Int(plan.seed % 23) * 100 : nil
     }
 
     /// Until a leader has applied an entry of its own, it can only estimate the growth by earlier ones.

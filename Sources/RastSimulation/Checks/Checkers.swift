@@ -5,7 +5,18 @@ internal import RastKeyValue
 internal import RastReplica
 internal import RastWire
 
-extension SimulatedCluster {
+/// The checks of Raft's safety, of durability, and of the recovery at the end of a run.
+final class Checkers: SimulationPart {
+    /// Keys for which the search for an order of their calls was given up. Their revisions still have an
+    /// order.
+    var undecided = 0
+    var recoveryStart: UInt64 = 0
+    var nextEndCheck: UInt64 = 0
+    var hasEnded = false
+
+    /// The cluster must recover within this time after the last fault.
+    static let recoveryMax: UInt64 = 20_000 * millisecond
+
     /// Runs after each iteration of a node.
     func check(_ node: SimulatedNode) throws(Violation) {
         guard let process = node.process else { return }
@@ -39,7 +50,7 @@ extension SimulatedCluster {
     /// State machine safety (§5.4.3): stores at equal indexes are equal. After a fault has changed a node's
     /// state, only the end of the run is checked.
     func checkState(_ node: SimulatedNode, at index: Int) throws(Violation) {
-        guard !stateWasChanged, let process = node.process else { return }
+        guard !cluster.stateWasChanged, let process = node.process else { return }
         // Retained events are part of the state (rule 24).
         let history = process.replica.store.history
         var hash = process.replica.store.hash
@@ -187,11 +198,11 @@ extension SimulatedCluster {
     private func checkSurvival(of state: DurableState, on node: SimulatedNode) throws(Violation) {
         let read: RecoveryResult
         do throws(RecoveryError) {
-            read = try recover(node, from: StartingDisk(node.disk.afterWorstLoss), applies: false)
+            read = try cluster.recover(node, from: StartingDisk(node.disk.afterWorstLoss), applies: false)
         } catch {
             throw Violation("start: node \(node.id) cannot start a second time: \(error)")
         }
-        guard isEqual(read, state) || bug == .forgetTail || bug == .forgetVote else {
+        guard isEqual(read, state) || cluster.bug == .forgetTail || cluster.bug == .forgetVote else {
             throw Violation("start: not all of \(state) would survive: \(difference(node, read))")
         }
     }
@@ -313,21 +324,21 @@ extension SimulatedCluster {
 
     /// A node sends the cluster's id only once it is durable, and all nodes have the same id.
     func check(_ hello: Hello, leaving node: SimulatedNode) throws(Violation) {
-        guard let cluster = hello.cluster, bug != .skipFolderSync else { return }
-        if node.announcedCluster?.generation == node.generation, node.announcedCluster?.id == cluster {
+        guard let id = hello.cluster, cluster.bug != .skipFolderSync else { return }
+        if node.announcedCluster?.generation == node.generation, node.announcedCluster?.id == id {
             return
         }
         let survives = node.disk.afterWorstLoss
         let bytes = try? survives.read(.identity, offset: 0, count: pageBytes)
         let identity = bytes.flatMap { $0 }.flatMap { try? Identity($0.span) }
-        guard identity?.cluster == cluster || node.health != .healthy else {
+        guard identity?.cluster == id || node.health != .healthy else {
             throw Violation("durability: node \(node.id) sends a cluster id that is not on its disk")
         }
-        node.announcedCluster = (node.generation, cluster)
-        if let known = clusterID, known != cluster {
-            throw Violation("first start: two clusters, \(known) and \(cluster)")
+        node.announcedCluster = (node.generation, id)
+        if let known = cluster.clusterID, known != id {
+            throw Violation("first start: two clusters, \(known) and \(id)")
         }
-        clusterID = cluster
+        cluster.clusterID = id
     }
 }
 

@@ -260,7 +260,7 @@ private struct FuzzedMember {
             case .persist(let write, _, _, _): writes.append(write)
             case .storeVote(let hardState): votes.append(hardState)
             case .storeIdentity: replica.storedIdentity()
-            case .clearCorruption: replica.clearedCorruption()
+            case .clearCorruption: break
             case .installSnapshot(_, _, let write): writes.append(write)
             case .receiveChunk(let bytes, let offset, _):
                 replica.received(upTo: offset + UInt64(bytes.count))

@@ -64,11 +64,11 @@ struct OutgoingSnapshots: Sendable {
     }
 
     /// The snapshot of a chunk that was read. Nil if it is late, perhaps of a longer one of the same entry.
-    mutating func loaded(_ id: EntryID, _ range: Range<UInt64>, for peer: NodeID) -> StoredSnapshot? {
+    mutating func loaded(_ id: EntryID, offset: UInt64, count: UInt64, for peer: NodeID) -> StoredSnapshot? {
         guard let at = position(of: id, to: peer), transfers[at].chunkRequestedAt != nil,
-            range.lowerBound < transfers[at].snapshot.bytes
+            offset < transfers[at].snapshot.bytes
         else { return nil }
-        if range.upperBound == transfers[at].snapshot.bytes { transfers[at].wasFullySent = true }
+        if offset + count == transfers[at].snapshot.bytes { transfers[at].wasFullySent = true }
         return transfers[at].snapshot
     }
 
@@ -116,7 +116,7 @@ extension Replica {
     /// The result of `.loadChunk`, or nil if the bytes could not be read.
     public mutating func loadedChunk(_ bytes: [UInt8]?, of id: EntryID, offset: UInt64, for peer: NodeID) {
         let count = UInt64(bytes?.count ?? 0)
-        guard let sent = leading.snapshots.loaded(id, offset..<offset + count, for: peer) else { return }
+        guard let sent = leading.snapshots.loaded(id, offset: offset, count: count, for: peer) else { return }
         guard let bytes, count == min(UInt64(settings.chunkBytes), sent.bytes - offset) else {
             // The file is missing or too short. The leader writes a new snapshot, and sends that instead.
             leading.snapshots.keep { $0 != peer }

@@ -129,7 +129,7 @@ let package = Package(
             name: "rast",
             dependencies: [
                 "RastServer", "RastBlockingClient", "RastLoad", "RastSimulation", "RastSnapshot",
-                "RastJournal", "RastNetwork", "RastWire", "RastImport", "RastService",
+                "RastJournal", "RastNetwork", "RastWire", "RastImport", "RastService", "RastJSON",
                 "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),

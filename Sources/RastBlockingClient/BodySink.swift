@@ -3,5 +3,5 @@
 /// A receiver for the body of one successful response.
 public protocol BodySink: AnyObject {
     /// Receives the next chunk. Returns false to cancel the transfer.
-    func take(_ bytes: ArraySlice<UInt8>) -> Bool
+    func received(_ bytes: ArraySlice<UInt8>) -> Bool
 }

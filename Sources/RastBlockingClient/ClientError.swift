@@ -27,10 +27,6 @@ public struct NodeFailure: Error, Sendable {
         self.init(endpoint, cause, response.errorText, missing: response.problem?.missing ?? [])
     }
 
-    init(_ endpoint: Endpoint, _ failure: ExchangeFailure) {
-        self.init(endpoint, failure.cause, failure.reason)
-    }
-
     /// The failure to report for an attempt close to the deadline. A timeout of that attempt says less than
     /// the node's earlier response.
     func unlessCutShort(after earlier: NodeFailure?) -> NodeFailure {

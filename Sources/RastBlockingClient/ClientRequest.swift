@@ -16,22 +16,12 @@ public struct ClientRequest: Sendable {
         }
     }
 
-    /// A header field. Its value must not contain control characters.
-    public struct Header: Sendable {
-        public let name: StaticString
-        public let value: [UInt8]
-        public init(_ name: StaticString, _ value: [UInt8]) {
-            self.name = name
-            self.value = value
-        }
-    }
-
     public let method: RequestMethod
     /// Percent-encoded, with the leading slash.
     public let path: [UInt8]
     /// Percent-encoded, without the question mark.
     public var query: [UInt8] = []
-    public var headers: [Header] = []
+    private var headers: [(name: StaticString, value: [UInt8])] = []
     /// Nil if the request has no body.
     public var body: [UInt8]?
     /// Whether to send the client's timeout as the query parameter `timeout`.
@@ -50,6 +40,47 @@ public struct ClientRequest: Sendable {
 
     public init(_ method: RequestMethod, path: String) { self.init(method, path: Array(path.utf8)) }
 
+    /// A read that ends at the node before the client gives up.
+    public static func read(_ path: some Sequence<UInt8>) -> ClientRequest {
+        var request = ClientRequest(.get, path: Array(path))
+        request.sendsTimeout = true
+        return request
+    }
+
+    /// A read of the keys with a prefix, without their values.
+    public static func keys(prefix: [UInt8]) -> ClientRequest {
+        var request = read("/kv".utf8)
+        request.add("prefix", prefix)
+        request.add("keys")
+        return request
+    }
+
+    /// A write with a timeout and an idempotency key.
+    public static func write(_ method: RequestMethod, _ path: some Sequence<UInt8>) -> ClientRequest {
+        var request = ClientRequest(method, path: Array(path))
+        request.sendsTimeout = true
+        request.addIdempotencyKey()
+        return request
+    }
+
+    /// Adds a query parameter.
+    public mutating func add(_ name: StaticString, _ value: [UInt8]? = nil) {
+        appendParameter(name, value, to: &query)
+    }
+
+    public mutating func add(_ name: StaticString, _ value: String) { add(name, Array(value.utf8)) }
+
+    /// Adds a header field. Its value must not contain control characters.
+    public mutating func addField(_ name: StaticString, _ value: some Sequence<UInt8>) {
+        headers.append((name, Array(value)))
+    }
+
+    /// Sets a body, and its media type.
+    public mutating func attach(json: [UInt8]) {
+        addField("Content-Type", "application/json".utf8)
+        body = json
+    }
+
     /// Whether the request can change the store.
     public var isWrite: Bool { method != .get }
 
@@ -62,7 +93,7 @@ public struct ClientRequest: Sendable {
             let digits = String($0, radix: 16)
             return String(repeating: "0", count: 16 - digits.count) + digits
         }
-        headers.append(Header("Idempotency-Key", Array(key.joined().utf8)))
+        addField("Idempotency-Key", key.joined().utf8)
         isRepeatable = true
     }
 
@@ -77,16 +108,12 @@ public struct ClientRequest: Sendable {
     ///   - isForwarded: whether a follower must forward the request instead of redirecting the client.
     /// - Returns: path and query.
     func target(timeout nanoseconds: UInt64, wait: UInt64 = 0, isForwarded: Bool = false) -> [UInt8] {
-        var query = query
-        if waitNanoseconds > 0 {
-            appendParameter("wait", Array("\(wait / 1_000_000)ms".utf8), to: &query)
-        }
-        if sendsTimeout {
-            let milliseconds = min(max(nanoseconds / 10 * 9 / 1_000_000, 1), 60_000)
-            appendParameter("timeout", Array("\(milliseconds)ms".utf8), to: &query)
-        }
-        if isForwarded { appendParameter("redirect", Array("no".utf8), to: &query) }
-        return query.isEmpty ? path : path + [UInt8(ascii: "?")] + query
+        var request = self
+        let milliseconds = min(max(nanoseconds / 10 * 9 / 1_000_000, 1), 60_000)
+        if waitNanoseconds > 0 { request.add("wait", "\(wait / 1_000_000)ms") }
+        if sendsTimeout { request.add("timeout", "\(milliseconds)ms") }
+        if isForwarded { request.add("redirect", "no") }
+        return request.query.isEmpty ? path : path + [UInt8(ascii: "?")] + request.query
     }
 
     /// Bodies from this size on are sent with `Expect: 100-continue` (RFC 9110 §10.1.1), so that a node can

@@ -125,13 +125,14 @@ public struct ClusterClient {
             HTTPExchange(request, target: target, at: $0, connectBy: deadline, deadline: deadline)
         }
         HTTPExchange.run(exchanges)
-        return exchanges.map { exchange in
-            switch exchange.result {
-            case .success(let response): return .success(response)
-            case .failure(let failure): return .failure(NodeFailure(exchange.endpoint, failure))
-            case nil: return .failure(NodeFailure(exchange.endpoint, .timedOut, "it did not answer in time"))
-            }
-        }
+        return exchanges.map(\.outcome)
+    }
+
+    /// Sends a request to one endpoint, without redirects and retries.
+    public static func send(
+        _ request: ClientRequest, to endpoint: Endpoint, timeoutNanoseconds: UInt64
+    ) -> Result<ClientResponse, NodeFailure> {
+        send(request, toEach: [endpoint], timeoutNanoseconds: timeoutNanoseconds)[0]
     }
 
     private var candidates: [Endpoint] {
@@ -177,7 +178,7 @@ public struct ClusterClient {
                 request, target: hop.target, at: hop.endpoint, connectBy: hop.connectBy, deadline: until,
                 to: sink, idleTimeout: idleTimeoutNanoseconds ?? timeoutNanoseconds)
             HTTPExchange.run([exchange])
-            if case .failure(let failure) = exchange.result, !failure.wasSent,
+            if case .failure(let failure) = exchange.outcome, !exchange.wasSent,
                 [.unreachable, .rejected].contains(failure.cause), let redirector = hop.redirector
             {
                 unreachableTargets.insert(hop.endpoint)
@@ -217,7 +218,7 @@ public struct ClusterClient {
     /// Interprets the result of an exchange.
     private func outcome(of exchange: HTTPExchange, for request: ClientRequest) -> HopOutcome {
         let endpoint = exchange.endpoint
-        switch exchange.result {
+        switch exchange.outcome {
         case .success(let response):
             let problem = response.problem
             switch RetryDecision(
@@ -234,13 +235,9 @@ public struct ClusterClient {
                 return .ended(.outcomeUnknown(NodeFailure(endpoint, cause, response), afterSeconds: seconds))
             }
         case .failure(let failure):
-            let nodeFailure = NodeFailure(endpoint, failure)
-            if exchange.isStreaming { return .ended(.interrupted(nodeFailure)) }
-            if request.isWrite && failure.wasSent { return .ended(.outcomeUnknown(nodeFailure)) }
-            return .ended(.failed(nodeFailure, afterSeconds: 0))
-        case nil:
-            let failure = NodeFailure(endpoint, .timedOut, "it did not answer in time")
-            return .ended(request.isWrite ? .outcomeUnknown(failure) : .failed(failure, afterSeconds: 0))
+            if exchange.isStreaming { return .ended(.interrupted(failure)) }
+            if request.isWrite && exchange.wasSent { return .ended(.outcomeUnknown(failure)) }
+            return .ended(.failed(failure, afterSeconds: 0))
         }
     }
 }

@@ -7,10 +7,9 @@ extension ClusterView {
     /// - Returns: the reason of one member. Nil if none has a reason, as after an election meanwhile.
     public func reasonForNoLeader(timeoutNanoseconds: UInt64) -> NodeFailure? {
         // Any request that needs the leader has the reason in its error.
-        var request = ClientRequest(.get, path: "/kv")
-        appendParameter("limit", Array("1".utf8), to: &request.query)
-        appendParameter("keys", to: &request.query)
-        request.sendsTimeout = true
+        var request = ClientRequest.read("/kv".utf8)
+        request.add("limit", "1")
+        request.add("keys")
         let members = rows.compactMap { $0.status == nil ? nil : $0.endpoint }
         let answers = ClusterClient.send(request, toEach: members, timeoutNanoseconds: timeoutNanoseconds)
         let reasons = answers.compactMap { answer -> NodeFailure? in

@@ -167,11 +167,8 @@ public struct ClusterView: Sendable {
             self = found
             return
         }
-        var request = ClientRequest(.get, path: "/cluster/members")
-        request.sendsTimeout = true
-        let answer = ClusterClient.send(
-            request, toEach: [contact.endpoint], timeoutNanoseconds: timeoutNanoseconds
-        ).first
+        let request = ClientRequest.read("/cluster/members".utf8)
+        let answer = ClusterClient.send(request, to: contact.endpoint, timeoutNanoseconds: timeoutNanoseconds)
         guard case .success(let response) = answer, response.isSuccess,
             let document = JSONValue(response.body)
         else {

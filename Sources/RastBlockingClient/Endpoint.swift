@@ -72,16 +72,8 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         }
         let isBracketed = host.hasPrefix("[") && host.hasSuffix("]")
         if isBracketed { host = host.dropFirst().dropLast() }
-        let isNamed = host.utf8.allSatisfy { byte in
-            switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."),
-                UInt8(ascii: "_"):
-                true
-            case UInt8(ascii: ":"), UInt8(ascii: "%"): isBracketed
-            default: false
-            }
-        }
+        let marks = isBracketed ? "-._:%" : "-._"
+        let isNamed = host.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || marks.contains($0)) }
         guard isNamed, !host.isEmpty else { return nil }
         self.host = String(host)
         self.port = port

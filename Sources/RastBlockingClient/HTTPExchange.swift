@@ -4,15 +4,6 @@ internal import RastHTTP
 internal import RastNetwork
 internal import RastTLS
 
-/// Why an exchange has no response.
-struct ExchangeFailure: Error, Sendable {
-    let cause: NodeFailure.Cause
-    /// Part of a sentence for the user.
-    let reason: String
-    /// Whether any byte of the request may have been sent. If so, the outcome of a write is unknown.
-    let wasSent: Bool
-}
-
 /// A request in flight, and its result. ``run(_:)`` drives several at once.
 final class HTTPExchange {
     private enum ExchangeState {
@@ -28,7 +19,7 @@ final class HTTPExchange {
     private let idleTimeout: UInt64
     /// The deadline for the connection.
     private let connectBy: MonotonicTime
-    private(set) var result: Result<ClientResponse, ExchangeFailure>?
+    private var result: Result<ClientResponse, NodeFailure>?
     private var state = ExchangeState.connecting
     private var socket = Descriptor.none
     private var tls: TLSSession?
@@ -37,14 +28,20 @@ final class HTTPExchange {
     private var addressDeadline: MonotonicTime
     private var lastError = "its name cannot be resolved"
 
-    var out: [UInt8]
-    var sent = 0
+    private var out: [UInt8]
+    private var sent = 0
     /// The body of a request with `Expect: 100-continue`: sent after `100 Continue`, or after a timeout.
-    var deferredBody: [UInt8]
+    private var deferredBody: [UInt8]
     private var continueDeadline: MonotonicTime?
-    var mayWrite = true
+    private var mayWrite = true
     private var reader: ResponseReader
 
+    /// The response, or why there is none so far.
+    var outcome: Result<ClientResponse, NodeFailure> {
+        result ?? .failure(NodeFailure(endpoint, .timedOut, "it did not answer in time"))
+    }
+    /// Whether any byte of the request may have been sent. If so, the outcome of a failed write is unknown.
+    var wasSent: Bool { sent > 0 }
     /// Whether a sink receives the body.
     var isStreaming: Bool { reader.isStreaming }
 
@@ -244,7 +241,7 @@ final class HTTPExchange {
                 (SocketStream(socket.raw, tls: tls).read(into: $0), errno)
             }
             switch transfer {
-            case .bytes(let count): take(buffer[..<count])
+            case .bytes(let count): received(buffer[..<count])
             case .blocked: return
             case .ended where reader.endsWithConnection: succeed()
             case .ended: fail(.lost, "it closed the connection before the response was complete")
@@ -260,9 +257,9 @@ final class HTTPExchange {
         }
     }
 
-    private func take(_ bytes: ArraySlice<UInt8>) {
+    private func received(_ bytes: ArraySlice<UInt8>) {
         do throws(MessageError) {
-            let step = try reader.take(bytes)
+            let step = try reader.received(bytes)
             if step == .continueReceived { sendDeferredBody() }
             if reader.isStreaming { deadline = MonotonicTime.now.advanced(by: idleTimeout) }
             if step == .cancelled { fail(.malformed, "the transfer was cancelled") }
@@ -278,6 +275,6 @@ final class HTTPExchange {
     }
 
     private func fail(_ cause: NodeFailure.Cause, _ reason: String) {
-        result = .failure(ExchangeFailure(cause: cause, reason: reason, wasSent: sent > 0))
+        result = .failure(NodeFailure(endpoint, cause, reason))
     }
 }

@@ -41,13 +41,13 @@ public struct JSONFile: Sendable {
         guard detail.hasPrefix("At "), let end = detail.firstRange(of: ": ") else {
             return "\(name): \(detail)"
         }
-        let place = detail[..<end.lowerBound].dropFirst(3)
+        let location = detail[..<end.lowerBound].dropFirst(3)
         let what = detail[end.upperBound...]
-        if place.hasPrefix("byte "), let offset = Int(place.dropFirst(5)) {
+        if location.hasPrefix("byte "), let offset = Int(location.dropFirst(5)) {
             return "\(position(of: offset)): \(what)"
         }
-        guard place.hasPrefix("/"), let document = JSONValue(text) else { return "\(name): \(detail)" }
-        return "\(position(of: document.offset(of: place))): at \(place): \(what)"
+        guard location.hasPrefix("/"), let document = JSONValue(text) else { return "\(name): \(detail)" }
+        return "\(position(of: document.offset(of: location))): at \(location): \(what)"
     }
 
     /// The file with line and column, both from 1. A column is a character.

@@ -28,11 +28,8 @@ public struct JSONValue: Sendable {
 
     /// Parses a text; nil if it is not exactly one JSON value.
     public init?(_ text: [UInt8]) {
-        do throws(JSONSyntaxError) {
-            self = try JSONValue(parsing: text)
-        } catch {
-            return nil
-        }
+        guard let value = try? JSONValue(parsing: text) else { return nil }
+        self = value
     }
 
     /// Parses a text that is exactly one JSON value.
@@ -109,12 +106,8 @@ public struct JSONValue: Sendable {
 
     /// The decoded bytes of a base64 string; nil if it is not valid base64.
     public var base64: [UInt8]? {
-        guard case .string(let encoded) = variant else { return nil }
-        // Base64 has no characters that JSON escapes, so the string can be quoted as it is.
-        let text = [UInt8(ascii: "\"")] + encoded + [UInt8(ascii: "\"")]
-        var scanner = JSONScanner()
-        guard case .string(let token)? = try? scanner.next(in: text.span) else { return nil }
-        var out: [UInt8] = []
-        return token.appendBase64Decoded(from: text.span, to: &out) ? out : nil
+        guard let encoded = bytes else { return nil }
+        var decoded: [UInt8] = []
+        return decoded.append(base64Decoding: encoded.span) ? decoded : nil
     }
 }

@@ -1,4 +1,5 @@
 // A watch that reconnects: it resumes after the last event, at any node (http-api.md §3).
+internal import RastJSON
 
 /// A change of a key, or a current key.
 public struct WatchEvent: Sendable {
@@ -104,12 +105,12 @@ public struct ReconnectingWatch {
     private var request: ClientRequest {
         var request = ClientRequest(.get, path: "/watch")
         request.query = query
-        request.headers = [ClientRequest.Header("Accept", Array("application/x-ndjson".utf8))]
-        if sendsCurrentKeys { appendParameter("initial", to: &request.query) }
+        request.addField("Accept", "application/x-ndjson".utf8)
+        if sendsCurrentKeys { request.add("initial") }
         if let id {
-            request.headers.append(ClientRequest.Header("Last-Event-ID", id))
+            request.addField("Last-Event-ID", id)
         } else if let start {
-            appendParameter("since", start, to: &request.query)
+            request.add("since", start)
         }
         return request
     }
@@ -186,7 +187,7 @@ private struct ReportedKeys {
         missing = keys
     }
 
-    mutating func take(_ event: WatchEvent) {
+    mutating func record(_ event: WatchEvent) {
         guard isRecording else { return }
         if event.kind == "put" {
             keys.insert(event.key)
@@ -224,7 +225,7 @@ private final class WatchSink: BodySink {
         self.body = body
     }
 
-    func take(_ bytes: ArraySlice<UInt8>) -> Bool {
+    func received(_ bytes: ArraySlice<UInt8>) -> Bool {
         var bytes = bytes
         while let end = bytes.firstIndex(of: 0x0A) {
             let line = partialLine + bytes[..<end]
@@ -247,7 +248,7 @@ private final class WatchSink: BodySink {
 
     private func pass(_ event: WatchEvent) -> Bool {
         hasEvents = true
-        keys.take(event)
+        keys.record(event)
         if !body(event) { isCancelled = true }
         return !isCancelled
     }
@@ -267,10 +268,12 @@ private final class WatchSink: BodySink {
     /// Passes a `delete` event for each key that has disappeared since the current keys were last sent.
     private func reportDisappeared(at progress: WatchEvent) -> Bool {
         for key in keys.endCurrentKeys() {
-            let id = jsonString(progress.document["id"]?.string ?? "")
-            var text = Array("{\"event\":\"delete\",\"id\":".utf8) + id
-            text += Array(",\"revision\":\(progress.document["revision"]?.digits ?? "0"),\"key\":".utf8)
-            text += jsonString(String(decoding: key, as: UTF8.self)) + [UInt8(ascii: "}")]
+            let text = JSONWriter.object {
+                $0.field("event", "delete")
+                $0.field("id", progress.document["id"]?.string ?? "")
+                $0.field("revision", progress.document["revision"]?.number ?? 0)
+                $0.field("key", utf8: key)
+            }
             guard let document = JSONValue(text) else { continue }
             if !pass(WatchEvent(text: text, document: document)) { return false }
         }

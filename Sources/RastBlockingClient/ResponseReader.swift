@@ -34,7 +34,7 @@ struct ResponseReader {
     /// The limit of ``BodyDecoder`` for a streamed body.
     private static let streamBytesMax = 1 << 53
 
-    mutating func take(_ bytes: ArraySlice<UInt8>) throws(MessageError) -> ResponseProgress {
+    mutating func received(_ bytes: ArraySlice<UInt8>) throws(MessageError) -> ResponseProgress {
         unread += bytes
         var step = ResponseProgress.needMore
         while decoder == nil {
@@ -51,7 +51,7 @@ struct ResponseReader {
             }
             unread.removeFirst(found.count)
         }
-        return try takeContent() ?? step
+        return try decodeBody() ?? step
     }
 
     private struct ReceivedHead {
@@ -78,14 +78,14 @@ struct ResponseReader {
     }
 
     /// Decodes the received part of the body; nil if more must follow.
-    private mutating func takeContent() throws(MessageError) -> ResponseProgress? {
+    private mutating func decodeBody() throws(MessageError) -> ResponseProgress? {
         guard var decoder else { return nil }
         var offset = 0
         while true {
             switch try decoder.next(unread.span, at: &offset) {
             case .data(let range):
                 if isStreaming, let sink {
-                    guard sink.take(unread[range]) else { return .cancelled }
+                    guard sink.received(unread[range]) else { return .cancelled }
                 } else {
                     body += unread[range]
                 }

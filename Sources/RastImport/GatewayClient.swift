@@ -55,8 +55,7 @@ final class GatewayClient {
 
     /// Asks each endpoint that responds whether it is rast. Later requests may go to any of them.
     func requireRast() throws(ImportError) {
-        var request = ClientRequest(.get, path: "/version")
-        request.isRepeatable = true
+        let request = ClientRequest(.get, path: "/version")
         let timeout = min(cluster.timeoutNanoseconds, 2_000_000_000)
         for case .success(let response) in ClusterClient.send(
             request, toEach: cluster.endpoints, timeoutNanoseconds: timeout)
@@ -104,10 +103,9 @@ final class GatewayClient {
         _ route: String, _ body: [UInt8], to sink: (any BodySink)?
     ) throws(ImportError) -> [UInt8] {
         var request = ClientRequest(.post, path: "/v3/\(route)")
-        request.body = body
+        request.attach(json: body)
         request.isRepeatable = true
-        request.headers = [.init("Content-Type", Array("application/json".utf8))]
-        if let token { request.headers.append(.init("Authorization", token)) }
+        if let token { request.addField("Authorization", token) }
         let response: ClientResponse
         do throws(ClientError) {
             response = try client.send(request, to: sink)

@@ -35,7 +35,7 @@ final class HistoryReader: BodySink {
 
     private var last: Int64 { applied + Int64(revisions.count) }
 
-    func take(_ bytes: ArraySlice<UInt8>) -> Bool {
+    func received(_ bytes: ArraySlice<UInt8>) -> Bool {
         var rest = bytes
         do throws(ImportError) {
             while let end = rest.firstIndex(of: 0x0A) {

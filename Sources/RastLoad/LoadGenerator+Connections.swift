@@ -53,7 +53,7 @@ extension LoadGenerator {
     }
 
     /// Processes an event of the poller.
-    mutating func take(_ event: PollerEvent, _ now: inout UInt64) {
+    mutating func becameReady(_ event: PollerEvent, _ now: inout UInt64) {
         if event.token == Self.wakeToken {
             control.wake.clear()
             return

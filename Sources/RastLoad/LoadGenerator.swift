@@ -157,7 +157,7 @@ struct LoadGenerator: ~Copyable {
                 let count = try poller.wait(preciselyUntil: nextDeadline(now))
                 now = monotonicNanoseconds()
                 for index in 0..<count {
-                    take(poller[index], &now)
+                    becameReady(poller[index], &now)
                     sendDue(now)
                 }
                 if measuredFrom == .max, untriedCount == 0 || now >= startBy { try begin(at: now) }

@@ -124,7 +124,7 @@ public struct LoadRun {
 
     /// Writes each key once. Returns when all are written, or when `observer` ends the run.
     public func preload(observer: ProgressObserver) throws(LoadFailure) -> LoadStatistics {
-        let statistics = try run(plan.preloading(), .preload, observer).statistics
+        let statistics = try run(plan.preloading(), .preload, observer)
         waitForReaders()
         return statistics
     }
@@ -135,10 +135,9 @@ public struct LoadRun {
         guard plan.isLocal, plan.reads > 0, !readTargets.isEmpty else { return }
         let view = ClusterView(of: members, timeoutNanoseconds: Self.statusTimeoutNanoseconds)
         guard let revision = view.leader?.revision else { return }
-        var request = ClientRequest(.get, path: keyPath(plan.key(0)))
-        appendParameter("consistency", Array("local".utf8), to: &request.query)
-        appendParameter("min-revision", Array("\(revision)".utf8), to: &request.query)
-        request.sendsTimeout = true
+        var request = ClientRequest.read(keyPath(plan.key(0)))
+        request.add("consistency", "local")
+        request.add("min-revision", "\(revision)")
         _ = ClusterClient.send(
             request, toEach: readTargets.map(\.endpoint),
             timeoutNanoseconds: min(plan.timeoutNanoseconds, 2 * Self.statusTimeoutNanoseconds))
@@ -146,20 +145,14 @@ public struct LoadRun {
 
     /// Runs the measurement.
     public func measure(observer: ProgressObserver) throws(LoadFailure) -> LoadStatistics {
-        try run(plan, .measurement, observer).statistics
-    }
-
-    private struct RunResult {
-        var statistics = LoadStatistics()
-        var isEnded = false
+        try run(plan, .measurement, observer)
     }
 
     private func run(
         _ plan: LoadPlan, _ phase: LoadPhase, _ observer: ProgressObserver
-    ) throws(LoadFailure) -> RunResult {
+    ) throws(LoadFailure) -> LoadStatistics {
         let results = Mailbox<Result<LoadStatistics, LoadFailure>>()
-        let controls = try makeControls(plan.threads)
-        let leaderFinder = try makeScout(controls)
+        let (controls, leaderFinder) = try makeControls(plan.threads)
         defer { leaderFinder.end() }
         let context = RunContext(
             leaderFinder: leaderFinder, controls: controls, readTargets: plan.reads > 0 ? readTargets : [],
@@ -168,7 +161,8 @@ public struct LoadRun {
         for threadIndex in 0..<plan.threads {
             if Self.start(context, plan, phase, threadIndex: threadIndex, results) { started += 1 }
         }
-        var total = RunResult()
+        var total = LoadStatistics()
+        var isEnded = false
         var failure: LoadFailure?
         var left = started
         if started < plan.threads {
@@ -181,7 +175,7 @@ public struct LoadRun {
             for result in taken {
                 left -= 1
                 switch result {
-                case .success(let statistics): total.statistics.merge(statistics)
+                case .success(let statistics): total.merge(statistics)
                 case .failure(let error): failure = error
                 }
             }
@@ -191,33 +185,25 @@ public struct LoadRun {
                 sum.merge(thread.progress.withLock { $0 })
             }
             // The observer is called until the end, because a second signal may end the program at once.
-            if left > 0, !observer(progress), !total.isEnded {
-                total.isEnded = true
+            if left > 0, !observer(progress), !isEnded {
+                isEnded = true
                 Self.end(controls)
             }
         }
         if let failure { throw failure }
-        if phase == .preload, !total.isEnded, total.statistics.answered < UInt64(plan.keys) {
+        if phase == .preload, !isEnded, total.answered < UInt64(plan.keys) {
             throw LoadFailure.notPreloaded(
-                written: Int(total.statistics.answered), of: plan.keys,
-                mostFrequentError: total.statistics.mostFrequentError)
+                written: Int(total.answered), of: plan.keys,
+                mostFrequentError: total.mostFrequentError)
         }
         return total
     }
 
-    private func makeControls(_ count: Int) throws(LoadFailure) -> [ThreadControl] {
+    private func makeControls(_ count: Int) throws(LoadFailure) -> ([ThreadControl], LeaderFinder) {
         var controls: [ThreadControl] = []
         do throws(SystemError) {
             for _ in 0..<count { controls.append(try ThreadControl()) }
-        } catch {
-            throw .system(error)
-        }
-        return controls
-    }
-
-    private func makeScout(_ controls: [ThreadControl]) throws(LoadFailure) -> LeaderFinder {
-        do throws(SystemError) {
-            return try LeaderFinder(leader: leader, members: members, wakes: controls.map(\.wake))
+            return (controls, try LeaderFinder(leader: leader, members: members, wakes: controls.map(\.wake)))
         } catch {
             throw .system(error)
         }

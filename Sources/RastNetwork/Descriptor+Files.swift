@@ -1,4 +1,4 @@
-// Small files that are read at once: options, tokens and secrets.
+// Reads and writes whole files, such as options, tokens and secrets.
 internal import Glibc
 
 extension Descriptor {
@@ -8,16 +8,36 @@ extension Descriptor {
     public static func contents(ofFile path: String, bytesMax: Int) throws(SystemError) -> [UInt8] {
         let file = Descriptor(owning: open(path, O_RDONLY | O_CLOEXEC))
         if file.isNone { throw SystemError("open \(path)", code: errno) }
+        return try contents(of: file.raw, named: path, bytesMax: bytesMax)
+    }
+
+    /// The same for a descriptor that is open already.
+    public static func contents(
+        of raw: Int32, named name: String, bytesMax: Int
+    ) throws(SystemError) -> [UInt8] {
         var bytes: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 64 << 10)
         while bytes.count <= bytesMax {
-            let count = read(file.raw, &chunk, chunk.count)
+            let count = read(raw, &chunk, chunk.count)
             if count == 0 { return bytes }
-            if count < 0, errno != EINTR { throw SystemError("read \(path)", code: errno) }
+            if count < 0, errno != EINTR { throw SystemError("read \(name)", code: errno) }
             bytes += chunk.prefix(max(count, 0))
         }
-        throw SystemError("read \(path)", code: EFBIG)
+        throw SystemError("read \(name)", code: EFBIG)
     }
+}
+
+/// Writes all bytes to a blocking descriptor. Returns the error, if there is one.
+public func writeAll(_ bytes: ArraySlice<UInt8>, to descriptor: Int32) -> SystemError? {
+    var rest = bytes
+    while !rest.isEmpty {
+        let count = rest.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
+        if count == 0 || count < 0 && errno != EINTR {
+            return SystemError("write", code: count == 0 ? ENOSPC : errno)
+        }
+        rest = rest.dropFirst(max(count, 0))
+    }
+    return nil
 }
 
 /// The properties of a file that change when it is written, replaced, or made readable.

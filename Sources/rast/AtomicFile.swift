@@ -1,6 +1,7 @@
 // Writes a file atomically: under a temporary name first, then sync and rename.
 internal import CRastLinux
 internal import Glibc
+internal import RastNetwork
 internal import RastServer
 
 /// A file with a temporary name until it is complete and on disk. A process writes only one at a time.
@@ -48,15 +49,8 @@ final class AtomicFile {
     }
 
     func write(_ bytes: ArraySlice<UInt8>) throws(StartFailure) {
-        var rest = bytes
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
-            if count > 0 {
-                rest = rest.dropFirst(count)
-            } else if count == 0 || errno != EINTR {
-                throw Self.failure("Cannot write \(temporaryPath)", count == 0 ? ENOSPC : errno)
-            }
-        }
+        guard let error = writeAll(bytes, to: descriptor) else { return }
+        throw Self.failure("Cannot write \(temporaryPath)", error.code)
     }
 
     /// Syncs the file, and renames it over an existing one.

@@ -3,19 +3,19 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastNetwork
 internal import RastServer
 
 /// The options that select a cluster.
 struct ClientOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(Self.endpointDefault)).",
-            valueName: "url,url"))
+        help: .value(
+            "url,url", "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(Self.endpointDefault))."
+        ))
     var endpoints: String?
     @Option(
         name: .customLong("timeout"),
-        help: ArgumentHelp(
-            "The time limit, with all retries. (default: \(Self.timeoutDefault))", valueName: "time"))
+        help: .time("The time limit, with all retries. (default: \(Self.timeoutDefault))"))
     var givenTimeout: String?
     @OptionGroup var credentials: CredentialOptions
 
@@ -39,6 +39,15 @@ struct ClientOptions: ParsableArguments {
     }
 }
 
+/// The help of options, with the name of their value.
+extension ArgumentHelp {
+    static func time(_ help: String) -> Self { value("time", help) }
+    static func bytes(_ help: String) -> Self { value("bytes", help) }
+    static func count(_ help: String) -> Self { value("count", help) }
+    static func file(_ help: String) -> Self { value("file", help) }
+    static func value(_ name: String, _ help: String) -> Self { Self(help, valueName: name) }
+}
+
 /// Which state a read may return.
 enum ConsistencyOption: String, ExpressibleByArgument, CaseIterable {
     case linearizable, local
@@ -47,31 +56,30 @@ enum ConsistencyOption: String, ExpressibleByArgument, CaseIterable {
 /// The format of a command's output.
 enum OutputFormat: String, ExpressibleByArgument, CaseIterable {
     case text, json
-}
 
-// Requests and errors of client commands.
-extension ParsableCommand {
-    /// Sends a request. A failure is printed and thrown as an exit status.
-    func send(_ request: ClientRequest, with client: inout ClusterClient) throws -> ClientResponse {
-        do throws(ClientError) {
-            return try client.send(request)
-        } catch {
-            printError(error.description)
-            throw ExitCode(error.exitStatus)
-        }
-    }
-
-    /// Prints an error, and returns exit status 1.
-    func failed(_ text: String) -> ExitCode {
-        printError(text)
-        return ExitCode(1)
-    }
-
-    /// Prints an error response, and returns exit status 1.
-    func refused(_ response: ClientResponse) -> ExitCode {
-        failed("\(response.endpoint): \(response.errorText)")
+    /// Prints the result of a command in this format.
+    func write(text: @autoclosure () throws -> String, json: [UInt8]) throws {
+        if self == .json { try writeOutput(json) } else { try writeLine(try text()) }
     }
 }
+
+extension ClusterClient {
+    /// Sends a request, and throws its error response.
+    mutating func expectSuccess(_ request: ClientRequest) throws -> ClientResponse {
+        let response = try send(request)
+        guard response.isSuccess else { throw refused(response) }
+        return response
+    }
+}
+
+/// Prints an error, and returns exit status 1.
+func failed(_ text: String) -> ExitCode {
+    printError(text)
+    return ExitCode(1)
+}
+
+/// Prints an error response, and returns exit status 1.
+func refused(_ response: ClientResponse) -> ExitCode { failed("\(response.endpoint): \(response.errorText)") }
 
 /// The bytes of an argument.
 ///
@@ -105,15 +113,7 @@ func keyCount(_ count: some BinaryInteger) -> String { count == 1 ? "1 key" : "\
 
 /// Quotes a word for a shell, if it needs that.
 func shellWord(_ text: String) -> String {
-    let isPlain = text.utf8.allSatisfy { byte in
-        switch byte {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-            UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "/"), UInt8(ascii: "."),
-            UInt8(ascii: "_"), UInt8(ascii: "-"), UInt8(ascii: ":"), UInt8(ascii: "+"):
-            true
-        default: false
-        }
-    }
+    let isPlain = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/._-:+".contains($0)) }
     return isPlain && !text.isEmpty ? text : "'\(text.replacing("'", with: "'\\''"))'"
 }
 
@@ -128,14 +128,8 @@ func preview(of entry: JSONValue) -> String {
 
 /// Writes all bytes to standard output. SIGPIPE ends the process if the reader has gone.
 func writeOutput(_ bytes: [UInt8]) throws {
-    var done = 0
-    while done < bytes.count {
-        let count = bytes.withUnsafeBytes { write(1, $0.baseAddress.map { $0 + done }, $0.count - done) }
-        if count > 0 {
-            done += count
-        } else if errno != EINTR {
-            throw StartFailure("Standard output: \(String(cString: strerror(errno))).")
-        }
+    if let error = writeAll(bytes[...], to: STDOUT_FILENO) {
+        throw StartFailure("Standard output: \(error.reason).")
     }
 }
 
@@ -152,30 +146,12 @@ func writeTable(_ rows: [[String]]) throws {
     }
 }
 
-/// All of standard input.
-func standardInput() throws(StartFailure) -> [UInt8] { try contents(of: 0, "Standard input") }
-
 /// All of a file. `-` is standard input.
 func fileContents(_ path: String) throws(StartFailure) -> [UInt8] {
-    if path == "-" { return try standardInput() }
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else {
-        throw StartFailure("Cannot read \(path): \(String(cString: strerror(errno))).")
-    }
-    defer { _ = close(descriptor) }
-    return try contents(of: descriptor, "Cannot read \(path)")
-}
-
-private func contents(of descriptor: Int32, _ what: String) throws(StartFailure) -> [UInt8] {
-    var bytes: [UInt8] = []
-    var buffer = [UInt8](repeating: 0, count: 64 << 10)
-    while true {
-        let count = read(descriptor, &buffer, buffer.count)
-        if count == 0 { return bytes }
-        if count > 0 {
-            bytes += buffer[..<count]
-        } else if errno != EINTR {
-            throw StartFailure("\(what): \(String(cString: strerror(errno))).")
-        }
+    do throws(SystemError) {
+        if path == "-" { return try Descriptor.contents(of: STDIN_FILENO, named: path, bytesMax: .max) }
+        return try Descriptor.contents(ofFile: path, bytesMax: .max)
+    } catch {
+        throw StartFailure("\(path == "-" ? "Standard input" : "Cannot read \(path)"): \(error.reason).")
     }
 }

@@ -8,22 +8,16 @@ internal import Synchronization
 /// No option takes the token itself, because other users can see a command line.
 struct CredentialOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            "A file with the token (default: the token in RAST_TOKEN, or else RAST_TOKEN_FILE).",
-            valueName: "file"), completion: .file())
+        help: .file("A file with the token (default: the token in RAST_TOKEN, or else RAST_TOKEN_FILE)."),
+        completion: .file())
     var tokenFile: String?
     @Option(
-        help: ArgumentHelp(
-            "The CAs for https (default: RAST_CACERT, or else the system's).", valueName: "file"),
-        completion: .file())
+        help: .file("The CAs for https (default: RAST_CACERT, or else the system's)."), completion: .file())
     var cacert: String?
-    @Option(
-        help: ArgumentHelp("The client certificate (default: RAST_CERT).", valueName: "file"),
-        completion: .file())
+    @Option(help: .file("The client certificate (default: RAST_CERT)."), completion: .file())
     var cert: String?
     @Option(
-        help: ArgumentHelp(
-            "Or --key: the certificate's key (default: RAST_KEY, or else in its file).", valueName: "file"),
+        help: .file("Or --key: the certificate's key (default: RAST_KEY, or else in its file)."),
         completion: .file())
     var certKey: String?
 

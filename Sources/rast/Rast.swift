@@ -1,6 +1,9 @@
 // The `rast` program: its subcommands, error output and exit status (cli.md).
 internal import ArgumentParser
 internal import Glibc
+internal import RastBlockingClient
+internal import RastLoad
+internal import RastNetwork
 internal import RastServer
 internal import RastTLS
 
@@ -53,12 +56,9 @@ struct Rast: ParsableCommand {
         } catch {
             let code = exitCode(for: error)
             switch error {
-            case let usage as UsageError:
-                printError(usage.description)
-                Glibc.exit(2)
-            case let failure as StartFailure:
+            case let failure as any CommandFailure:
                 printError(failure.description)
-                Glibc.exit(1)
+                Glibc.exit(failure.exitStatus)
             case let failure as TLSError:
                 printError("\(failure).")
                 Glibc.exit(1)
@@ -89,6 +89,16 @@ struct Rast: ParsableCommand {
     }
 }
 
+/// An error that ends the program with its description and its exit status.
+protocol CommandFailure: Error, CustomStringConvertible {
+    var exitStatus: Int32 { get }
+}
+
+extension UsageError: CommandFailure { var exitStatus: Int32 { 2 } }
+extension StartFailure: CommandFailure { var exitStatus: Int32 { 1 } }
+extension ClientError: CommandFailure {}
+extension LoadFailure: CommandFailure {}
+
 /// Prints an error on standard error.
 func printError(_ text: String) {
     writeText("rast: \(text.hasPrefix("Error: ") ? String(text.dropFirst(7)) : text)\n", to: STDERR_FILENO)
@@ -98,14 +108,4 @@ func printError(_ text: String) {
 func printLine(_ text: String) { writeText(text + "\n", to: STDOUT_FILENO) }
 
 /// Writes text without buffering, and ignores errors.
-func writeText(_ text: String, to descriptor: Int32) {
-    var text = text
-    text.withUTF8 { bytes in
-        var done = 0
-        while done < bytes.count {
-            let count = Glibc.write(descriptor, bytes.baseAddress.map { $0 + done }, bytes.count - done)
-            if count < 0 && errno != EINTR { return }
-            done += max(0, count)
-        }
-    }
-}
+func writeText(_ text: String, to descriptor: Int32) { _ = writeAll(ArraySlice(text.utf8), to: descriptor) }

@@ -1,11 +1,6 @@
 // Starts other programs, with no signals blocked.
 internal import Glibc
-
-/// Why a program could not be started.
-struct SpawnFailure: Error {
-    let code: Int32
-    var reason: String { String(cString: strerror(code)) }
-}
+internal import RastNetwork
 
 /// Starts a program. A name without a slash is searched in the PATH.
 ///
@@ -14,10 +9,10 @@ struct SpawnFailure: Error {
 ///   - arguments: the arguments, with the program's name first.
 ///   - group: its process group; 0 for a new one, which Ctrl-C does not reach. Nil for that of this process.
 /// - Returns: the process id.
-/// - Throws: `SpawnFailure` with the errno.
+/// - Throws: `SystemError` with the errno.
 func spawn(
     _ program: String, _ arguments: [String], inGroup group: pid_t? = nil
-) throws(SpawnFailure) -> pid_t {
+) throws(SystemError) -> pid_t {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
@@ -37,6 +32,6 @@ func spawn(
     defer { for pointer in pointers { free(pointer) } }
     var process: pid_t = 0
     let code = posix_spawnp(&process, program, nil, &attributes, &pointers, environ)
-    guard code == 0 else { throw SpawnFailure(code: code) }
+    guard code == 0 else { throw SystemError("start \(program)", code: code) }
     return process
 }

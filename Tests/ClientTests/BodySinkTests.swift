@@ -11,7 +11,7 @@ private final class CollectingSink: BodySink {
 
     var bytes: [UInt8] { chunks.flatMap { $0 } }
 
-    func take(_ bytes: ArraySlice<UInt8>) -> Bool {
+    func received(_ bytes: ArraySlice<UInt8>) -> Bool {
         chunks.append(Array(bytes))
         return self.bytes.count < bytesMax
     }

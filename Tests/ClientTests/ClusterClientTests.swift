@@ -12,8 +12,8 @@ struct ClusterClientTests {
     func wire() throws {
         try withServer(ScriptedServer.answer("201 Created", "{\"revision\":2}")) { server in
             var request = write("hello")
-            request.headers.append(ClientRequest.Header("If-None-Match", bytes("*")))
-            appendParameter("format", bytes("json"), to: &request.query)
+            request.addField("If-None-Match", bytes("*"))
+            request.add("format", bytes("json"))
             var client = try client(server.url)
             let response = try client.send(request)
             #expect(response.status == 201)

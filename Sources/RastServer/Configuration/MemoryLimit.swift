@@ -1,5 +1,6 @@
 // The memory of this process: the least of the machine's memory, its cgroups' limits and its resource limits.
 internal import Glibc
+internal import RastNetwork
 
 /// A limit of memory, and its source.
 public struct MemoryLimit: Hashable, Sendable, CustomStringConvertible {
@@ -61,19 +62,8 @@ public struct MemoryLimit: Hashable, Sendable, CustomStringConvertible {
         return nil
     }
 
-    /// The first MiB of a file; empty if it cannot be read.
+    /// The text of a file; empty if it cannot be read.
     static func text(at path: String) -> String {
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return "" }
-        defer { close(file) }
-        var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 64 << 10)
-        while bytes.count < 1 << 20 {
-            let count = read(file, &chunk, chunk.count)
-            if count < 0 && errno == EINTR { continue }
-            if count <= 0 { break }
-            bytes += chunk[..<count]
-        }
-        return String(decoding: bytes, as: UTF8.self)
+        String(decoding: (try? Descriptor.contents(ofFile: path, bytesMax: 16 << 20)) ?? [], as: UTF8.self)
     }
 }

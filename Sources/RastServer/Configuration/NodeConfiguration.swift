@@ -160,37 +160,7 @@ public struct NodeConfiguration: Sendable {
                 "--election-timeout (\(electionTimeout.milliseconds)ms) expects at least twice --heartbeat "
                     + "(\(heartbeat.milliseconds)ms).")
         }
-        if !(1...(64 << 20)).contains(valueBytesMax) {
-            throw UsageError("--max-value-size expects 1 to 67108864 bytes.")
-        }
-        if connectionBytesMax < Self.connectionBytesMin(values: valueBytesMax) {
-            throw UsageError(
-                "--max-connection-memory expects at least 1048576 bytes, and four times --max-value-size.")
-        }
-        if segmentBytes < (1 << 20) || segmentBytes > (1 << 30) {
-            throw UsageError("--segment-size expects 1048576 to 1073741824 bytes.")
-        }
-        if let snapshotBytes, snapshotBytes < (64 << 10) || snapshotBytes > (1 << 40) {
-            throw UsageError("--snapshot-bytes expects 65536 to 1099511627776 bytes.")
-        }
-        if let snapshotEntries, snapshotEntries < 100 || snapshotEntries > 1_000_000_000 {
-            throw UsageError("--snapshot-entries expects 100 to 1000000000.")
-        }
-        if logTailBytes < 0 || logTailBytes > (1 << 40) {
-            throw UsageError("--log-tail expects 0 to 1099511627776 bytes.")
-        }
-        if diskReserveBytes < 0 || diskReserveBytes > (1 << 40) {
-            throw UsageError("--disk-reserve expects 0 to 1099511627776 bytes.")
-        }
-        if let storeBytesMax, storeBytesMax < 1 || storeBytesMax > (1 << 50) {
-            throw UsageError("--max-store-bytes expects 1 to 1125899906842624 bytes.")
-        }
-        if !Store.HistoryLimits.historyEventsRange.contains(store.historyEvents) {
-            throw UsageError("--history-events expects 1 to 10000000.")
-        }
-        if !Store.HistoryLimits.historyBytesRange.contains(store.historyBytes) {
-            throw UsageError("--history-bytes expects 1 to 17179869184 bytes.")
-        }
+        try checkSizes()
         if !ProcessSettings.ioThreadsRange.contains(process.ioThreads ?? 0) {
             throw UsageError(
                 "--io-threads expects auto, or 0 to \(ProcessSettings.ioThreadsRange.upperBound).")
@@ -211,6 +181,27 @@ public struct NodeConfiguration: Sendable {
             throw UsageError("--etcd-listen expects a port of its own, neither 0 nor that of another flag.")
         }
         for peer in peers where peer.id != node { try security.check(peer: "Node \(peer.id)", at: peer.url) }
+    }
+
+    private func checkSizes() throws(UsageError) {
+        let limits: [(flag: String, value: Int?, range: ClosedRange<Int>, unit: String)] = [
+            ("--max-value-size", valueBytesMax, 1...(64 << 20), " bytes"),
+            ("--segment-size", segmentBytes, (1 << 20)...(1 << 30), " bytes"),
+            ("--snapshot-bytes", snapshotBytes, (64 << 10)...(1 << 40), " bytes"),
+            ("--snapshot-entries", snapshotEntries, 100...1_000_000_000, ""),
+            ("--log-tail", logTailBytes, 0...(1 << 40), " bytes"),
+            ("--disk-reserve", diskReserveBytes, 0...(1 << 40), " bytes"),
+            ("--max-store-bytes", storeBytesMax, 1...(1 << 50), " bytes"),
+            ("--history-events", store.historyEvents, Store.HistoryLimits.historyEventsRange, ""),
+            ("--history-bytes", store.historyBytes, Store.HistoryLimits.historyBytesRange, " bytes"),
+        ]
+        for case (let flag, let value?, let range, let unit) in limits where !range.contains(value) {
+            throw UsageError("\(flag) expects \(range.lowerBound) to \(range.upperBound)\(unit).")
+        }
+        if connectionBytesMax < Self.connectionBytesMin(values: valueBytesMax) {
+            throw UsageError(
+                "--max-connection-memory expects at least 1048576 bytes, and four times --max-value-size.")
+        }
     }
 
     /// The origins and hosts that requests may name. Peers and redirected clients use the node's own URLs, so

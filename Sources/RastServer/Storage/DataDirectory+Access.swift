@@ -79,7 +79,7 @@ extension DataDirectory {
         File(name, in: folder) != nil || folder == .root && ["lock", Self.restoringName].contains(name)
     }
 
-    /// Restricts the mode of a file, or of `folder` itself if `name` is empty. Answers whether it has
+    /// Restricts the mode of a file, or of `folder` itself if `name` is empty. Returns whether it has
     /// changed.
     private func close(_ name: String, in folder: Int32, to mode: mode_t) -> Bool {
         var status = stat()

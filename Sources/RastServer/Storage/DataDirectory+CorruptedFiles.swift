@@ -16,7 +16,7 @@ struct KeptFile {
 
     var ownBytes: UInt64 { isShared ? 0 : bytes }
 
-    /// Its first place; nil for a file of the directory itself.
+    /// Its first folder and name; nil for a file of the directory itself.
     var origin: (folder: String, name: String)? {
         let parts = name.split(separator: "-", maxSplits: 2)
         return parts.count == 3 ? (String(parts[1]), String(parts[2])) : nil
@@ -38,14 +38,8 @@ extension DataDirectory {
     }
 
     private func kept(in folder: borrowing Descriptor) throws(DiskFailure) -> [KeptFile] {
-        let names: [String]
-        do throws(SystemError) {
-            names = try calls.names(in: folder.raw)
-        } catch {
-            throw Self.diskFailure("list \(path)/\(Self.keptName)", error.code)
-        }
         var files: [KeptFile] = []
-        for name in names {
+        for name in try names(in: folder.raw, "\(path)/\(Self.keptName)") {
             var status = stat()
             guard let number = name.split(separator: "-").first.flatMap({ UInt64($0) }), number < 1 << 53,
                 calls.status(name, in: folder.raw, &status) == 0
@@ -151,7 +145,7 @@ extension DataDirectory {
         }
     }
 
-    /// Removes the oldest kept file that takes disk space, unless the log is corrupted. Answers whether it
+    /// Removes the oldest kept file that takes disk space, unless the log is corrupted. Returns whether it
     /// has removed one.
     package func removeKept() -> Bool {
         guard !isCorrupted, let oldest = (try? kept())?.first(where: { !$0.isShared }) else { return false }

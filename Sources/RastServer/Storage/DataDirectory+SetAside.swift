@@ -38,7 +38,7 @@ extension DataDirectory {
     }
 
     private func numbers(in aside: borrowing Descriptor) throws(DiskFailure) -> [UInt64] {
-        let names = try names(in: aside, "\(path)/\(Self.asideName)")
+        let names = try names(in: aside.raw, "\(path)/\(Self.asideName)")
         return names.compactMap { UInt64($0) }.sorted()
     }
 
@@ -48,18 +48,10 @@ extension DataDirectory {
             if raw < 0 && errno == ENOENT { continue }
             let inside = Descriptor(owning: raw)
             try checkAside(inside.isNone ? -1 : 0, "open \(folder) in")
-            for name in try names(in: inside, "\(path)/\(Self.asideName)/\(folder)") {
+            for name in try names(in: inside.raw, "\(path)/\(Self.asideName)/\(folder)") {
                 try checkAside(unlinkat(inside.raw, name, 0), "remove \(folder)/\(name) from")
             }
             try checkAside(unlinkat(aside.raw, folder, AT_REMOVEDIR), "remove \(folder) from")
-        }
-    }
-
-    private func names(in folder: borrowing Descriptor, _ path: String) throws(DiskFailure) -> [String] {
-        do throws(SystemError) {
-            return try calls.names(in: folder.raw)
-        } catch {
-            throw Self.diskFailure("list \(path)", error.code)
         }
     }
 

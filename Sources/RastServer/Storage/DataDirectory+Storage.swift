@@ -26,10 +26,14 @@ extension DataDirectory: Storage {
     }
 
     func names(in folder: Folder) throws(DiskFailure) -> [String] {
+        try names(in: raw(of: folder), path(of: folder))
+    }
+
+    func names(in folder: Int32, _ path: String) throws(DiskFailure) -> [String] {
         do throws(SystemError) {
-            return try calls.names(in: raw(of: folder))
+            return try calls.names(in: folder)
         } catch {
-            throw Self.diskFailure("list \(path(of: folder))", error.code)
+            throw Self.diskFailure("list \(path)", error.code)
         }
     }
 

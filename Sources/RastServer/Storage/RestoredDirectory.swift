@@ -168,16 +168,8 @@ public final class RestoredDirectory {
     }
 
     private func write(_ bytes: [UInt8]) throws(DiskFailure) {
-        var done = 0
-        while done < bytes.count {
-            let count = bytes.withUnsafeBytes {
-                Glibc.write(draft.raw, $0.baseAddress.map { $0 + done }, $0.count - done)
-            }
-            if count < 0 && errno == EINTR { continue }
-            if count == 0 { errno = ENOSPC }
-            try check(count <= 0 ? -1 : 0, "write")
-            done += count
-        }
+        guard let error = writeAll(bytes[...], to: draft.raw) else { return }
+        throw DataDirectory.diskFailure("write \(directory.path)/\(DataDirectory.restoringName)", error.code)
     }
 
     private func check(_ result: Int32, _ verb: String) throws(DiskFailure) {

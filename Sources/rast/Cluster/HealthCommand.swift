@@ -20,15 +20,15 @@ struct HealthCommand: ParsableCommand {
             """)
 
     @Argument(
-        help: ArgumentHelp(
-            "The node (default: the first of RAST_ENDPOINTS, or else \(ClientOptions.endpointDefault)).",
-            valueName: "url"))
+        help: .value(
+            "url",
+            "The node (default: the first of RAST_ENDPOINTS, or else \(ClientOptions.endpointDefault))."))
     var url: String?
-    @Option(help: ArgumentHelp("As for other commands; the first URL counts.", valueName: "url,url"))
+    @Option(help: .value("url,url", "As for other commands; the first URL counts."))
     var endpoints: String?
     @Flag(help: "Check that the node knows a leader and has applied nearly all entries.")
     var ready = false
-    @Option(help: ArgumentHelp("The time limit for the response.", valueName: "time"))
+    @Option(help: .time("The time limit for the response."))
     var timeout = "2s"
     @OptionGroup(title: "Security") var credentials: CredentialOptions
 
@@ -36,7 +36,7 @@ struct HealthCommand: ParsableCommand {
         let endpoint = try chosenEndpoint()
         let request = ClientRequest(.get, path: ready ? "/readyz" : "/livez")
         let time = try ClientOptions.nanoseconds(timeout)
-        switch ClusterClient.send(request, toEach: [endpoint], timeoutNanoseconds: time).first {
+        switch ClusterClient.send(request, to: endpoint, timeoutNanoseconds: time) {
         case .success(let response) where response.isSuccess:
             try writeLine("\(endpoint) \(ready ? "is ready" : "is alive")")
         case .success(let response):
@@ -46,8 +46,6 @@ struct HealthCommand: ParsableCommand {
         case .failure(let failure):
             throw failed(
                 "\(endpoint) is not reached: \(failure.reason). Start that node, or give another URL.")
-        case nil:
-            throw failed("\(endpoint) was not asked.")
         }
     }
 

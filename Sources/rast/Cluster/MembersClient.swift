@@ -24,12 +24,12 @@ struct MembersClient {
 
     /// Adds all members to the endpoints, because the given one may be about to leave the cluster.
     mutating func discoverMembers() throws {
-        learnEndpoints(from: try exchange(ClientRequest(.get, path: "/status")))
+        learnEndpoints(from: try client.send(ClientRequest(.get, path: "/status")))
     }
 
     /// An id that no member has or had.
     mutating func freeID(besides members: [NodeStatus.MemberReport]) throws -> UInt64 {
-        let status = JSONValue(try exchange(ClientRequest(.get, path: "/status")).body)
+        let status = JSONValue(try client.send(ClientRequest(.get, path: "/status")).body)
         // A follower's status may be older than the leader's list.
         return members.map { $0.id &+ 1 }.reduce(status?["cluster"]?["nextMemberId"]?.number ?? 1, max)
     }
@@ -41,13 +41,10 @@ struct MembersClient {
         var request = ClientRequest(method, path: "/cluster/members\(path)")
         request.sendsTimeout = true
         request.isRepeatable = true
-        request.body = body
+        if let body, !body.isEmpty { request.attach(json: body) } else { request.body = body }
         if request.isWrite { request.attemptNanoseconds = Self.changeNanoseconds }
-        if body?.isEmpty == false {
-            request.headers = [ClientRequest.Header("Content-Type", Array("application/json".utf8))]
-        }
-        if force { appendParameter("force", Array("true".utf8), to: &request.query) }
-        let response = try exchange(request)
+        if force { request.add("force", "true") }
+        let response = try client.send(request)
         if response.isSuccess {
             guard let document = JSONValue(response.body), document["members"] ?? document["id"] != nil else {
                 throw StartFailure("\(response.endpoint) did not answer with members: check --endpoints.")
@@ -91,15 +88,6 @@ struct MembersClient {
         for member in response.members {
             guard let endpoint = response.endpoint.referral(to: member.url) else { continue }
             if !client.endpoints.contains(endpoint) { client.endpoints.append(endpoint) }
-        }
-    }
-
-    private mutating func exchange(_ request: ClientRequest) throws -> ClientResponse {
-        do throws(ClientError) {
-            return try client.send(request)
-        } catch {
-            printError(error.description)
-            throw ExitCode(error.exitStatus)
         }
     }
 }

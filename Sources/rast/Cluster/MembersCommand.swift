@@ -50,7 +50,7 @@ struct MembersAddCommand: ParsableCommand {
 
     enum NewRole: String, ExpressibleByArgument, CaseIterable { case learner, voter }
 
-    @Argument(help: ArgumentHelp("Short for --id and --url.", valueName: "id-or-url"))
+    @Argument(help: .value("id-or-url", "Short for --id and --url."))
     var words: [String] = []
     @OptionGroup var member: NewMemberOptions
     @Option(help: "learner: it serves reads and does not vote; voter: it votes once it has caught up.")
@@ -132,7 +132,7 @@ struct MembersReplaceCommand: ParsableCommand {
             """)
 
     @OptionGroup var member: NewMemberOptions
-    @Option(help: ArgumentHelp("How long to wait for the swap; 0 only requests it.", valueName: "time"))
+    @Option(help: .time("How long to wait for the swap; 0 only requests it."))
     var wait = "10m"
     @OptionGroup var change: MemberChangeOptions
 

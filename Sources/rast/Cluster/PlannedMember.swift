@@ -1,15 +1,15 @@
 // The member that `rast members add` or `replace` describes, and the command that starts it.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastServer
 
 struct NewMemberOptions: ParsableArguments {
     @Option(help: "The URL of the new member (required).")
     var url: String?
-    @Option(help: ArgumentHelp("Its URL for peers, if that differs.", valueName: "url"))
+    @Option(help: .value("url", "Its URL for peers, if that differs."))
     var peerUrl: String?
-    @Option(
-        name: .customLong("id"), help: ArgumentHelp("Its id (default: the next free one).", valueName: "id"))
+    @Option(name: .customLong("id"), help: .value("id", "Its id (default: the next free one)."))
     var newID: String?
 
     /// `words`: an id and a URL that were given without their options.
@@ -43,10 +43,12 @@ struct PlannedMember {
     func isAt(_ member: NodeStatus.MemberReport) -> Bool { (try? Endpoint(member.url)) == endpoint }
 
     func body(role: String? = nil) -> [UInt8] {
-        jsonObject([
-            "id": id.map { Array("\($0)".utf8) }, "url": jsonString(url),
-            "peerUrl": peer.map { jsonString($0.description) }, "role": role.map(jsonString),
-        ])
+        JSONWriter.object {
+            $0.field("id", id)
+            $0.field("url", url)
+            $0.field("peerUrl", peer?.description)
+            $0.field("role", role)
+        }
     }
 
     /// The command that starts the node, with a healthy voter to join through.

@@ -2,6 +2,7 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastServer
 
 struct StatusCommand: ParsableCommand {
@@ -33,11 +34,11 @@ struct StatusCommand: ParsableCommand {
     @Option(help: "text: a table; json: an object for each node.")
     var output = OutputFormat.text
     @Option(
-        help: ArgumentHelp(
-            "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(Self.endpointDefault)).",
-            valueName: "url,url"))
+        help: .value(
+            "url,url", "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(Self.endpointDefault))."
+        ))
     var endpoints: String?
-    @Option(help: ArgumentHelp("The time limit for each node.", valueName: "time"))
+    @Option(help: .time("The time limit for each node."))
     var timeout = "1s"
     @OptionGroup(title: "Security") var credentials: CredentialOptions
 
@@ -87,20 +88,14 @@ struct StatusCommand: ParsableCommand {
     }
 
     private func lines(of view: ClusterView) -> [UInt8] {
-        var lines: [UInt8] = []
-        for row in view.rows {
-            lines += "{".utf8
-            if let id = row.id { lines += "\"id\":\(id),".utf8 }
-            lines += "\"url\":".utf8 + jsonString(row.url)
-            if let document = row.document {
-                lines += ",\"status\":".utf8
-                lines += document.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
-            } else {
-                lines += ",\"error\":".utf8 + jsonString(row.errorText ?? "not asked")
+        view.rows.flatMap { row in
+            JSONWriter.line {
+                $0.field("id", row.id)
+                $0.field("url", row.url)
+                $0.field("status", encoded: row.document?.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 })
+                if row.document == nil { $0.field("error", row.errorText ?? "not asked") }
             }
-            lines += "}\n".utf8
         }
-        return lines
     }
 
     /// Overwrites the previous table without flicker. Returns the number of lines drawn.

@@ -51,8 +51,8 @@ struct StatusGrid {
     init(_ rows: [(Column) -> Cell]) { self.rows = rows.map { row in Column.allCases.map(row) } }
 
     private var widths: [Int] {
-        columns.indices.map { place in
-            rows.map { $0[place].text.count }.reduce(columns[place].rawValue.count, max)
+        columns.indices.map { index in
+            rows.map { $0[index].text.count }.reduce(columns[index].rawValue.count, max)
         }
     }
 
@@ -62,9 +62,9 @@ struct StatusGrid {
     /// Makes the table at most this wide: columns are left out if short URLs are not enough.
     mutating func fit(_ width: Int) {
         for column in Column.leastImportantFirst where self.width(separator: 1) - urlSlack > width {
-            guard let place = columns.firstIndex(of: column) else { continue }
-            columns.remove(at: place)
-            for row in rows.indices { rows[row].remove(at: place) }
+            guard let index = columns.firstIndex(of: column) else { continue }
+            columns.remove(at: index)
+            for row in rows.indices { rows[row].remove(at: index) }
         }
         shortenURLs(by: self.width(separator: 1) - width)
     }
@@ -77,10 +77,10 @@ struct StatusGrid {
     /// Shortens the longest URLs by `excess` characters. The scheme goes first, then the middle: the
     /// beginning names the host, and the end has the port.
     private mutating func shortenURLs(by excess: Int) {
-        guard excess > 0, let place = columns.firstIndex(of: .url) else { return }
-        let width = max(Self.urlWidthMin, widths[place] - excess)
+        guard excess > 0, let index = columns.firstIndex(of: .url) else { return }
+        let width = max(Self.urlWidthMin, widths[index] - excess)
         for row in rows.indices {
-            var text = rows[row][place].text
+            var text = rows[row][index].text
             for scheme in ["http://", "https://"] where text.hasPrefix(scheme) {
                 text.removeFirst(scheme.count)
             }
@@ -88,7 +88,7 @@ struct StatusGrid {
                 let end = (width - 1) / 2
                 text = "\(text.prefix(width - 1 - end))…\(text.suffix(end))"
             }
-            rows[row][place].text = text
+            rows[row][index].text = text
         }
     }
 
@@ -105,12 +105,12 @@ struct StatusGrid {
                 let usesColour = isColoured && colour != .none && !text.isEmpty
                 line += usesColour ? "\(colour.rawValue)\(text)\u{1B}[0m" : String(text)
             }
-            for (place, cell) in cells.enumerated() {
-                let filling = String(repeating: " ", count: widths[place] - cell.text.count)
-                if place > 0 { add(String(repeating: " ", count: separator)) }
-                if columns[place].isNumber { add(filling) }
+            for (index, cell) in cells.enumerated() {
+                let filling = String(repeating: " ", count: widths[index] - cell.text.count)
+                if index > 0 { add(String(repeating: " ", count: separator)) }
+                if columns[index].isNumber { add(filling) }
                 add(cell.text, cell.colour)
-                if !columns[place].isNumber && place < cells.count - 1 { add(filling) }
+                if !columns[index].isNumber && index < cells.count - 1 { add(filling) }
             }
             return line
         }

@@ -18,9 +18,8 @@ struct StatusTable {
 
     /// Whether standard output is a terminal with colours, and NO_COLOR is not set (no-color.org).
     static var mayColour: Bool {
-        let terminal = getenv("TERM").map { String(cString: $0) } ?? "dumb"
-        let refusal = getenv("NO_COLOR").map { String(cString: $0) } ?? ""
-        return isatty(1) == 1 && terminal != "dumb" && refusal.isEmpty
+        let terminal = environmentValue("TERM") ?? "dumb"
+        return isatty(1) == 1 && terminal != "dumb" && environmentValue("NO_COLOR") == nil
     }
 
     /// The usual width of a terminal.
@@ -117,8 +116,8 @@ struct StatusTable {
         let reason = clean(row.errorText ?? "unknown")
         if row.endpoint == nil { return "\(node) was not asked: \(reason)" }
         // The leader may reach it all the same.
-        let place = row.member?.isHealthy == true ? " from here" : ""
-        return "\(node) is unreachable\(place): \(reason)"
+        let origin = row.member?.isHealthy == true ? " from here" : ""
+        return "\(node) is unreachable\(origin): \(reason)"
     }
 
     // Cells -----------------------------------------------------------------------------------------------

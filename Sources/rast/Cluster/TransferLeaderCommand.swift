@@ -2,6 +2,7 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastServer
 
 struct TransferLeaderCommand: ParsableCommand {
@@ -19,7 +20,7 @@ struct TransferLeaderCommand: ParsableCommand {
             EXIT STATUS: 0 done, 1 refused, 2 usage, 3 no leader, unreachable or outcome unknown.
             """)
 
-    @Argument(help: ArgumentHelp("The new leader.", valueName: "id"))
+    @Argument(help: .value("id", "The new leader."))
     var id: String?
     @Option(help: "text: the new leader; json: the node's response.")
     var output = OutputFormat.text
@@ -28,18 +29,13 @@ struct TransferLeaderCommand: ParsableCommand {
     func run() throws {
         var request = ClientRequest(.post, path: "/cluster/leader")
         request.sendsTimeout = true
-        request.headers = [ClientRequest.Header("Content-Type", Array("application/json".utf8))]
-        if let id {
-            request.body = Array("{\"id\":\(try memberID(id))}".utf8)
-        } else {
-            request.body = Array("{}".utf8)
-        }
+        let leader = try id.map(memberID)
+        request.attach(json: JSONWriter.object { $0.field("id", leader) })
         var client = try options.client()
-        let response = try send(request, with: &client)
-        guard response.isSuccess else { throw refused(response) }
+        let response = try client.expectSuccess(request)
         if output == .json {
             try writeOutput(response.body)
-        } else if let leader = Self.leader(seenBy: response.endpoint) ?? id.flatMap({ UInt64($0) }) {
+        } else if let leader = Self.leader(seenBy: response.endpoint) ?? leader {
             try writeLine("Node \(leader) leads.")
         } else {
             try writeLine("Leadership was transferred; `rast status` shows the new leader.")
@@ -50,11 +46,8 @@ struct TransferLeaderCommand: ParsableCommand {
     private static func leader(seenBy endpoint: Endpoint) -> UInt64? {
         let request = ClientRequest(.get, path: "/status")
         for _ in 0..<50 {
-            guard
-                case .success(let response) = ClusterClient.send(
-                    request, toEach: [endpoint], timeoutNanoseconds: 1_000_000_000
-                ).first
-            else { return nil }
+            let answer = ClusterClient.send(request, to: endpoint, timeoutNanoseconds: 1_000_000_000)
+            guard case .success(let response) = answer else { return nil }
             if let leader = JSONValue(response.body)?["cluster"]?["leader"]?["id"]?.number { return leader }
             usleep(20_000)
         }

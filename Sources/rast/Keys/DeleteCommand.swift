@@ -29,13 +29,13 @@ struct DeleteCommand: ParsableCommand {
             unreachable or outcome unknown.
             """)
 
-    @Argument(help: ArgumentHelp("The key, or with --prefix the beginning of keys.", valueName: "key"))
+    @Argument(help: .value("key", "The key, or with --prefix the beginning of keys."))
     var name: String?
     @Flag(help: "Delete all keys that begin with KEY.")
     var prefix = false
     @Flag(help: "Delete all keys of the cluster.")
     var all = false
-    @Option(help: ArgumentHelp("Only if the key has this revision.", valueName: "revision"))
+    @Option(help: .value("revision", "Only if the key has this revision."))
     var ifRevision: UInt64?
     @Option(help: "text: the revision, or the number of keys; json: the node's response.")
     var output = OutputFormat.text
@@ -52,14 +52,10 @@ struct DeleteCommand: ParsableCommand {
     }
 
     private func deleteKey(_ key: [UInt8]) throws {
-        var request = ClientRequest(.delete, path: keyPath(key))
-        request.sendsTimeout = true
-        request.addIdempotencyKey()
-        if let ifRevision {
-            request.headers.append(ClientRequest.Header("If-Match", Array("\"\(ifRevision)\"".utf8)))
-        }
+        var request = ClientRequest.write(.delete, keyPath(key))
+        if let ifRevision { WriteCondition.revision(ifRevision).apply(to: &request) }
         var client = try options.client()
-        let response = try send(request, with: &client)
+        let response = try client.send(request)
         if response.status == 412 { throw failed("nothing was deleted: \(present(key, response)).") }
         guard response.isSuccess else { throw refused(response) }
         let revision = try revision(of: response)
@@ -89,14 +85,25 @@ struct DeleteCommand: ParsableCommand {
         }
         var client = try options.client()
         var deleted: UInt64 = 0
+        do {
+            try deleteAll(prefix, counting: &deleted, with: &client)
+        } catch {
+            if deleted > 0 { printError("\(deleted) keys were deleted before the error.") }
+            throw error
+        }
+    }
+
+    private func deleteAll(
+        _ prefix: [UInt8], counting deleted: inout UInt64, with client: inout ClusterClient
+    ) throws {
         while true {
-            var request = ClientRequest(.delete, path: "/kv")
-            appendParameter("prefix", prefix, to: &request.query)
-            if all { appendParameter("all", Array("true".utf8), to: &request.query) }
-            let response = try sendDelete(request, after: deleted, with: &client)
+            var request = ClientRequest.write(.delete, "/kv".utf8)
+            request.add("prefix", prefix)
+            if all { request.add("all", "true") }
+            let response = try sendDelete(request, with: &client)
             // Nothing was deleted: a node deletes a limited number of keys at once.
             if response.problem?.code == "too_many_keys" {
-                deleted += try deleteFirstKeys(of: prefix, after: deleted, with: &client)
+                deleted += try deleteFirstKeys(of: prefix, with: &client)
                 continue
             }
             let revision = try revision(of: response)
@@ -113,45 +120,27 @@ struct DeleteCommand: ParsableCommand {
 
     /// Deletes the first keys with a prefix. Returns their number.
     private func deleteFirstKeys(
-        of prefix: [UInt8], after deleted: UInt64, with client: inout ClusterClient
+        of prefix: [UInt8], with client: inout ClusterClient
     ) throws -> UInt64 {
-        var list = ClientRequest(.get, path: "/kv")
-        appendParameter("prefix", prefix, to: &list.query)
-        appendParameter("limit", Array("\(Self.stepKeys)".utf8), to: &list.query)
-        appendParameter("keys", to: &list.query)
-        list.sendsTimeout = true
-        let page = try send(list, with: &client)
-        guard page.isSuccess else { throw refused(page) }
+        var list = ClientRequest.keys(prefix: prefix)
+        list.add("limit", "\(Self.stepKeys)")
+        let page = try client.expectSuccess(list)
         let entries = JSONValue(page.body)?["entries"]?.elements ?? []
         guard let first = entries.first?["key"]?.bytes, let last = entries.last?["key"]?.bytes else {
             return 0
         }
-        var request = ClientRequest(.delete, path: "/kv")
-        appendParameter("start", first, to: &request.query)
-        appendParameter("end", last + [0], to: &request.query)
-        let response = try sendDelete(request, after: deleted, with: &client)
+        var request = ClientRequest.write(.delete, "/kv".utf8)
+        request.add("start", first)
+        request.add("end", last + [0])
+        let response = try sendDelete(request, with: &client)
         return JSONValue(response.body)?["deleted"]?.number ?? 0
     }
 
-    /// Sends a deletion. If it fails, the error says how many keys earlier ones have deleted.
     private func sendDelete(
-        _ request: ClientRequest, after deleted: UInt64, with client: inout ClusterClient
+        _ request: ClientRequest, with client: inout ClusterClient
     ) throws -> ClientResponse {
-        var request = request
-        request.sendsTimeout = true
-        request.addIdempotencyKey()
-        func report() { if deleted > 0 { printError("\(deleted) keys were deleted before the error.") } }
-        let response: ClientResponse
-        do {
-            response = try send(request, with: &client)
-        } catch {
-            report()
-            throw error
-        }
-        guard response.isSuccess || response.problem?.code == "too_many_keys" else {
-            report()
-            throw refused(response)
-        }
+        let response = try client.send(request)
+        guard response.isSuccess || response.problem?.code == "too_many_keys" else { throw refused(response) }
         return response
     }
 }

@@ -12,11 +12,8 @@ struct FolderHint {
 
     /// Nil if there are no such keys, or if the cluster does not answer soon.
     init?(at key: [UInt8], _ options: ClientOptions, _ consistency: ConsistencyOption = .linearizable) {
-        var request = ClientRequest(.get, path: "/kv")
-        appendParameter("prefix", key, to: &request.query)
-        appendParameter("keys", to: &request.query)
-        if consistency == .local { appendParameter("consistency", Array("local".utf8), to: &request.query) }
-        request.sendsTimeout = true
+        var request = ClientRequest.keys(prefix: key)
+        if consistency == .local { request.add("consistency", "local") }
         guard var client = try? options.client() else { return nil }
         client.timeoutNanoseconds = min(client.timeoutNanoseconds, Self.nanosecondsMax)
         guard let response = try? client.send(request), response.isSuccess,

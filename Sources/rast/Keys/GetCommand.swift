@@ -23,19 +23,17 @@ struct GetCommand: ParsableCommand {
             EXIT STATUS: 0 done, 1 the key is absent or the node refuses, 2 usage, 3 no leader or unreachable.
             """)
 
-    @Argument(help: ArgumentHelp("The key.", valueName: "key"))
+    @Argument(help: .value("key", "The key."))
     var name: String
     @Option(help: "local: accept the state of any node, which may be stale.")
     var consistency = ConsistencyOption.linearizable
     @Option(
-        help: ArgumentHelp(
-            "Wait for the next change of the key, at most this long (up to 10m), then print the value.",
-            valueName: "time"))
+        help: .time(
+            "Wait for the next change of the key, at most this long (up to 10m), then print the value."))
     var wait: String?
     @Option(
-        help: ArgumentHelp(
-            "With --wait: wait for a change after this revision (default: the current one).",
-            valueName: "revision"))
+        help: .value(
+            "revision", "With --wait: wait for a change after this revision (default: the current one)."))
     var after: UInt64?
     @Option(help: "text: the value; json: the value with its key, revisions and content type.")
     var output = OutputFormat.text
@@ -43,22 +41,21 @@ struct GetCommand: ParsableCommand {
 
     func run() throws {
         let key = try keyBytes(name)
-        var request = ClientRequest(.get, path: keyPath(key))
-        request.sendsTimeout = true
-        if output == .json { appendParameter("format", Array("json".utf8), to: &request.query) }
-        if consistency == .local { appendParameter("consistency", Array("local".utf8), to: &request.query) }
+        var request = ClientRequest.read(keyPath(key))
+        if output == .json { request.add("format", "json") }
+        if consistency == .local { request.add("consistency", "local") }
         var client = try options.client()
         if let wait {
             guard let time = interval(wait), time.nanoseconds <= Self.waitNanosecondsMax else {
                 throw UsageError("--wait expects a time up to 10m, such as 30s, not \"\(wait)\".")
             }
             let after = try after ?? revision(of: request, &client)
-            appendParameter("after", Array("\(after)".utf8), to: &request.query)
+            request.add("after", "\(after)")
             request.waitNanoseconds = max(1, time.nanoseconds)
         } else if after != nil {
             throw UsageError("--after goes with --wait.")
         }
-        let response = try send(request, with: &client)
+        let response = try client.send(request)
         if response.status == 404, response.problem?.code == "key_not_found" {
             let hint = FolderHint(at: key, options, consistency).map {
                 ", but \($0.text): rast list \($0.prefix)"
@@ -75,7 +72,7 @@ struct GetCommand: ParsableCommand {
     /// The current revision of the store. Later requests wait for a change after it, so retries at other
     /// nodes miss none.
     private func revision(of request: ClientRequest, _ client: inout ClusterClient) throws -> UInt64 {
-        let response = try send(request, with: &client)
+        let response = try client.send(request)
         guard response.isSuccess || response.status == 404 else { throw refused(response) }
         return response.number("Rast-Revision") ?? 0
     }

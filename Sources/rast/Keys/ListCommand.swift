@@ -20,11 +20,11 @@ struct ListCommand: ParsableCommand {
             EXIT STATUS: 0 done, 1 the node refuses, 2 usage, 3 no leader or unreachable.
             """)
 
-    @Argument(help: ArgumentHelp("Only keys with this prefix.", valueName: "prefix"))
+    @Argument(help: .value("prefix", "Only keys with this prefix."))
     var prefix: String?
     @Flag(help: "Print only the keys.")
     var keys = false
-    @Option(help: ArgumentHelp("The maximum number of keys.", valueName: "count"))
+    @Option(help: .count("The maximum number of keys."))
     var limit: Int?
     @Option(help: "local: accept the state of any node, which may be stale.")
     var consistency = ConsistencyOption.linearizable
@@ -38,22 +38,17 @@ struct ListCommand: ParsableCommand {
         if let limit, limit < 1 { throw UsageError("--limit expects a positive number, not \(limit).") }
         var client = try options.client()
         // A cursor is valid only with the same parameters, so each page has the same limit.
-        var query: [UInt8] = []
-        if let prefix {
-            appendParameter("prefix", try argumentBytes(prefix, "PREFIX"), to: &query)
-        }
-        if let limit, limit < Self.pageMax { appendParameter("limit", Array("\(limit)".utf8), to: &query) }
-        if keys { appendParameter("keys", to: &query) }
-        if consistency == .local { appendParameter("consistency", Array("local".utf8), to: &query) }
+        var first = ClientRequest.read("/kv".utf8)
+        if let prefix { first.add("prefix", try argumentBytes(prefix, "PREFIX")) }
+        if let limit, limit < Self.pageMax { first.add("limit", "\(limit)") }
+        if keys { first.add("keys") }
+        if consistency == .local { first.add("consistency", "local") }
         var remaining = limit ?? .max
         var cursor: [UInt8]?
         repeat {
-            var request = ClientRequest(.get, path: "/kv")
-            request.query = query
-            request.sendsTimeout = true
-            if let cursor { appendParameter("cursor", cursor, to: &request.query) }
-            let response = try send(request, with: &client)
-            guard response.isSuccess else { throw refused(response) }
+            var request = first
+            if let cursor { request.add("cursor", cursor) }
+            let response = try client.expectSuccess(request)
             guard let page = JSONValue(response.body), let entries = page["entries"]?.elements else {
                 throw failed("\(response.endpoint): its response is not a list of keys.")
             }

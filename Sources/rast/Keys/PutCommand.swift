@@ -36,28 +36,24 @@ struct PutCommand: ParsableCommand {
             unreachable or outcome unknown.
             """)
 
-    @Argument(help: ArgumentHelp("The key.", valueName: "key"))
+    @Argument(help: .value("key", "The key."))
     var name: String
-    @Argument(help: ArgumentHelp("The value (default: - for standard input).", valueName: "value"))
+    @Argument(help: .value("value", "The value (default: - for standard input)."))
     var value: String?
     @Option(
-        help: ArgumentHelp("Store the contents of this file; - is standard input.", valueName: "path"),
-        completion: .file())
+        help: .value("path", "Store the contents of this file; - is standard input."), completion: .file())
     var file: String?
     @Option(
-        help: ArgumentHelp(
-            "The media type, stored with the value (default: that of the file, or else of the key).",
-            valueName: "type"))
+        help: .value(
+            "type", "The media type, stored with the value (default: that of the file, or else of the key)."))
     var contentType: String?
     @Flag(help: "Only if the key is absent.")
     var ifAbsent = false
-    @Option(help: ArgumentHelp("Only if the key has this revision.", valueName: "revision"))
+    @Option(help: .value("revision", "Only if the key has this revision."))
     var ifRevision: UInt64?
-    @Option(
-        help: ArgumentHelp(
-            "Expire the key after this time, 1s to ten years (default: never).", valueName: "time"))
+    @Option(help: .time("Expire the key after this time, 1s to ten years (default: never)."))
     var ttl: String?
-    @Option(help: ArgumentHelp("Delete the key when this lease ends.", valueName: "id"))
+    @Option(help: .value("id", "Delete the key when this lease ends."))
     var lease: UInt64?
     @Option(help: "text: the revision; json: the node's response.")
     var output = OutputFormat.text
@@ -82,9 +78,9 @@ struct PutCommand: ParsableCommand {
             guard let milliseconds, Lifetime.ttlMilliseconds.contains(milliseconds) else {
                 throw UsageError("--ttl expects a time from 1s to ten years, such as 30m, not \"\(ttl)\".")
             }
-            appendParameter("ttl", Array("\(milliseconds)ms".utf8), to: &request.query)
+            request.add("ttl", "\(milliseconds)ms")
         }
-        if let lease { appendParameter("lease", Array("\(lease)".utf8), to: &request.query) }
+        if let lease { request.add("lease", "\(lease)") }
         var type: MediaType?
         if let contentType {
             guard !contentType.isEmpty, contentType.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {
@@ -106,29 +102,23 @@ struct PutCommand: ParsableCommand {
             throw failed("nothing was stored: \(present(key, response)).")
         }
         guard response.isSuccess else { throw refused(response) }
-        if output == .json {
-            try writeOutput(response.body)
-        } else {
-            try writeLine("\(try revision(of: response))")
-        }
+        try output.write(text: "\(try revision(of: response))", json: response.body)
     }
 
     /// The condition of --if-absent or --if-revision.
-    private var userCondition: ClientRequest.Header? {
-        ifAbsent ? .ifAbsent : ifRevision.map { .ifRevision($0) }
+    private var userCondition: WriteCondition? {
+        ifAbsent ? .absent : ifRevision.map { .revision($0) }
     }
 
     private func store(
-        _ request: ClientRequest, _ type: MediaType?, _ condition: ClientRequest.Header?,
+        _ request: ClientRequest, _ type: MediaType?, _ condition: WriteCondition?,
         with client: inout ClusterClient
     ) throws -> ClientResponse {
         var request = request
         request.addIdempotencyKey()
-        if let type {
-            request.headers.append(ClientRequest.Header("Content-Type", Array(type.description.utf8)))
-        }
-        if let condition { request.headers.append(condition) }
-        return try send(request, with: &client)
+        if let type { request.addField("Content-Type", type.description.utf8) }
+        condition?.apply(to: &request)
+        return try client.send(request)
     }
 
     /// Stores the value with the key's media type.
@@ -146,7 +136,7 @@ struct PutCommand: ParsableCommand {
             var type = entry?["contentType"]?.string.map { MediaType($0) } ?? .unspecified
             if let fileType, !type.isForm(of: fileType) { type = fileType }
             let revision = entry?["revision"]?.number
-            let unchanged = revision.map { ClientRequest.Header.ifRevision($0) } ?? .ifAbsent
+            let unchanged = revision.map { WriteCondition.revision($0) } ?? .absent
             let response = try store(
                 request, type == .unspecified ? nil : type,
                 userCondition ?? (attempts > 0 ? unchanged : nil), with: &client)
@@ -158,21 +148,25 @@ struct PutCommand: ParsableCommand {
 
     /// The key with its revision and media type, without its value; nil if it is absent.
     private func currentEntry(_ key: [UInt8], with client: inout ClusterClient) throws -> JSONValue? {
-        var request = ClientRequest(.get, path: "/kv")
-        appendParameter("start", key, to: &request.query)
-        appendParameter("end", key + [0], to: &request.query)
-        appendParameter("keys", to: &request.query)
-        request.sendsTimeout = true
-        let response = try send(request, with: &client)
-        guard response.isSuccess else { throw refused(response) }
+        var request = ClientRequest.read("/kv".utf8)
+        request.add("start", key)
+        request.add("end", key + [0])
+        request.add("keys")
+        let response = try client.expectSuccess(request)
         return JSONValue(response.body)?["entries"]?.elements?.first
     }
 }
 
-extension ClientRequest.Header {
-    fileprivate static let ifAbsent = Self("If-None-Match", [UInt8(ascii: "*")])
-    fileprivate static func ifRevision(_ revision: UInt64) -> Self {
-        Self("If-Match", Array("\"\(revision)\"".utf8))
+/// The condition of a write.
+enum WriteCondition {
+    case absent
+    case revision(UInt64)
+
+    func apply(to request: inout ClientRequest) {
+        switch self {
+        case .absent: request.addField("If-None-Match", "*".utf8)
+        case .revision(let revision): request.addField("If-Match", "\"\(revision)\"".utf8)
+        }
     }
 }
 

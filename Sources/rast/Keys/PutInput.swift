@@ -25,7 +25,7 @@ struct PutInput {
         if value == nil, isatty(0) == 1 {
             printError("VALUE is not given: it is read from this terminal, until Ctrl-D.")
         }
-        bytes = value == nil && !StandardInput.isOpen ? [] : try standardInput()
+        bytes = value == nil && !StandardInput.isOpen ? [] : try fileContents("-")
         guard value == nil, bytes.isEmpty, !StandardInput.isDeliberate else { return }
         throw UsageError(
             "VALUE is not given, and standard input is empty: nothing was stored. For an empty value, write "

@@ -25,7 +25,7 @@ struct TxnCommand: ParsableCommand {
             unreachable or outcome unknown.
             """)
 
-    @Argument(help: ArgumentHelp("The transaction, or - for standard input.", valueName: "file"))
+    @Argument(help: .file("The transaction, or - for standard input."))
     var file: String
     @Option(help: "text: the revision; json: the node's response, with the values that were read.")
     var output = OutputFormat.text
@@ -34,24 +34,19 @@ struct TxnCommand: ParsableCommand {
     func run() throws {
         var request = ClientRequest(.post, path: "/txn")
         request.sendsTimeout = true
-        request.headers = [ClientRequest.Header("Content-Type", Array("application/json".utf8))]
         var client = try options.client()
         let text = JSONFile(try fileContents(file), name: file == "-" ? "standard input" : file)
         if let error = text.syntaxError { throw failed(error) }
-        request.body = text.text
+        request.attach(json: text.text)
         var keyed = request
         keyed.addIdempotencyKey()
-        var response = try send(keyed, with: &client)
+        var response = try client.send(keyed)
         // Nodes store responses by idempotency key, up to a size limit. Nothing was applied.
-        if response.problem?.code == "answer_too_large" { response = try send(request, with: &client) }
+        if response.problem?.code == "answer_too_large" { response = try client.send(request) }
         if response.status == 400 { throw failed(text.located(response.errorText)) }
         guard response.isSuccess else { throw refused(response) }
         let revision = try revision(of: response)
-        if output == .json {
-            try writeOutput(response.body)
-        } else {
-            try writeLine("\(revision)")
-        }
+        try output.write(text: "\(revision)", json: response.body)
         if JSONValue(response.body)?["succeeded"]?.boolean == false {
             throw failed("a condition is false: the \"else\" operations were applied.")
         }

@@ -29,18 +29,15 @@ struct WatchCommand: ParsableCommand {
             3 unreachable.
             """)
 
-    @Argument(help: ArgumentHelp("Only keys with this prefix (default: all keys).", valueName: "prefix"))
+    @Argument(help: .value("prefix", "Only keys with this prefix (default: all keys)."))
     var prefix: String?
-    @Option(
-        help: ArgumentHelp("Only this key. With --cert, a file's path means --cert-key.", valueName: "key"))
+    @Option(help: .value("key", "Only this key. With --cert, a file's path means --cert-key."))
     var key: String?
-    @Option(
-        help: ArgumentHelp(
-            "Start after this revision or event id (default: with new events).", valueName: "id"))
+    @Option(help: .value("id", "Start after this revision or event id (default: with new events)."))
     var since: String?
     @Flag(help: "Print the current keys first.")
     var initial = false
-    @Option(help: ArgumentHelp("Exit after this number of events.", valueName: "count"))
+    @Option(help: .count("Exit after this number of events."))
     var count: Int?
     @Option(help: "text: a line for each event; json: an object for each event.")
     var output = OutputFormat.text
@@ -76,21 +73,15 @@ struct WatchCommand: ParsableCommand {
         watch.onRestart = { printError(Self.explanation(of: $0, initial: initial)) }
         var left = count ?? .max
         var errorText: (any Error)?
-        let refusal: ClientResponse?
-        do throws(ClientError) {
-            refusal = try watch.run { event in
-                do {
-                    try show(event)
-                } catch {
-                    errorText = error
-                    return false
-                }
-                left -= 1
-                return left > 0
+        let refusal = try watch.run { event in
+            do {
+                try show(event)
+            } catch {
+                errorText = error
+                return false
             }
-        } catch {
-            printError(error.description)
-            throw ExitCode(error.exitStatus)
+            left -= 1
+            return left > 0
         }
         if let errorText { throw errorText }
         if let refusal { throw refused(refusal) }

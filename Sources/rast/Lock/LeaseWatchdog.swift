@@ -3,13 +3,6 @@ internal import Glibc
 internal import RastNetwork
 internal import Synchronization
 
-/// Nanoseconds since the machine's start, with the time that it was suspended (clock_gettime(2)).
-func bootNanoseconds() -> UInt64 {
-    var time = timespec()
-    clock_gettime(CLOCK_BOOTTIME, &time)
-    return UInt64(time.tv_sec) &* 1_000_000_000 &+ UInt64(time.tv_nsec)
-}
-
 /// A thread that stops all descendants of this process (SIGSTOP) at a deadline.
 ///
 /// The lease may have ended then, and another client may have the lock. If a later response shows that the

@@ -32,15 +32,13 @@ struct LockCommand: ParsableCommand {
             cannot run.
             """)
 
-    @Argument(help: ArgumentHelp("The lock's name.", valueName: "name"))
+    @Argument(help: .value("name", "The lock's name."))
     var name: String
-    @Argument(parsing: .postTerminator, help: ArgumentHelp("The command, after --.", valueName: "command"))
+    @Argument(parsing: .postTerminator, help: .value("command", "The command, after --."))
     var command: [String] = []
-    @Option(
-        help: ArgumentHelp(
-            "How long the lock survives a holder that disappeared, 2s to 1h.", valueName: "time"))
+    @Option(help: .time("How long the lock survives a holder that disappeared, 2s to 1h."))
     var ttl = "10s"
-    @Option(help: ArgumentHelp("How long to wait for the lock (default: forever).", valueName: "time"))
+    @Option(help: .time("How long to wait for the lock (default: forever)."))
     var wait: String?
     @Option(help: .hidden)
     var parent: Int32?
@@ -70,35 +68,24 @@ struct LockCommand: ParsableCommand {
         var holder = LockHolder(
             client, key: key, queue: Array("lock-queue/\(name)/".utf8), lease, signals: signals,
             parent: try parent.map { try ParentProcess($0) })
-        do {
-            guard let revision = try holder.acquire(within: timeout) else {
-                holder.release()
-                throw failed("the lock \(quoted(key)) is held by somebody else.")
-            }
-            let status = try holder.run(command, revision: revision)
-            holder.release()
-            throw ExitCode(status)
-        } catch let failure as ClientError {
-            holder.release()
-            printError(failure.description)
-            throw ExitCode(failure.exitStatus)
-        } catch let lost as LockError {
-            holder.release()
-            printError(lost.reason)
-            throw ExitCode(lost.status)
+        defer { holder.release() }
+        guard let revision = try holder.acquire(within: timeout) else {
+            throw StartFailure("the lock \(quoted(key)) is held by somebody else.")
         }
+        throw ExitCode(try holder.run(command, revision: revision))
     }
 }
 
 /// The lock could not be acquired, or was lost.
-struct LockError: Error {
+struct LockError: CommandFailure {
     let reason: String
-    var status: Int32 = 3
+    var exitStatus: Int32 = 3
+    var description: String { reason }
 
     static func refused(_ response: ClientResponse) -> LockError {
         LockError(
             reason: "\(response.endpoint): \(response.errorText)",
-            status: response.isDenied ? 1 : 3)
+            exitStatus: response.isDenied ? 1 : 3)
     }
 
     static let leaseEnded = LockError(reason: "the lease has ended: the lock is lost.")

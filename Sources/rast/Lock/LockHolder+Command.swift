@@ -53,19 +53,19 @@ extension LockHolder {
         do throws(SystemError) {
             return try LeaseWatchdog(until: leaseValidUntil)
         } catch {
-            throw LockError(reason: "\(error.description).", status: 1)
+            throw LockError(reason: "\(error.description).", exitStatus: 1)
         }
     }
 
     private func start(_ command: [String], _ revision: UInt64) throws(LockError) -> ProcessTree {
         setenv("RAST_LOCK_REVISION", "\(revision)", 1)
-        do throws(SpawnFailure) {
+        do throws(SystemError) {
             return try ProcessTree(command, inGroup: parent?.group)
         } catch {
             // Its process group disappears with the supervisor.
             if parent?.hasEnded == true { throw .abandoned }
             throw LockError(
-                reason: "\(command[0]): \(error.reason).", status: error.code == ENOENT ? 127 : 126)
+                reason: "\(command[0]): \(error.reason).", exitStatus: error.code == ENOENT ? 127 : 126)
         }
     }
 

@@ -124,7 +124,7 @@ struct LockHolder: ~Copyable {
     /// Throws if the user ends the wait, or has killed the other process.
     private func checkSignals() throws(LockError) {
         while let signal = signals.next() {
-            if signal != SIGCHLD { throw LockError(reason: "stopped", status: 128 + signal) }
+            if signal != SIGCHLD { throw LockError(reason: "stopped", exitStatus: 128 + signal) }
         }
         if parent?.hasEnded == true { throw .abandoned }
     }
@@ -146,10 +146,8 @@ struct LockHolder: ~Copyable {
     /// Creates a lease, and returns its id.
     private mutating func grant() throws -> String {
         let sent = bootNanoseconds()
-        var request = ClientRequest(.post, path: "/leases")
+        var request = ClientRequest.write(.post, "/leases".utf8)
         request.body = Array("{\"ttl\":\"\(term.ttlMilliseconds)ms\"}".utf8)
-        request.sendsTimeout = true
-        request.addIdempotencyKey()
         let granted = try client.send(request)
         guard granted.isSuccess, let id = JSONValue(granted.body)?["id"]?.string else {
             throw LockError.refused(granted)
@@ -161,12 +159,10 @@ struct LockHolder: ~Copyable {
 
     /// Creates a key with this client's lease.
     private mutating func put(_ key: [UInt8]) throws -> PutResult {
-        var request = ClientRequest(.put, path: keyPath(key))
-        appendParameter("lease", Array((lease ?? "").utf8), to: &request.query)
-        request.headers.append(ClientRequest.Header("If-None-Match", [UInt8(ascii: "*")]))
+        var request = ClientRequest.write(.put, keyPath(key))
+        request.add("lease", lease ?? "")
+        WriteCondition.absent.apply(to: &request)
         request.body = Array("\(getpid())".utf8)
-        request.sendsTimeout = true
-        request.addIdempotencyKey()
         let response = try client.send(request)
         if response.status == 412 { return .refused(at: response.number("Rast-Revision") ?? 0) }
         if response.status == 409 {
@@ -185,9 +181,9 @@ struct LockHolder: ~Copyable {
         var cursor: [UInt8]?
         repeat {
             var request = ClientRequest(.get, path: "/kv")
-            appendParameter("prefix", queue, to: &request.query)
-            appendParameter("keys", to: &request.query)
-            if let cursor { appendParameter("cursor", cursor, to: &request.query) }
+            request.add("prefix", queue)
+            request.add("keys")
+            if let cursor { request.add("cursor", cursor) }
             let page = try client.send(request)
             guard page.isSuccess, let document = JSONValue(page.body),
                 let revision = document["revision"]?.number
@@ -216,7 +212,7 @@ struct LockHolder: ~Copyable {
         of awaited: Predecessor, within timeout: UInt64
     ) throws -> Predecessor? {
         var request = ClientRequest(.get, path: keyPath(awaited.key))
-        appendParameter("after", Array("\(awaited.seen)".utf8), to: &request.query)
+        request.add("after", "\(awaited.seen)")
         request.waitNanoseconds = max(1_000_000, min(term.ttl / 4, 1_000_000_000, timeout))
         let response = try client.send(request)
         if response.problem?.code == "key_not_found" { return nil }
@@ -277,9 +273,7 @@ struct LockHolder: ~Copyable {
     mutating func release() {
         guard let lease else { return }
         self.lease = nil
-        var request = ClientRequest(.delete, path: "/leases/\(lease)")
-        request.sendsTimeout = true
-        request.addIdempotencyKey()
+        let request = ClientRequest.write(.delete, "/leases/\(lease)".utf8)
         // A lease that has ended needs no release, but it may exist for a while after a change of leader.
         if bootNanoseconds() + term.grace >= leaseValidUntil {
             client.timeoutNanoseconds = min(client.timeoutNanoseconds, 1_000_000_000)

@@ -5,6 +5,7 @@
 // them by their parents.
 internal import CRastLinux
 internal import Glibc
+internal import RastNetwork
 
 /// A running command and its descendants. A process has only one at a time.
 struct ProcessTree {
@@ -13,7 +14,7 @@ struct ProcessTree {
     private(set) var status: Int32?
 
     /// Starts the command in a process group; nil for that of this process.
-    init(_ command: [String], inGroup group: pid_t?) throws(SpawnFailure) {
+    init(_ command: [String], inGroup group: pid_t?) throws(SystemError) {
         _ = rast_become_subreaper()
         self.command = try spawn(command[0], command, inGroup: group)
     }

@@ -32,7 +32,7 @@ struct CreateCACommand: ParsableCommand {
 
     @Argument(help: "The folder. It is created if needed.", completion: .directory)
     var dir: String
-    @Option(help: ArgumentHelp("How long it is valid.", valueName: "count"))
+    @Option(help: .count("How long it is valid."))
     var days = CertificateFolder.authorityDays
     @Flag(help: "Renew an existing CA. It keeps its key, so its certificates stay valid.")
     var force = false
@@ -58,7 +58,7 @@ struct CreateCACommand: ParsableCommand {
 struct IssueOptions: ParsableArguments {
     @Argument(help: "The folder of the CA.", completion: .directory)
     var dir: String
-    @Option(help: ArgumentHelp("How long it is valid, at most as long as the CA.", valueName: "count"))
+    @Option(help: .count("How long it is valid, at most as long as the CA."))
     var days = CertificateFolder.certificateDays
     @Flag(help: "Renew an existing certificate. It keeps its key, so one file changes, atomically.")
     var force = false

@@ -2,7 +2,7 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastAccess
-internal import RastBlockingClient
+internal import RastJSON
 internal import RastTLS
 
 struct CertListCommand: ParsableCommand {
@@ -49,13 +49,13 @@ struct CertListCommand: ParsableCommand {
     }
 
     private static func object(_ file: String, _ certificate: Certificate) -> [UInt8] {
-        let hosts = certificate.hosts.map(jsonString).joined(separator: ",".utf8)
-        return jsonObject([
-            "file": jsonString(file), "kind": jsonString(certificate.kind),
-            "name": jsonString(certificate.name),
-            "issuer": jsonString(certificate.issuer),
-            "expires": jsonString(Timestamp(seconds: Int(certificate.expires)).description),
-            "hosts": Array("[\(String(decoding: Array(hosts), as: UTF8.self))]".utf8),
-        ]) + [0x0A]
+        JSONWriter.line {
+            $0.field("file", file)
+            $0.field("kind", certificate.kind)
+            $0.field("name", certificate.name)
+            $0.field("issuer", certificate.issuer)
+            $0.field("expires", Timestamp(seconds: Int(certificate.expires)).description)
+            $0.array("hosts", certificate.hosts) { $0.field(nil, $1) }
+        }
     }
 }

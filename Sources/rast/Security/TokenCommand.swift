@@ -23,7 +23,7 @@ struct TokenCommand: ParsableCommand {
 }
 
 private struct TokenFileOption: ParsableArguments {
-    @Option(help: ArgumentHelp("The tokens file.", valueName: "file"), completion: .file())
+    @Option(help: .file("The tokens file."), completion: .file())
     var file: String
 }
 
@@ -34,15 +34,13 @@ private struct CreateToken: ParsableCommand {
     @Argument(help: "The token's name in errors and in the audit log.")
     var name: String
     @Option(
-        help: ArgumentHelp(
-            "Allow reading (r) or writing (w) the keys with a prefix; \":r\" reads all. May be repeated.",
-            valueName: "prefix:r|w|rw"))
+        help: .value(
+            "prefix:r|w|rw",
+            "Allow reading (r) or writing (w) the keys with a prefix; \":r\" reads all. May be repeated."))
     var grant: [String] = []
     @Flag(help: "Allow all keys, and members, backups, snapshots and leadership.")
     var admin = false
-    @Option(
-        help: ArgumentHelp(
-            "The end of its validity: 12h, 90d, 2027-01-01 or 2027-01-01T00:00:00Z.", valueName: "time"))
+    @Option(help: .time("The end of its validity: 12h, 90d, 2027-01-01 or 2027-01-01T00:00:00Z."))
     var expires: String?
     @OptionGroup var options: TokenFileOption
 
@@ -92,23 +90,15 @@ private struct ListTokens: ParsableCommand {
     func run() throws {
         let now = Timestamp(seconds: Int(wallClockSeconds()))
         let tokens = try TokenFileEditor(path: options.file).read()
-        let rows =
-            [["NAME", "EXPIRES", "GRANTS"]]
-            + tokens.map { token in
-                let expiry = token.isExpired(at: now) ? "expired" : token.expires?.description ?? "never"
-                let grants = token.grants.map {
-                    let prefix = String(decoding: $0.prefix, as: UTF8.self).debugDescription.dropFirst()
-                        .dropLast()
-                    return "\(prefix):\($0.mayRead ? "r" : "")\($0.mayWrite ? "w" : "")"
-                }
-                return [token.name, expiry, token.isAdmin ? "admin" : grants.joined(separator: " ")]
+        let rows = tokens.map { token in
+            let expiry = token.isExpired(at: now) ? "expired" : token.expires?.description ?? "never"
+            let grants = token.grants.map { grant in
+                let rights = (grant.mayRead ? "r" : "") + (grant.mayWrite ? "w" : "")
+                return "\(String(decoding: grant.prefix, as: UTF8.self)):\(rights)"
             }
-        let widths = [0, 1].map { column in rows.map { $0[column].count }.max() ?? 0 }
-        for row in rows {
-            printLine(
-                zip(row, widths).map { $0 + String(repeating: " ", count: $1 + 2 - $0.count) }.joined()
-                    + row[2])
+            return [token.name, expiry, token.isAdmin ? "admin" : grants.joined(separator: " ")]
         }
+        try writeTable([["NAME", "EXPIRES", "GRANTS"]] + rows)
     }
 }
 

@@ -20,14 +20,13 @@ struct DevCommand: ParsableCommand {
               rast dev --nodes 5 --port 9001 --data ./data
             """)
 
-    @Option(help: ArgumentHelp("The number of nodes, 1 to 9.", valueName: "count"))
+    @Option(help: .count("The number of nodes, 1 to 9."))
     var nodes = 3
-    @Option(
-        help: ArgumentHelp("The port of the first node. The others get the next ones.", valueName: "port"))
+    @Option(help: .value("port", "The port of the first node. The others get the next ones."))
     var port: UInt16 = 8001
-    @Option(help: ArgumentHelp("Keep the data in this directory (default: temporary).", valueName: "dir"))
+    @Option(help: .value("dir", "Keep the data in this directory (default: temporary)."))
     var data: String?
-    @Option(help: ArgumentHelp("The log level of the nodes.", valueName: "level"))
+    @Option(help: .value("level", "The log level of the nodes."))
     var logLevel = "warning"
     @Flag(help: "Use TLS, an admin token and peers with certificates. All files are created.")
     var secure = false
@@ -70,12 +69,7 @@ struct DevCommand: ParsableCommand {
 
     private func isFree(_ port: UInt16) -> Bool {
         guard let address = SocketAddress(ip: "127.0.0.1", port: port) else { return false }
-        do throws(SystemError) {
-            _ = try Listener(at: address)
-            return true
-        } catch {
-            return false
-        }
+        return (try? Listener(at: address)) != nil
     }
 
     private func introduce(_ urls: [String], _ folder: borrowing TemporaryFolder, _ secrets: DevSecrets?) {
@@ -123,8 +117,7 @@ struct DevCommand: ParsableCommand {
 
     /// The value of RAST_ENDPOINTS with which client commands find these nodes; nil if they find them anyway.
     private func endpointsToExport(_ urls: [String]) -> String? {
-        let variable = getenv("RAST_ENDPOINTS").map { String(cString: $0) } ?? ""
-        let found = variable.isEmpty ? ClientOptions.endpointDefault : variable
+        let found = environmentValue("RAST_ENDPOINTS") ?? ClientOptions.endpointDefault
         return urls.contains(found) || found == urls.joined(separator: ",")
             ? nil : urls.joined(separator: ",")
     }
@@ -141,7 +134,7 @@ struct TemporaryFolder {
             isKept = true
             return
         }
-        let parent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
+        let parent = environmentValue("TMPDIR") ?? "/tmp"
         var template = Array("\(parent)/rast-dev-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
             throw StartFailure("Cannot create a folder in \(parent): \(String(cString: strerror(errno))).")

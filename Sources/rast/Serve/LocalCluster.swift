@@ -55,7 +55,7 @@ struct LocalCluster {
     /// Starts another process of this program. It has its own process group, so Ctrl-C reaches only `rast
     /// dev`, which then stops it in order.
     private static func start(_ arguments: [String]) throws -> pid_t {
-        do throws(SpawnFailure) {
+        do throws(SystemError) {
             return try spawn("/proc/self/exe", arguments, inGroup: 0)
         } catch {
             throw StartFailure("Cannot start a node: \(error.reason).")

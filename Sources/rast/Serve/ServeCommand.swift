@@ -36,119 +36,92 @@ struct ServeCommand: ParsableCommand {
             """)
     var id: String?
     @Option(
-        help: ArgumentHelp(
-            "The listen address: all addresses of a name, or of this machine with \"*:8001\".",
-            valueName: "host:port"))
+        help: .value(
+            "host:port", "The listen address: all addresses of a name, or of this machine with \"*:8001\"."))
     var listen = "127.0.0.1:8001"
     @Option(
-        help: ArgumentHelp(
-            "The node's URL for clients. Without it: the node's URL in --peers, or else the listen address.",
-            valueName: "url"))
+        help: .value(
+            "url",
+            "The node's URL for clients. Without it: the node's URL in --peers, or else the listen address."))
     var advertise: String?
-    @Option(
-        help: ArgumentHelp(
-            "All members with their URLs, including this node: 1=http://…,2=http://…", valueName: "list"))
+    @Option(help: .value("list", "All members with their URLs, including this node: 1=http://…,2=http://…"))
     var peers: String?
-    @Option(help: ArgumentHelp("The data directory. It is created if it does not exist.", valueName: "dir"))
+    @Option(help: .value("dir", "The data directory. It is created if it does not exist."))
     var data: String
-    @Option(help: ArgumentHelp("The interval between a leader's heartbeats.", valueName: "time"))
+    @Option(help: .time("The interval between a leader's heartbeats."))
     var heartbeat = Self.text(NodeConfiguration.Defaults.heartbeat)
-    @Option(
-        help: ArgumentHelp(
-            "A node campaigns after one to two times this time without a leader.", valueName: "time"))
+    @Option(help: .time("A node campaigns after one to two times this time without a leader."))
     var electionTimeout = Self.text(NodeConfiguration.Defaults.electionTimeout)
-    @Option(help: ArgumentHelp("The maximum size of a value.", valueName: "bytes"))
+    @Option(help: .bytes("The maximum size of a value."))
     var maxValueSize = NodeConfiguration.Defaults.valueBytesMax
-    @Option(help: ArgumentHelp("The size of each log file.", valueName: "bytes"))
+    @Option(help: .bytes("The size of each log file."))
     var segmentSize = NodeConfiguration.Defaults.segmentBytes
     @Option(
-        help: ArgumentHelp(
+        help: .bytes(
             "Take a snapshot after this much new log on disk. The default grows with the snapshot. "
-                + "(default: \(NodeConfiguration.Defaults.snapshotBytes))",
-            valueName: "bytes"))
+                + "(default: \(NodeConfiguration.Defaults.snapshotBytes))"))
     var snapshotBytes: Int?
     @Option(
-        help: ArgumentHelp(
+        help: .count(
             "Take a snapshot after this many new entries. The default grows with the snapshot. "
-                + "(default: \(NodeConfiguration.Defaults.snapshotEntries))",
-            valueName: "count"))
+                + "(default: \(NodeConfiguration.Defaults.snapshotEntries))"))
     var snapshotEntries: Int?
-    @Option(
-        help: ArgumentHelp(
-            "How much log to retain after a snapshot, for followers that are slightly behind.",
-            valueName: "bytes"))
+    @Option(help: .bytes("How much log to retain after a snapshot, for followers that are slightly behind."))
     var logTail = NodeConfiguration.Defaults.logTailBytes
     @Option(
-        help: ArgumentHelp(
-            "Free disk space to reserve for deletes and the next snapshot; more if that one is large.",
-            valueName: "bytes"))
+        help: .bytes(
+            "Free disk space to reserve for deletes and the next snapshot; more if that one is large."))
     var diskReserve = NodeConfiguration.Defaults.diskReserveBytes
     @Option(
-        help: ArgumentHelp(
-            "How often to reread snapshot and log, and to replace bad files; off or 0 for never.",
-            valueName: "time"))
+        help: .time("How often to reread snapshot and log, and to replace bad files; off or 0 for never."))
     var scrubInterval = "\(NodeConfiguration.Defaults.scrubInterval.milliseconds / 3_600_000)h"
-    @Option(
-        help: ArgumentHelp(
-            "The number of events to retain for watches. The leader's value applies.", valueName: "count"))
+    @Option(help: .count("The number of events to retain for watches. The leader's value applies."))
     var historyEvents = Store.HistoryLimits.standard.historyEvents
-    @Option(
-        help: ArgumentHelp(
-            "The size of the keys and values in retained events. The leader's value applies.",
-            valueName: "bytes"))
+    @Option(help: .bytes("The size of the keys and values in retained events. The leader's value applies."))
     var historyBytes = Store.HistoryLimits.standard.historyBytes
     @Option(
-        help: ArgumentHelp(
-            "The memory limit for keys, leases and stored responses. Without it: the machine's limit.",
-            valueName: "bytes"))
+        help: .bytes(
+            "The memory limit for keys, leases and stored responses. Without it: the machine's limit."))
     var maxStoreBytes: Int?
-    @Option(help: ArgumentHelp("The maximum number of client connections.", valueName: "count"))
+    @Option(help: .count("The maximum number of client connections."))
     var maxConnections = NodeConfiguration.Defaults.connectionsMax
-    @Option(
-        help: ArgumentHelp(
-            "The memory limit for the request and response bodies of all connections.", valueName: "bytes"))
+    @Option(help: .bytes("The memory limit for the request and response bodies of all connections."))
     var maxConnectionMemory = NodeConfiguration.Defaults.connectionBytesMax
-    @Option(help: ArgumentHelp("The time limit for receiving a request.", valueName: "time"))
+    @Option(help: .time("The time limit for receiving a request."))
     var headTime = Self.text(NodeConfiguration.Defaults.headTime)
-    @Option(help: ArgumentHelp("The time limit for an idle connection.", valueName: "time"))
+    @Option(help: .time("The time limit for an idle connection."))
     var idleTime = Self.text(NodeConfiguration.Defaults.idleTime)
     @Option(
-        help: ArgumentHelp(
-            "Origins of other web pages that may send requests, such as https://kv.example.com.",
-            valueName: "list"))
+        help: .value(
+            "list", "Origins of other web pages that may send requests, such as https://kv.example.com."))
     var allowOrigin: String?
     @Option(
-        help: ArgumentHelp(
-            "Names to accept as Host. Without it: any. Addresses and localhost are always accepted.",
-            valueName: "list"))
+        help: .value(
+            "list", "Names to accept as Host. Without it: any. Addresses and localhost are always accepted."))
     var allowHost: String?
     @Option(
-        help: ArgumentHelp(
-            "Whether a follower redirects clients to the leader (yes), or forwards their requests (no).",
-            valueName: "yes|no"))
+        help: .value(
+            "yes|no",
+            "Whether a follower redirects clients to the leader (yes), or forwards their requests (no)."))
     var redirect = "yes"
-    @Option(help: ArgumentHelp("Log requests that take at least this long.", valueName: "time"))
+    @Option(help: .time("Log requests that take at least this long."))
     var slowRequest = Self.text(NodeConfiguration.Defaults.slowRequest)
     @Option(
-        help: ArgumentHelp(
-            "How long to serve requests after SIGTERM, while /readyz sends load balancers elsewhere.",
-            valueName: "time"))
+        help: .time("How long to serve requests after SIGTERM, while /readyz sends load balancers elsewhere.")
+    )
     var drainTime = Self.text(ProcessSettings().drainTime)
     @Option(
-        help: ArgumentHelp(
-            "The number of threads that serve clients; auto: two fewer than cores, at most 8.",
-            valueName: "n|auto"))
+        help: .value(
+            "n|auto", "The number of threads that serve clients; auto: two fewer than cores, at most 8."))
     var ioThreads = "auto"
     @OptionGroup(title: "Members") var members: ServeMemberOptions
     @OptionGroup(title: "Clients of etcd") var etcd: ServeEtcdOptions
     @OptionGroup(title: "Security") var security: ServeSecurityOptions
-    @Option(
-        help: ArgumentHelp("The log level: trace, debug, info, notice, warning or error.", valueName: "level")
-    )
+    @Option(help: .value("level", "The log level: trace, debug, info, notice, warning or error."))
     var logLevel = "info"
-    @Option(help: ArgumentHelp("The format of log lines: text or json.", valueName: "form"))
+    @Option(help: .value("form", "The format of log lines: text or json."))
     var logFormat = "text"
-    @Option(help: ArgumentHelp("A JSON file with options.", valueName: "file"))
+    @Option(help: .file("A JSON file with options."))
     var config: String?
     @Option(help: .hidden)
     var parent: Int32?

@@ -3,9 +3,9 @@ internal import ArgumentParser
 internal import RastServer
 
 struct ServeEtcdOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Whether --listen serves etcd's v3 JSON API.", valueName: "yes|no"))
+    @Option(help: .value("yes|no", "Whether --listen serves etcd's v3 JSON API."))
     var etcdApi = "yes"
-    @Option(help: ArgumentHelp("A further address that serves it, such as :2379.", valueName: "address"))
+    @Option(help: .value("address", "A further address that serves it, such as :2379."))
     var etcdListen: String?
 
     func apply(to settings: inout EtcdSettings) throws(UsageError) {

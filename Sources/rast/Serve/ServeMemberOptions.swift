@@ -4,23 +4,18 @@ internal import RaftCore
 internal import RastServer
 
 struct ServeMemberOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Join the cluster of the member at this peer URL, or of several.", valueName: "list"))
+    @Option(help: .value("list", "Join the cluster of the member at this peer URL, or of several."))
     var join: String?
     @Option(
-        help: ArgumentHelp(
-            "With --join: whether a new member votes once it has caught up. Without it: learner.",
-            valueName: "learner|voter"))
+        help: .value(
+            "learner|voter",
+            "With --join: whether a new member votes once it has caught up. Without it: learner."))
     var role: String?
     @Option(
-        help: ArgumentHelp(
-            "The node's URL for peers. Without it: its URL in --peers, or else that for clients.",
-            valueName: "url"))
+        help: .value(
+            "url", "The node's URL for peers. Without it: its URL in --peers, or else that for clients."))
     var advertisePeer: String?
-    @Option(
-        help: ArgumentHelp(
-            "Activate no newer format, so that a downgrade stays possible.", valueName: "number"))
+    @Option(help: .value("number", "Activate no newer format, so that a downgrade stays possible."))
     var holdFormat: UInt64?
 
     /// `hasID`: whether `--id` is given.

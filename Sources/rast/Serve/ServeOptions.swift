@@ -1,5 +1,4 @@
 // Adds options of `rast serve` from the environment and from a file to the command line.
-internal import Glibc
 internal import RastBlockingClient
 internal import RastNetwork
 internal import RastServer
@@ -26,7 +25,7 @@ enum ServeOptions {
         var all = arguments
         for name in valued + flags + ["config"] where !isGiven(name, in: all) {
             let variable = "RAST_" + name.uppercased().map { $0 == "-" ? "_" : String($0) }.joined()
-            guard let value = getenv(variable).map({ String(cString: $0) }), !value.isEmpty else { continue }
+            guard let value = environmentValue(variable) else { continue }
             try add(name, value, from: variable, to: &all)
         }
         guard let path = value(of: "config", in: all) else { return all }

@@ -4,36 +4,32 @@ internal import RastNetwork
 internal import RastServer
 
 struct ServeSecurityOptions: ParsableArguments {
-    @Option(help: Self.file("The certificate for clients, followed by its chain, in PEM. Turns on HTTPS."))
+    @Option(help: .file("The certificate for clients, followed by its chain, in PEM. Turns on HTTPS."))
     var tlsCert: String?
-    @Option(help: Self.file("The key of --tls-cert."))
+    @Option(help: .file("The key of --tls-cert."))
     var tlsKey: String?
-    @Option(help: Self.file("Require a client certificate from these CAs, except for probes."))
+    @Option(help: .file("Require a client certificate from these CAs, except for probes."))
     var tlsClientCa: String?
     @Flag(help: "Also serve plain HTTP without a client certificate, while clients move to HTTPS.")
     var allowPlainHttp = false
-    @Option(help: Self.file("Require a token from this file, which `rast token create` writes."))
+    @Option(help: .file("Require a token from this file, which `rast token create` writes."))
     var tokens: String?
     @Flag(help: "Serve /metrics without a token.")
     var openMetrics = false
-    @Option(help: Self.file("Append a line for each request of a client, without values."))
+    @Option(help: .file("Append a line for each request of a client, without values."))
     var auditLog: String?
-    @Option(help: Self.file("The certificate for peers. It must name this node's host in --peers."))
+    @Option(help: .file("The certificate for peers. It must name this node's host in --peers."))
     var peerTlsCert: String?
-    @Option(help: Self.file("The key of --peer-tls-cert."))
+    @Option(help: .file("The key of --peer-tls-cert."))
     var peerTlsKey: String?
-    @Option(help: Self.file("The CAs that sign the certificates of peers."))
+    @Option(help: .file("The CAs that sign the certificates of peers."))
     var peerTlsCa: String?
-    @Option(help: Self.file("A secret that all nodes share, with which peers prove themselves."))
+    @Option(help: .file("A secret that all nodes share, with which peers prove themselves."))
     var peerSecretFile: String?
-    @Option(
-        help: ArgumentHelp(
-            "Serve peers only at this address, and clients only at --listen.", valueName: "host:port"))
+    @Option(help: .value("host:port", "Serve peers only at this address, and clients only at --listen."))
     var peerListen: String?
     @Flag(help: "Accept peers without a proof, also on other machines.")
     var insecurePeers = false
-
-    private static func file(_ help: String) -> ArgumentHelp { ArgumentHelp(help, valueName: "file") }
 
     func settings() throws(UsageError) -> SecuritySettings {
         var settings = SecuritySettings()

@@ -2,6 +2,7 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastServer
 internal import RastSnapshot
 internal import RastWire
@@ -27,9 +28,7 @@ struct BackupCommand: ParsableCommand {
             EXIT STATUS: 0 done, 1 refused or incomplete, 2 usage, 3 no leader, unreachable or interrupted.
             """)
 
-    @Argument(
-        help: ArgumentHelp("The backup file, or - for standard output.", valueName: "file"),
-        completion: .file())
+    @Argument(help: .file("The backup file, or - for standard output."), completion: .file())
     var file: String
     @Option(help: "local: accept the state of any node, which may be stale.")
     var consistency = ConsistencyOption.linearizable
@@ -44,9 +43,8 @@ struct BackupCommand: ParsableCommand {
         if file.isEmpty { throw UsageError("FILE expects a file name.") }
         var client = try options.client()
         if options.givenTimeout == nil { client.idleTimeoutNanoseconds = Self.pauseSeconds * 1_000_000_000 }
-        var request = ClientRequest(.get, path: "/backup")
-        request.sendsTimeout = true
-        if consistency == .local { appendParameter("consistency", Array("local".utf8), to: &request.query) }
+        var request = ClientRequest.read("/backup".utf8)
+        if consistency == .local { request.add("consistency", "local") }
         if file == "-" && isatty(1) == 1 {
             throw UsageError(
                 "A backup is binary data: name a file, or use a pipe: rast backup - | …")
@@ -59,22 +57,20 @@ struct BackupCommand: ParsableCommand {
         } catch {
             writer.bar.clear()
             if let errorText = writer.errorText { throw failed("\(file): \(errorText)") }
-            printError(error.description)
-            throw ExitCode(error.exitStatus)
+            throw error
         }
         guard response.isSuccess else { throw refused(response) }
         let backup = try commit(writer, from: response)
         if file == "-" { return }
         let (revision, keys) = (backup.head.revision, backup.head.keys)
-        if output == .json {
-            try writeLine(
-                "{\"keys\":\(keys),\"revision\":\(revision),\"bytes\":\(writer.bytes),"
-                    + "\"cluster\":\"\(backup.head.cluster)\"}")
-        } else {
-            try writeLine(
-                "\(file): \(keyCount(keys)) at revision \(revision), \(readable(bytes: writer.bytes))"
-            )
+        let summary = JSONWriter.line {
+            $0.field("keys", keys)
+            $0.field("revision", revision)
+            $0.field("bytes", writer.bytes)
+            $0.field("cluster", backup.head.cluster.description)
         }
+        let size = readable(bytes: writer.bytes)
+        try output.write(text: "\(file): \(keyCount(keys)) at revision \(revision), \(size)", json: summary)
     }
 
     private func commit(
@@ -104,7 +100,7 @@ private final class BackupWriter: BodySink {
 
     init(to file: AtomicFile?) { self.file = file }
 
-    func take(_ bytes: ArraySlice<UInt8>) -> Bool {
+    func received(_ bytes: ArraySlice<UInt8>) -> Bool {
         do throws(BackupError) {
             try decoder?.feed(Array(bytes).span)
         } catch {

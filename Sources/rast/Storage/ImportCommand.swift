@@ -56,23 +56,17 @@ struct ImportCommand: ParsableCommand {
 
 /// The source has credentials of its own, so that neither cluster receives those of the other.
 struct ImportSourceOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Client URLs of one or more members of etcd.", valueName: "url,url"))
+    @Option(help: .value("url,url", "Client URLs of one or more members of etcd."))
     var fromEtcd: String
-    @Option(help: ArgumentHelp("A user of etcd who may read all keys.", valueName: "name"))
+    @Option(help: .value("name", "A user of etcd who may read all keys."))
     var etcdUser: String?
-    @Option(
-        help: ArgumentHelp("A file with the user's password (default: ETCDCTL_PASSWORD).", valueName: "file"),
-        completion: .file())
+    @Option(help: .file("A file with the user's password (default: ETCDCTL_PASSWORD)."), completion: .file())
     var etcdPasswordFile: String?
-    @Option(
-        help: ArgumentHelp("The CAs of etcd (default: the system's).", valueName: "file"), completion: .file()
-    )
+    @Option(help: .file("The CAs of etcd (default: the system's)."), completion: .file())
     var etcdCacert: String?
-    @Option(help: ArgumentHelp("The client certificate for etcd.", valueName: "file"), completion: .file())
+    @Option(help: .file("The client certificate for etcd."), completion: .file())
     var etcdCert: String?
-    @Option(
-        help: ArgumentHelp("The key of --etcd-cert (default: in its file).", valueName: "file"),
-        completion: .file())
+    @Option(help: .file("The key of --etcd-cert (default: in its file)."), completion: .file())
     var etcdKey: String?
 
     func cluster(timeoutNanoseconds: UInt64) throws -> ImportCluster {

@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastJournal
+internal import RastNetwork
 internal import RastServer
 internal import RastWire
 
@@ -20,7 +21,7 @@ struct LogCommand: ParsableCommand {
               rast log data/1 | tail -n 1
             """)
 
-    @Argument(help: ArgumentHelp("A node's data directory.", valueName: "data-dir"))
+    @Argument(help: .value("data-dir", "A node's data directory."))
     var folder: String
 
     func run() throws {
@@ -103,17 +104,11 @@ private struct Printer {
     }
 
     mutating func flush() {
-        var done = 0
-        while done < bytes.count {
-            let count = bytes.withUnsafeBytes { write(1, $0.baseAddress.map { $0 + done }, $0.count - done) }
-            if count < 0 && errno == EINTR { continue }
-            if count <= 0 {
-                // The reader has closed the pipe: `rast log | head`.
-                if errno == EPIPE { Glibc.exit(0) }
-                printError("standard output: \(String(cString: strerror(errno))).")
-                Glibc.exit(1)
-            }
-            done += count
+        if let error = writeAll(bytes[...], to: STDOUT_FILENO) {
+            // The reader has closed the pipe: `rast log | head`.
+            if error.code == EPIPE { Glibc.exit(0) }
+            printError("standard output: \(error.reason).")
+            Glibc.exit(1)
         }
         bytes.removeAll(keepingCapacity: true)
     }

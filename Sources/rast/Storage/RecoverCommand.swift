@@ -31,7 +31,7 @@ struct RecoverCommand: ParsableCommand {
             EXIT STATUS: 0 done, 1 not done, 2 usage.
             """)
 
-    @Option(help: ArgumentHelp("The survivor's data directory.", valueName: "dir"), completion: .directory)
+    @Option(help: .value("dir", "The survivor's data directory."), completion: .directory)
     var data: String
 
     @Flag(help: "Accept the possible loss, and change the directory.")

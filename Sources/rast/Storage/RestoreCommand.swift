@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastKeyValue
+internal import RastNetwork
 internal import RastServer
 internal import RastSnapshot
 internal import RastWire
@@ -33,13 +34,11 @@ struct RestoreCommand: ParsableCommand {
             EXIT STATUS: 0 done, 1 invalid backup or directory, 2 usage.
             """)
 
-    @Argument(
-        help: ArgumentHelp("The backup, or - for standard input.", valueName: "file"), completion: .file())
+    @Argument(help: .file("The backup, or - for standard input."), completion: .file())
     var file: String
-    @Option(
-        help: ArgumentHelp("The new data directory.", valueName: "dir"), completion: .directory)
+    @Option(help: .value("dir", "The new data directory."), completion: .directory)
     var data: String
-    @Option(help: ArgumentHelp("The id of the new node.", valueName: "id"))
+    @Option(help: .value("id", "The id of the new node."))
     var id = "1"
     @Option(
         help: ArgumentHelp(
@@ -109,12 +108,8 @@ struct RestoreCommand: ParsableCommand {
     }
 
     static func automaticBump(after backup: Revision, most: UInt64) -> UInt64 {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        return RestoredRevision.bump(
-            after: backup, most: most,
-            microseconds: UInt64(max(0, time.tv_sec)) * 1_000_000 + UInt64(time.tv_nsec) / 1_000,
-            random: .random(in: 0 ... .max))
+        RestoredRevision.bump(
+            after: backup, most: most, microseconds: wallClockMicroseconds(), random: .random(in: 0 ... .max))
     }
 
     /// Reads and verifies the backup.

@@ -37,45 +37,39 @@ struct BenchCommand: ParsableCommand {
             2 usage; 3 no leader or unreachable.
             """)
 
-    @Option(help: ArgumentHelp("The number of clients, each with its own connection.", valueName: "count"))
+    @Option(help: .count("The number of clients, each with its own connection."))
     var connections = 64
-    @Option(help: ArgumentHelp("The number of requests in flight per client.", valueName: "count"))
+    @Option(help: .count("The number of requests in flight per client."))
     var pipeline = 1
-    @Option(
-        help: ArgumentHelp(
-            "Requests per second over all connections (default: as many as possible).",
-            valueName: "count"))
+    @Option(help: .count("Requests per second over all connections (default: as many as possible)."))
     var rate: Int?
-    @Option(help: ArgumentHelp("The length of the measurement.", valueName: "time"))
+    @Option(help: .time("The length of the measurement."))
     var duration = "10s"
-    @Option(help: ArgumentHelp("The time before the measurement starts.", valueName: "time"))
+    @Option(help: .time("The time before the measurement starts."))
     var warmUp = "1s"
-    @Option(help: ArgumentHelp("The fraction of reads, 0 to 1.", valueName: "share"))
+    @Option(help: .value("share", "The fraction of reads, 0 to 1."))
     var reads = 0.5
     @Option(help: "local: accept the state of any node, which may be stale.")
     var consistency = ConsistencyOption.linearizable
     @Option(
-        help: ArgumentHelp(
+        help: .value(
+            "nodes",
             "The nodes that serve reads: the leader, all members (default for local reads), or only the "
-                + "endpoints.", valueName: "nodes"))
+                + "endpoints."))
     var readFrom: LoadPlan.ReadTargets?
-    @Option(help: ArgumentHelp("The number of keys.", valueName: "count"))
+    @Option(help: .count("The number of keys."))
     var keys = 10_000
     @Option(help: "uniform: all keys are equally frequent; zipfian: a few keys are very popular.")
     var distribution = KeyDistribution.uniform
-    @Option(help: ArgumentHelp("The size of the values.", valueName: "bytes"))
+    @Option(help: .bytes("The size of the values."))
     var valueSize = 64
-    @Option(
-        help: ArgumentHelp(
-            "The prefix of the keys (default: bench/ and a random number).", valueName: "prefix"))
+    @Option(help: .value("prefix", "The prefix of the keys (default: bench/ and a random number)."))
     var prefix: String?
     @Flag(inversion: .prefixedNo, help: "Write all keys before the measurement.")
     var preload = true
     @Flag(help: "Do not delete the keys afterwards.")
     var keep = false
-    @Option(
-        help: ArgumentHelp(
-            "The number of client threads. Use more if the client is the bottleneck.", valueName: "count"))
+    @Option(help: .count("The number of client threads. Use more if the client is the bottleneck."))
     var threads = 1
     @Option(help: "text: a table; json: an object.")
     var output = OutputFormat.text
@@ -91,13 +85,7 @@ struct BenchCommand: ParsableCommand {
                 "\(plan.sockets) connections need \(wanted) open files, and the limit is \(limit): "
                     + "raise it with `ulimit -n \(wanted)`, or use fewer --connections.")
         }
-        let load: LoadRun
-        do throws(LoadFailure) {
-            load = try LoadRun(plan, endpoints: nodes)
-        } catch {
-            printError(error.description)
-            throw ExitCode(error.exitStatus)
-        }
+        let load = try LoadRun(plan, endpoints: nodes)
         try refuseOtherKeys(plan)
         // Handle signals before threads start. Until here Ctrl-C simply ends the process, because there is
         // nothing to clean up.
@@ -134,7 +122,7 @@ struct BenchCommand: ParsableCommand {
             let report = BenchReport(
                 plan: plan, statistics: statistics, leader: load.leaderURL, forwarder: load.forwarderURL,
                 isInterrupted: interruptions > 0)
-            try writeLine(output == .json ? report.json : report.text)
+            try output.write(text: report.text, json: report.json)
         }
         var hasKeys = true
         if case .notPreloaded(0, _, .refused(403, _)) = failure { hasKeys = false }
@@ -151,10 +139,7 @@ struct BenchCommand: ParsableCommand {
 
     /// Throws the exit status of the run.
     private func end(_ failure: LoadFailure?, _ statistics: LoadStatistics?) throws {
-        if let failure {
-            printError(failure.description)
-            throw ExitCode(failure.exitStatus)
-        }
+        if let failure { throw failure }
         guard let statistics else { throw failed("ended before the measurement started.") }
         guard statistics.answered == 0 else { return }
         let why = statistics.mostFrequentError.map { " (\($0.sentence))" } ?? ""
@@ -170,11 +155,9 @@ struct BenchCommand: ParsableCommand {
         do {
             var client = try options.client()
             for range in plan.deletionRanges {
-                var request = ClientRequest(.delete, path: "/kv")
-                appendParameter("start", range.start, to: &request.query)
-                appendParameter("end", range.end, to: &request.query)
-                request.sendsTimeout = true
-                request.addIdempotencyKey()
+                var request = ClientRequest.write(.delete, "/kv".utf8)
+                request.add("start", range.start)
+                request.add("end", range.end)
                 let response = try client.send(request)
                 guard response.isSuccess else { return "\(response.endpoint): \(response.errorText)" }
             }
@@ -193,14 +176,10 @@ struct BenchCommand: ParsableCommand {
     /// Fails if the prefix has keys already, because the run would overwrite and delete them.
     private func refuseOtherKeys(_ plan: LoadPlan) throws {
         guard prefix != nil, preload else { return }
-        var request = ClientRequest(.get, path: "/kv")
-        appendParameter("prefix", plan.prefix, to: &request.query)
-        appendParameter("limit", Array("1".utf8), to: &request.query)
-        appendParameter("keys", to: &request.query)
-        request.sendsTimeout = true
+        var request = ClientRequest.keys(prefix: plan.prefix)
+        request.add("limit", "1")
         var client = try options.client()
-        let response = try send(request, with: &client)
-        guard response.isSuccess else { throw refused(response) }
+        let response = try client.expectSuccess(request)
         guard JSONValue(response.body)?["entries"]?.elements?.isEmpty == true else {
             throw failed(
                 "there are keys under \(quoted(plan.prefix)) already: name another --prefix, or, if they are "

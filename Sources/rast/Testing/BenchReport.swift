@@ -1,5 +1,6 @@
 // The results of `rast bench`, as a table or as JSON.
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastLoad
 
 /// The results of one run.
@@ -11,7 +12,7 @@ struct BenchReport {
     let forwarder: String?
     let isInterrupted: Bool
 
-    private static let percentiles: [(title: String, name: String, percent: Double)] = [
+    private static let percentiles: [(title: String, name: StaticString, percent: Double)] = [
         ("p50", "p50", 50), ("p90", "p90", 90), ("p99", "p99", 99), ("p99.9", "p999", 99.9),
         ("p99.99", "p9999", 99.99),
     ]
@@ -115,53 +116,60 @@ struct BenchReport {
 
     // JSON ------------------------------------------------------------------------------------------------
 
-    var json: String {
-        var members = [
-            "\"connections\":\(plan.connections)", "\"pipeline\":\(plan.pipeline)",
-            "\"threads\":\(plan.threads)", "\"rate\":\(plan.rate.map(String.init) ?? "null")",
-            "\"keys\":\(plan.keys)", "\"valueBytes\":\(plan.valueBytes)",
-            "\"distribution\":\"\(plan.distribution.rawValue)\"",
-            "\"readShare\":\(decimal(plan.reads, digits: 4))",
-            "\"consistency\":\"\(plan.isLocal ? "local" : "linearizable")\"",
-            "\"readFrom\":\"\(plan.readTargets.rawValue)\"",
-            "\"leader\":\(string(leader))",
-            "\"leaderAtEnd\":\(string(hasOtherLeader ? statistics.leader : leader))",
-            "\"forwarder\":\(forwarder.map(string) ?? "null")", "\"interrupted\":\(isInterrupted)",
-            "\"seconds\":\(decimal(seconds, digits: 3))",
-            "\"requests\":\(statistics.answered + statistics.failed)", "\"failed\":\(statistics.failed)",
-            "\"unsent\":\(statistics.unsent)",
-        ]
-        members += figures(statistics.all)
-        for (name, latencies) in kinds where name != "all" {
-            members.append("\"\(name)\":{\(figures(latencies).joined(separator: ","))}")
+    var json: [UInt8] {
+        JSONWriter.line { json in
+            writePlan(to: &json)
+            json.field("leader", leader)
+            json.field("leaderAtEnd", hasOtherLeader ? statistics.leader : leader)
+            json.field("forwarder", encoded: forwarder.map(jsonString) ?? Array("null".utf8))
+            json.field("interrupted", isInterrupted)
+            json.field("seconds", seconds, digits: 3)
+            json.field("requests", statistics.answered + statistics.failed)
+            json.field("failed", statistics.failed)
+            json.field("unsent", statistics.unsent)
+            write(statistics.all, to: &json)
+            if plan.reads > 0 { json.object("reads") { write(statistics.reads, to: &$0) } }
+            if plan.reads < 1 { json.object("writes") { write(statistics.writes, to: &$0) } }
+            json.objects("errors", statistics.errors) {
+                $0.field("code", $1.error.code)
+                $0.field("status", $1.error.status)
+                $0.field("detail", $1.error.detail)
+                $0.field("count", $1.count)
+            }
+            json.object("cpu") {
+                $0.field("microsecondsPerRequest", processorMicroseconds, digits: 2)
+                $0.field("cores", cores, digits: 3)
+            }
         }
-        let errors = statistics.errors.map { row in
-            let status = row.error.status.map { ",\"status\":\($0)" } ?? ""
-            let detail = row.error.detail.map { ",\"detail\":\(string($0))" } ?? ""
-            return "{\"code\":\(string(row.error.code))\(status)\(detail),\"count\":\(row.count)}"
-        }
-        members.append("\"errors\":[\(errors.joined(separator: ","))]")
-        members.append(
-            "\"cpu\":{\"microsecondsPerRequest\":\(decimal(processorMicroseconds, digits: 2)),"
-                + "\"cores\":\(decimal(cores, digits: 3))}")
-        return "{\(members.joined(separator: ","))}"
     }
 
-    private func figures(_ latencies: LatencyHistogram) -> [String] {
-        func milliseconds(_ nanoseconds: UInt64) -> String { decimal(Double(nanoseconds) / 1e6, digits: 4) }
-        let percentiles = Self.percentiles.map {
-            "\"\($0.name)\":\(milliseconds(latencies.percentile($0.percent)))"
-        }
-        let all =
-            ["\"mean\":\(milliseconds(latencies.mean))"] + percentiles
-            + ["\"max\":\(milliseconds(latencies.max))"]
-        return [
-            "\"answered\":\(latencies.count)", "\"perSecond\":\(decimal(rate(latencies.count), digits: 1))",
-            "\"latencyMs\":{\(all.joined(separator: ","))}",
-        ]
+    private func writePlan(to json: inout JSONWriter) {
+        json.field("connections", plan.connections)
+        json.field("pipeline", plan.pipeline)
+        json.field("threads", plan.threads)
+        json.field("rate", encoded: (plan.rate?.description ?? "null").utf8)
+        json.field("keys", plan.keys)
+        json.field("valueBytes", plan.valueBytes)
+        json.field("distribution", plan.distribution.rawValue)
+        json.field("readShare", plan.reads, digits: 4)
+        json.field("consistency", plan.isLocal ? "local" : "linearizable")
+        json.field("readFrom", plan.readTargets.rawValue)
     }
 
-    private func string(_ text: String) -> String { String(decoding: jsonString(text), as: UTF8.self) }
+    private func write(_ latencies: LatencyHistogram, to json: inout JSONWriter) {
+        json.field("answered", latencies.count)
+        json.field("perSecond", rate(latencies.count), digits: 1)
+        let percentiles = Self.percentiles.map { ($0.name, latencies.percentile($0.percent)) }
+        let all: [(StaticString, UInt64)] =
+            [("mean", latencies.mean)] + percentiles + [("max", latencies.max)]
+        json.object("latencyMs") { for (name, time) in all { $0.field(name, Double(time) / 1e6, digits: 4) } }
+    }
+}
+
+extension JSONWriter {
+    fileprivate mutating func field(_ name: StaticString, _ number: Double, digits: Int) {
+        field(name, encoded: decimal(number, digits: digits).utf8)
+    }
 }
 
 /// A number with at most `digits` decimals, without trailing zeros.

@@ -8,6 +8,10 @@ public struct NodeFailure: Error, Sendable {
         /// TLS failed because of a certificate or a setting.
         case rejected
         case timedOut, failed, overloaded, noLeader
+        /// The node has left the cluster that the client uses.
+        case otherCluster
+        /// The endpoints have not agreed on a cluster.
+        case mixedClusters
     }
     public let endpoint: Endpoint
     public let cause: Cause
@@ -58,6 +62,8 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
     case outcomeUnknown(NodeFailure)
     /// The response ended before its body was complete.
     case interrupted(NodeFailure)
+    /// The endpoints belong to different clusters, which the text names. The request was not applied.
+    case mixedClusters(String)
 
     init(_ failures: [NodeFailure], isWrite: Bool, timeoutNanoseconds: UInt64) {
         guard let mostInformative = failures.max(by: { $0.cause.rawValue < $1.cause.rawValue }) else {
@@ -72,6 +78,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
         case .noLeader:
             self = .noLeader(mostInformative, isWrite: isWrite, timeoutNanoseconds: timeoutNanoseconds)
         case .failed, .overloaded: self = .refused(mostInformative, isWrite: isWrite)
+        case .otherCluster, .mixedClusters: self = .mixedClusters(mostInformative.reason)
         }
     }
 
@@ -79,17 +86,19 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
     public var failures: [NodeFailure] {
         switch self {
         case .unreachable(let failures): failures
+        case .mixedClusters: []
         case .rejected(let failure), .timedOut(let failure, _, _), .noLeader(let failure, _, _),
             .refused(let failure, _), .outcomeUnknown(let failure), .interrupted(let failure):
             [failure]
         }
     }
 
-    /// 1 if a node refused the request, 3 if no leader could decide on it.
+    /// 1 if a node or the client refused the request, 3 if no leader could decide on it.
     public var exitStatus: Int32 {
         switch self {
         case .unreachable, .rejected, .timedOut, .noLeader, .outcomeUnknown, .interrupted: 3
         case .refused(let failure, _): failure.cause == .overloaded ? 1 : 3
+        case .mixedClusters: 1
         }
     }
 
@@ -115,6 +124,9 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
                 + "The change may have been made, or may yet be: check before you try again."
         case .interrupted(let failure):
             return "cut short: \(failure.endpoint): \(sentence(failure.reason)) Try again."
+        case .mixedClusters(let text):
+            return "\(text): name the nodes of one cluster with --endpoints or RAST_ENDPOINTS. "
+                + "`rast status` shows each cluster."
         }
     }
 }

@@ -13,6 +13,8 @@ public struct ClusterClient {
     public var idleTimeoutNanoseconds: UInt64?
     /// Whether the last response followed an attempt of the same write whose outcome is unknown.
     public private(set) var hasRepeatedWrite = false
+    /// If it is set, requests go only to nodes of one cluster.
+    package var agreement: ClusterAgreement?
     /// The endpoint that responded last. It is tried first.
     private var preferred: Endpoint?
     /// Targets of redirects to which no connection was possible: the nodes' names may be unknown here, or
@@ -34,7 +36,9 @@ public struct ClusterClient {
     /// - Parameters:
     ///   - endpoints: the nodes to try. Without any, every request fails.
     ///   - timeoutNanoseconds: the time budget of each request.
-    public init(_ endpoints: [Endpoint], timeoutNanoseconds: UInt64) {
+    ///   - comparesClusters: whether to refuse nodes of different clusters. etcd has no `/status` for that.
+    public init(_ endpoints: [Endpoint], timeoutNanoseconds: UInt64, comparesClusters: Bool = false) {
+        if comparesClusters { agreement = ClusterAgreement(endpoints) }
         self.endpoints = endpoints
         self.timeoutNanoseconds = timeoutNanoseconds
     }
@@ -55,8 +59,8 @@ public struct ClusterClient {
         let waitUntil = start.advanced(by: request.waitNanoseconds)
         let deadline = waitUntil.advanced(by: timeoutNanoseconds)
         // A write that starts too late for its response would end as "outcome unknown" without need.
-        let margin = min(timeoutNanoseconds / 10, Self.marginMax)
-        let lastStart = waitUntil.advanced(by: timeoutNanoseconds - margin)
+        let lastStart = waitUntil.advanced(
+            by: timeoutNanoseconds - min(timeoutNanoseconds / 10, Self.marginMax))
         var backoff = Self.backoffMin
         var attemptTimeout = request.attemptNanoseconds
         var uncertain: NodeFailure?
@@ -79,6 +83,8 @@ public struct ClusterClient {
                     (preferred, hasRepeatedWrite) = (response.endpoint, uncertain != nil)
                     if let uncertain, Self.concernsLastAttempt(response) { throw .outcomeUnknown(uncertain) }
                     return response
+                case .failed(let failure, _) where failure.cause == .mixedClusters:
+                    throw uncertain.map { .outcomeUnknown($0) } ?? .mixedClusters(failure.reason)
                 case .failed(let failure, let seconds):
                     failures[endpoint] = isLate ? failure.unlessCutShort(after: failures[endpoint]) : failure
                     waitNanoseconds = max(waitNanoseconds, seconds * 1_000_000_000)
@@ -91,9 +97,7 @@ public struct ClusterClient {
                 if MonotonicTime.now >= lastStart { break }
             }
             preferred = nil
-            // Half of the backoff is random, so that many clients do not retry at the same moment.
-            let wait = max(waitNanoseconds, backoff / 2 + UInt64.random(in: 0...backoff / 2))
-            let next = MonotonicTime.now.advanced(by: wait)
+            let next = MonotonicTime.now.advanced(by: max(waitNanoseconds, Self.jittered(backoff)))
             let isFutile = endpoints.allSatisfy { failures[$0]?.cause == .rejected }
             if next < lastStart, !isFutile { sleep(until: next) }
             // The sleep may have ended late.
@@ -108,6 +112,9 @@ public struct ClusterClient {
             attemptTimeout = min(attemptTimeout * 2, Self.attemptTimeoutMax)
         }
     }
+
+    /// Half of a backoff is random, so that many clients do not retry at the same moment.
+    private static func jittered(_ backoff: UInt64) -> UInt64 { backoff / 2 + .random(in: 0...backoff / 2) }
 
     /// Whether a refusal says nothing about earlier attempts without a response, which may have been applied.
     private static func concernsLastAttempt(_ refusal: ClientResponse) -> Bool {
@@ -157,6 +164,10 @@ public struct ClusterClient {
         _ request: ClientRequest, remainingWait wait: UInt64, to sink: (any BodySink)?, at first: Endpoint,
         attemptTimeout: UInt64, until deadline: MonotonicTime
     ) -> AttemptResult {
+        let checkTime = min(deadline.since(.now) / 2, attemptTimeout)
+        if let failure = obstacle(at: first, until: MonotonicTime.now.advanced(by: checkTime)) {
+            return .failed(failure, afterSeconds: 0)
+        }
         let start = MonotonicTime.now
         var until = deadline
         var connectBy = deadline
@@ -172,6 +183,9 @@ public struct ClusterClient {
             let (time, wait) = (until.since(now), waitUntil.since(now))
             return request.target(timeout: time - min(wait, time), wait: wait, isForwarded: isForwarded)
         }
+        func forwarded(by node: Endpoint) -> RequestHop {
+            RequestHop(endpoint: node, target: target(isForwarded: true), connectBy: until, isForwarded: true)
+        }
         var hop = RequestHop(endpoint: first, target: target(isForwarded: false), connectBy: connectBy)
         for _ in 0...Self.redirectsMax {
             let exchange = HTTPExchange(
@@ -182,9 +196,7 @@ public struct ClusterClient {
                 [.unreachable, .rejected].contains(failure.cause), let redirector = hop.redirector
             {
                 unreachableTargets.insert(hop.endpoint)
-                hop = RequestHop(
-                    endpoint: redirector, target: target(isForwarded: true), connectBy: until,
-                    isForwarded: true)
+                hop = forwarded(by: redirector)
                 continue
             }
             let (next, nextTarget): (Endpoint, [UInt8])
@@ -194,17 +206,12 @@ public struct ClusterClient {
             }
             // A node that is asked to forward does not redirect, unless a proxy drops the parameter.
             if hop.isForwarded { break }
-            if unreachableTargets.contains(next) {
-                hop = RequestHop(
-                    endpoint: hop.endpoint, target: target(isForwarded: true), connectBy: until,
-                    isForwarded: true)
-                continue
-            }
-            let now = MonotonicTime.now
-            let time = min(until.since(now) / Self.redirectTimeDivisor, attemptTimeout)
-            hop = RequestHop(
-                endpoint: next, target: nextTarget, connectBy: now.advanced(by: time),
-                redirector: hop.endpoint)
+            let time = min(until.since(.now) / Self.redirectTimeDivisor, attemptTimeout)
+            var limit: MonotonicTime { MonotonicTime.now.advanced(by: time) }
+            hop =
+                unreachableTargets.contains(next) || obstacle(at: next, until: limit) != nil
+                ? forwarded(by: hop.endpoint)
+                : RequestHop(endpoint: next, target: nextTarget, connectBy: limit, redirector: hop.endpoint)
         }
         let reason = "the nodes redirect to each other: a leader is being elected"
         return .failed(NodeFailure(hop.endpoint, .noLeader, reason), afterSeconds: 0)

@@ -91,7 +91,7 @@ public struct NodeStatus: Sendable {
     }
 }
 
-/// A snapshot of the status of all members.
+/// A snapshot of the status of all members of a cluster.
 public struct ClusterView: Sendable {
     /// A member, or an endpoint whose member id is unknown because it did not respond.
     public struct MemberRow: Sendable {
@@ -124,6 +124,8 @@ public struct ClusterView: Sendable {
     public let contact: LeaderContact?
     /// If no node gave its status: a reason that lies with this client's scheme, token or certificates.
     public let denial: ClientDenial?
+    /// The other clusters that nodes have reported. This one is that of the first endpoint that names one.
+    public private(set) var others: [ClusterView] = []
     private let referrer: Endpoint?
 
     /// A failure that retries do not change.
@@ -152,30 +154,51 @@ public struct ClusterView: Sendable {
             let answers = ClusterClient.send(request, toEach: next, timeoutNanoseconds: timeoutNanoseconds)
             replies += zip(next, answers).map { StatusReply($0, $1) }
             asked += next
-            let members = replies.compactMap(\.status).flatMap(\.members)
-            let known = replies.compactMap { $0.status?.id }
+            let statuses = replies.compactMap(\.status)
+            // Member ids are unique only within a cluster.
+            let missing = statuses.flatMap { status in
+                let known = statuses.filter { $0.clusterID == nil || $0.clusterID == status.clusterID }.map(
+                    \.id)
+                return status.members.filter { !known.contains($0.id) }
+            }
             next = []
-            for member in members where !known.contains(member.id) {
+            for member in missing {
                 guard let endpoint = Self.referrer(among: endpoints)?.referral(to: member.url) else {
                     continue
                 }
                 if !asked.contains(endpoint) && !next.contains(endpoint) { next.append(endpoint) }
             }
         }
-        let found = ClusterView(replies)
-        guard needsReports, let contact = found.contact else {
-            self = found
-            return
+        let views = Self.byCluster(replies).map { replies in
+            let found = ClusterView(replies)
+            guard needsReports, let contact = found.contact else { return found }
+            let request = ClientRequest.read("/cluster/members".utf8)
+            let answer = ClusterClient.send(
+                request, to: contact.endpoint, timeoutNanoseconds: timeoutNanoseconds)
+            guard case .success(let response) = answer, response.isSuccess,
+                let document = JSONValue(response.body)
+            else { return found }
+            return ClusterView(replies, reports: NodeStatus.MemberReport.all(in: document))
         }
-        let request = ClientRequest.read("/cluster/members".utf8)
-        let answer = ClusterClient.send(request, to: contact.endpoint, timeoutNanoseconds: timeoutNanoseconds)
-        guard case .success(let response) = answer, response.isSuccess,
-            let document = JSONValue(response.body)
-        else {
-            self = found
-            return
+        self = views[0]
+        others = Array(views.dropFirst())
+    }
+
+    /// The replies of each cluster, and those from the URLs of its members. The first group also has the
+    /// replies that belong to no cluster.
+    private static func byCluster(_ replies: [StatusReply]) -> [[StatusReply]] {
+        var ids: [String] = []
+        for case let id? in replies.map(\.status?.clusterID) where !ids.contains(id) { ids.append(id) }
+        guard ids.count > 1 else { return [replies] }
+        var groups = ids.map { id in
+            let own = replies.filter { $0.status?.clusterID == id }
+            let urls = own.compactMap(\.status).flatMap(\.members).compactMap { try? Endpoint($0.url) }
+            return own
+                + replies.filter { $0.status?.clusterID != id && urls.contains($0.endpoint) }.map(
+                    \.asStranger)
         }
-        self.init(replies, reports: NodeStatus.MemberReport.all(in: document))
+        groups[0] += replies.filter { reply in !groups.joined().contains { $0.endpoint == reply.endpoint } }
+        return groups
     }
 
     /// The endpoint from which those of the members are derived. They may be http if the user named such a
@@ -190,6 +213,13 @@ public struct ClusterView: Sendable {
         let document: [UInt8]?
         let errorText: String?
         private(set) var denial: ClientDenial?
+
+        /// The reply as another cluster sees it, which has a member at this URL.
+        var asStranger: StatusReply {
+            guard let id = status?.clusterID else { return self }
+            let reason = "a node of cluster \(id) answers at its URL"
+            return StatusReply(endpoint, .failure(NodeFailure(endpoint, .otherCluster, reason)))
+        }
 
         init(_ endpoint: Endpoint, _ answer: Result<ClientResponse, NodeFailure>) {
             self.endpoint = endpoint
@@ -251,7 +281,7 @@ public struct ClusterView: Sendable {
         }
         for reply in replies {
             if let status = reply.status {
-                // It belongs to another cluster, or is no longer a member.
+                // It is no longer a member, or not yet.
                 let isNew = !rows.contains { $0.id == status.id }
                 if isNew { add(id: status.id, url: reply.endpoint.description, reply) }
             } else if !rows.contains(where: { $0.url == reply.endpoint.description }) {

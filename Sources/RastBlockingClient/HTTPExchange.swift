@@ -83,14 +83,17 @@ final class HTTPExchange {
         }
     }
 
-    /// Runs all exchanges until each has a result.
-    static func run(_ exchanges: [HTTPExchange]) {
+    /// Runs all exchanges until each has a result, or until the time that `end` returns.
+    static func run(_ exchanges: [HTTPExchange], until end: (MonotonicTime) -> MonotonicTime? = { _ in nil })
+    {
         while true {
             let open = exchanges.filter { $0.result == nil }
             if open.isEmpty { return }
             let now = MonotonicTime.now
+            let limit = end(now) ?? MonotonicTime(nanoseconds: .max)
+            if now >= limit { return }
             var polls = open.map(\.pollRequest)
-            let wait = open.map(\.nextDeadline).min().map { $0.pollMilliseconds(from: now) } ?? 0
+            let wait = open.map(\.nextDeadline).reduce(limit, min).pollMilliseconds(from: now)
             // Interrupted by a signal: nothing is ready, but deadlines may have passed.
             if poll(&polls, nfds_t(polls.count), wait) < 0 {
                 for index in polls.indices { polls[index].revents = 0 }

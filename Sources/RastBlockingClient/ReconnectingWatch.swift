@@ -23,7 +23,7 @@ public enum WatchRestart: Sendable, Equatable {
 
 /// Watches keys across lost connections. No event is lost or repeated.
 ///
-/// If the nodes turn out to be another cluster, the watch reports that, and starts again: with the current
+/// If all nodes turn out to be another cluster, the watch reports that, and starts again: with the current
 /// keys if it is asked for them, or else with the first event that the cluster still has.
 public struct ReconnectingWatch {
     private let endpoints: [Endpoint]
@@ -71,10 +71,13 @@ public struct ReconnectingWatch {
     /// - Returns: nil if `body` ended the watch, or else the final error response of a node.
     /// - Throws: `ClientError` if no node can be reached.
     public mutating func run(_ body: @escaping (WatchEvent) -> Bool) throws(ClientError) -> ClientResponse? {
+        var agreement = comparesClusters ? ClusterAgreement(endpoints) : nil
         while true {
             var client = ClusterClient(
                 Array(endpoints[first...] + endpoints[..<first]), timeoutNanoseconds: timeoutNanoseconds)
             client.idleTimeoutNanoseconds = Self.idleTimeoutNanoseconds
+            client.agreement = agreement
+            defer { agreement = client.agreement }
             if comparesClusters, try !compareCluster(&client), undecidedComparisons < 50 {
                 undecidedComparisons += 1
                 first = (first + 1) % max(1, endpoints.count)

@@ -24,7 +24,7 @@ public struct RastClient: Sendable {
     /// ```
     ///
     /// - Parameters:
-    ///   - endpoints: the URLs of all nodes, or that of a load balancer.
+    ///   - endpoints: the URLs of all nodes, or that of a load balancer. They must belong to one cluster.
     ///   - credentials: the token and the certificates.
     ///   - timeout: the limit of an operation with all retries, 10 ms to 5 minutes. The client leaves a node
     ///     that is silent for a quarter of it.

@@ -18,7 +18,7 @@
 /// }
 /// ```
 public enum RastError: Error, Hashable, CustomStringConvertible {
-    /// An argument or a file cannot be used. Nothing was sent.
+    /// An argument or a file cannot be used, or the endpoints belong to different clusters. Nothing was sent.
     case invalidArgument(String)
     /// The condition of a write does not hold. Nothing has changed.
     case conditionFailed

@@ -25,7 +25,14 @@ struct ClientOptions: ParsableArguments {
     var timeout: String { givenTimeout ?? Self.timeoutDefault }
 
     func client() throws(UsageError) -> ClusterClient {
-        ClusterClient(try nodes(), timeoutNanoseconds: try Self.nanoseconds(timeout))
+        ClusterClient(try nodes(), timeoutNanoseconds: try Self.nanoseconds(timeout), comparesClusters: true)
+    }
+
+    /// The endpoints for a command with connections of its own. Fails if they belong to different clusters.
+    func checkedNodes() throws -> [Endpoint] {
+        var client = try client()
+        try client.checkEndpoints()
+        return client.endpoints
     }
 
     func nodes() throws(UsageError) -> [Endpoint] { try credentials.endpoints(endpoints) }

@@ -79,7 +79,7 @@ extension Failures {
                 """
             try run("status", 0, text, (200, status))
             let foreign = status.replacing(#""role""#, with: #""condition":"other_cluster","role""#)
-            try run("status", 0, "again.\n  c: node 1, revision 0", (200, foreign))
+            try run("status", 0, "Warning: The nodes hold data of", (200, foreign))
         }
     }
 }

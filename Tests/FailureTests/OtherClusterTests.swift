@@ -51,6 +51,11 @@ extension Failures {
                 for id in cluster.ids { try refuses(cluster, id) }
                 let status = try ProgramRun(TestCluster.program, ["status", "--endpoints", cluster[1].url])
                 try #require(status.output.contains("other_cluster"), "\(status)")
+                let endpoints = cluster.ids.map { cluster[$0].url }.joined(separator: ",")
+                let all = try ProgramRun(TestCluster.program, ["status", "--endpoints", endpoints])
+                #expect(all.end == 1 && all.output.ranges(of: "\nCluster ").count == 3, "\(all)")
+                let read = try ProgramRun(TestCluster.program, ["get", "a", "--endpoints", endpoints])
+                #expect(read.end == 1 && "\(read)".contains("belong to different clusters"), "\(read)")
                 // The solution in the log.
                 for id in [2, 3] {
                     cluster.kill(id)

@@ -8,7 +8,8 @@ internal import Synchronization
 final class ClusterTransport: Sendable {
     let timeout: Duration
     private let usesIdempotencyKeys: Bool
-    private let pool: ConnectionPool
+    let pool: ConnectionPool
+    let agreement: Mutex<ClusterAgreement>
     private let nodes: Mutex<NodeChoice>
     /// The last probe of each node. All watches share it.
     private let probes = Mutex<[Endpoint: (isReady: Task<Bool, Never>, expires: CallDeadline)]>([:])
@@ -35,6 +36,7 @@ final class ClusterTransport: Sendable {
 
     init(_ endpoints: [Endpoint], _ pool: ConnectionPool, timeout: Duration, usesIdempotencyKeys: Bool) {
         nodes = Mutex(NodeChoice(endpoints))
+        agreement = Mutex(ClusterAgreement(endpoints))
         self.pool = pool
         self.timeout = timeout
         self.usesIdempotencyKeys = usesIdempotencyKeys
@@ -90,7 +92,7 @@ final class ClusterTransport: Sendable {
         }
         var mayBeApplied = false
         do {
-            let connection = try await pool.connection(to: endpoint, until: min(deadline, .now + patience))
+            let connection = try await self.connection(to: endpoint, until: min(deadline, .now + patience))
             mayBeApplied = call.isWrite
             let response = try await perform(call, on: connection, patience: patience, until: deadline)
             if response.isSuccess { return response }
@@ -109,6 +111,9 @@ final class ClusterTransport: Sendable {
                 if cause != .overloaded { avoid(endpoint) }
             }
             return nil
+        } catch ClusterAgreement.Objection.ambiguous(let text) {
+            if attempts.mayBeApplied { throw RastError.outcomeUnknown(text) }
+            throw RastError.invalidArgument("Nothing was sent, because \(text).")
         } catch {
             try Task.checkCancellation()
             // An attempt that the deadline has cut short says less than an earlier one.
@@ -136,7 +141,7 @@ final class ClusterTransport: Sendable {
         nodes.withLock { $0.noteRedirect(to: isUsable ? leader : nil) }
     }
 
-    private func perform(
+    func perform(
         _ call: ClusterCall, on connection: NodeConnection, patience: Duration, until deadline: CallDeadline
     ) async throws -> CallResponse {
         let sentAt = CallDeadline.now
@@ -175,7 +180,7 @@ final class ClusterTransport: Sendable {
             if let recent = probes[endpoint] { return recent.isReady }
             let deadline = now + attemptTime
             let probe = Task {
-                guard let connection = try? await pool.connection(to: endpoint, until: deadline) else {
+                guard let connection = try? await self.connection(to: endpoint, until: deadline) else {
                     return false
                 }
                 let call = ClusterCall(.GET, "/readyz")

@@ -38,6 +38,13 @@ final class ConnectionPool: Sendable {
         return try await .open(to: endpoint, on: group, until: deadline)
     }
 
+    func hasConnection(to endpoint: Endpoint) -> Bool {
+        let now = CallDeadline.now
+        return idle.withLock { idle in
+            idle.contains { $0.connection.endpoint == endpoint && $0.expires >= now && $0.connection.isOpen }
+        }
+    }
+
     func keep(_ connection: NodeConnection) {
         idle.withLock {
             if $0.count >= limit { $0.removeFirst() }

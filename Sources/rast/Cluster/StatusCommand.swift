@@ -13,7 +13,8 @@ struct StatusCommand: ParsableCommand {
             Asks the endpoints, and all members that they list. One node that this client can reach is \
             enough: it forwards the leader's report. Each node reports its own CONDITION. The leader reports \
             HEALTHY, LAG (the entries that a member lacks) and RTT (in milliseconds); - means unknown. \
-            Warnings follow the table, each with the command that helps.
+            Warnings follow the table, each with the command that helps. Nodes of different clusters get a \
+            table for each cluster.
 
             On a terminal, or with COLUMNS set, the table fits its width: long URLs are shortened, then \
             columns left out. Colours appear on a terminal only, and not if NO_COLOR is set. Programs should \
@@ -24,7 +25,7 @@ struct StatusCommand: ParsableCommand {
               rast status --watch --endpoints http://10.0.0.1:8001,http://10.0.0.2:8001
               rast status --output json | jq -r 'select(.status) | .status.raft.appliedIndex'
 
-            EXIT STATUS: 0 done, 1 access denied, 2 usage, 3 no leader or unreachable.
+            EXIT STATUS: 0 done, 1 access denied or several clusters, 2 usage, 3 no leader or unreachable.
             """)
 
     private static let endpointDefault = ClientOptions.endpointDefault
@@ -55,7 +56,7 @@ struct StatusCommand: ParsableCommand {
         var drawnLines = 0
         while true {
             let view = ClusterView(of: known, timeoutNanoseconds: time)
-            known = nodes + view.members.filter { !nodes.contains($0) }
+            known = nodes + ([view] + view.others).flatMap(\.members).filter { !nodes.contains($0) }
             if output == .json {
                 try writeOutput(lines(of: view))
             } else {
@@ -76,6 +77,9 @@ struct StatusCommand: ParsableCommand {
             printError(denial.text)
             throw ExitCode(denial.exitStatus)
         }
+        guard view.others.isEmpty else {
+            throw failed("the nodes belong to \(view.others.count + 1) different clusters.")
+        }
         guard view.leaderID == nil else { return }
         if view.rows.allSatisfy({ $0.status == nil }) {
             printError("no member answers: start one, or name others with --endpoints or RAST_ENDPOINTS.")
@@ -88,7 +92,7 @@ struct StatusCommand: ParsableCommand {
     }
 
     private func lines(of view: ClusterView) -> [UInt8] {
-        view.rows.flatMap { row in
+        ([view] + view.others).flatMap(\.rows).flatMap { row in
             JSONWriter.line {
                 $0.field("id", row.id)
                 $0.field("url", row.url)

@@ -25,12 +25,20 @@ struct StatusTable {
     /// The usual width of a terminal.
     private static let widthUsual = 80
 
-    /// The lines of the text.
+    /// The lines of the text, with a paragraph for each cluster.
     ///
     /// - Parameter width: the width of the terminal. Without one (nil), programs may read the text: each row
     ///   is complete, and only the space between columns depends on the usual width.
     /// - Returns: the lines, at most `width` wide.
     func lines(width: Int?) -> [String] {
+        let others = view.others.flatMap {
+            [""] + StatusTable($0, isColoured: isColoured).paragraph(width: width)
+        }
+        let advice = mixedClusters.flatMap { Self.wrap($0, width: width ?? .max) }
+        return paragraph(width: width) + (others.isEmpty ? [] : others + [""]) + advice
+    }
+
+    private func paragraph(width: Int?) -> [String] {
         var grid = StatusGrid(members.map { row in { cell($0, of: row) } })
         if let width { grid.fit(width) }
         let separator = grid.width(separator: 2) <= width ?? Self.widthUsual ? 2 : 1
@@ -83,30 +91,23 @@ struct StatusTable {
         return clean("Cluster \(id)" + (view.format.map { ", \($0)" } ?? ""))
     }
 
-    /// Only the operator knows which cluster has the right data, so the text describes each.
+    /// Only the operator knows which cluster has the right data.
     private var mixedClusters: [String] {
-        let statuses = view.rows.compactMap(\.status)
-        let ids = Set(statuses.compactMap(\.clusterID)).sorted()
-        guard ids.count > 1 || statuses.contains(where: { $0.condition == "other_cluster" }) else {
-            return []
-        }
-        let groups = ids.map { id in
-            let nodes = statuses.filter { $0.clusterID == id }
-            return "  \(clean(id)): \(nodes.map { "node \($0.id)" }.joined(separator: ", ")), "
-                + "revision \(nodes.map(\.revision).max() ?? 0)"
-        }
-        let advice =
-            "Warning: The nodes hold data of different clusters. Check the endpoints and --peers first. "
-            + "If all nodes should form one cluster, keep those with the right data. "
-            + "Stop the other nodes, move their data directories away, and start them again."
-        return [advice] + groups
+        guard !view.others.isEmpty || view.rows.contains(where: { $0.status?.condition == "other_cluster" })
+        else { return [] }
+        return [
+            """
+            Warning: The nodes hold data of different clusters. Check the endpoints, --peers and --join \
+            first. If all nodes should form one cluster, keep those with the right data. Stop the other \
+            nodes, move their data directories away, and start them again with --peers or --join.
+            """
+        ]
     }
 
     private var warnings: [String] {
-        mixedClusters
-            + view.warnings.flatMap { warning in
-                ["Warning: \(clean(warning.message))"] + (warning.command.map { ["  \(clean($0))"] } ?? [])
-            }
+        view.warnings.flatMap { warning in
+            ["Warning: \(clean(warning.message))"] + (warning.command.map { ["  \(clean($0))"] } ?? [])
+        }
     }
 
     /// Why a member, or an endpoint that no member names, has not responded to this client.

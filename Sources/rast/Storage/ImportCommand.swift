@@ -30,7 +30,7 @@ struct ImportCommand: ParsableCommand {
     func run() throws {
         let timeout = try ClientOptions.nanoseconds(options.timeout)
         let etcd = try source.cluster(timeoutNanoseconds: timeout)
-        let rast = ImportCluster(try options.nodes(), timeoutNanoseconds: timeout)
+        let rast = ImportCluster(try options.checkedNodes(), timeoutNanoseconds: timeout)
         let progress = ImportProgress()
         do throws(ImportError) {
             let importer = try Importer(

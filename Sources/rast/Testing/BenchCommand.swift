@@ -77,7 +77,7 @@ struct BenchCommand: ParsableCommand {
 
     func run() throws {
         let plan = try checkedPlan()
-        let nodes = try options.nodes()
+        let nodes = try options.checkedNodes()
         let wanted = plan.sockets + Self.otherFiles
         let limit = raiseOpenFilesLimit(to: wanted)
         guard limit >= wanted else {

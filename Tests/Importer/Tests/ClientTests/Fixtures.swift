@@ -72,8 +72,9 @@ final class ScriptedServer: Sendable {
     let requests = Recorded<String>()
     private let listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
 
-    /// `react` gets the number of earlier requests, and the beginning of this one.
-    init(_ react: @escaping @Sendable (Int, String) -> Reaction) throws {
+    /// `react` gets the number of earlier requests, and the beginning of this one. `status` responds to the
+    /// client's requests for the cluster's id, which are not recorded.
+    init(status: (@Sendable () -> Reaction)?, react: @escaping @Sendable (Int, String) -> Reaction) throws {
         var loopback = sockaddr_in()
         loopback.sin_family = sa_family_t(AF_INET)
         loopback.sin_addr.s_addr = inet_addr("127.0.0.1")
@@ -91,8 +92,9 @@ final class ScriptedServer: Sendable {
                 let count = read(connection, &bytes, bytes.count)
                 if count <= 0 { continue }
                 let request = String(decoding: bytes[..<count], as: UTF8.self)
-                requests.add(request)
-                switch react(requests.all.count - 1, request) {
+                let isStatus = request.hasPrefix("GET /status ")
+                if !isStatus { requests.add(request) }
+                switch isStatus ? status?() ?? .response(404) : react(requests.all.count - 1, request) {
                 case .sendAndHang(let text): send(connection, text, text.utf8.count, Int32(MSG_NOSIGNAL))
                 case .sendAndClose(let text):
                     send(connection, text, text.utf8.count, Int32(MSG_NOSIGNAL))
@@ -101,6 +103,10 @@ final class ScriptedServer: Sendable {
             }
             for connection in connections { close(connection) }
         }
+    }
+
+    convenience init(_ react: @escaping @Sendable (Int, String) -> Reaction) throws {
+        try self.init(status: nil, react: react)
     }
 
     /// The last reaction repeats.

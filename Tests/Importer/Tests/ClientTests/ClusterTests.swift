@@ -1,0 +1,43 @@
+// The client uses the nodes of one cluster only.
+import Foundation
+import RastClient
+import Testing
+
+struct ClusterTests {
+    /// A node whose cluster is the last of `ids`. It acknowledges each write with this revision.
+    private func node(_ ids: Recorded<String>, revision: Int) throws -> ScriptedServer {
+        try ScriptedServer(
+            status: {
+                .response(
+                    200, #"{"node":{"id":1,"role":"leader"},"cluster":{"id":"\#(ids.all.last ?? "x")"}}"#)
+            },
+            react: { _, _ in
+                .response(200, #"{"revision":\#(revision)}"#, field: "Rast-Revision: \(revision)")
+            })
+    }
+
+    @Test("endpoints of different clusters get no request, and the error names them")
+    func mixed() async throws {
+        let ids = Recorded<String>()
+        ids.add("z")
+        let (stray, real) = try (node(ids, revision: 1), node(Recorded(), revision: 2))
+        let client = try client(of: stray.url, real.url)
+        // A very slow second endpoint is compared only from its response on.
+        try await eventually { await failure { try await client.get("a") } == "invalidArgument" }
+        let error = await #expect(throws: RastError.self) { try await client.put("a", "") }
+        #expect(error?.description.contains("(z at \(stray.url); x at \(real.url))") == true)
+        #expect(!(stray.requests.all + real.requests.all).contains { $0.hasPrefix("PUT") })
+    }
+
+    @Test("a client leaves a node that has changed its cluster, and follows when all have")
+    func changes() async throws {
+        let (firstIDs, secondIDs) = (Recorded<String>(), Recorded<String>())
+        let (first, second) = try (node(firstIDs, revision: 1), node(secondIDs, revision: 2))
+        let client = try client(of: first.url, second.url)
+        #expect(try await client.put("a", "") == 1)
+        firstIDs.add("z")
+        #expect(try await client.put("a", "") == 2)
+        secondIDs.add("z")
+        #expect(try await client.put("a", "") == 2)
+    }
+}

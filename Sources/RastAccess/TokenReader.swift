@@ -75,7 +75,7 @@ struct TokenReader {
         let value = try next()
         if value == .null { return nil }
         guard case .string(let string) = value,
-            let time = Timestamp(String(decoding: decoded(string), as: UTF8.self))
+            let time = Timestamp(String(decoding: string.unescaped(in: text.span), as: UTF8.self))
         else { throw error("\"expires\" expects a time such as \"2027-01-01T00:00:00Z\"") }
         return time
     }
@@ -130,7 +130,7 @@ struct TokenReader {
         of known: [String], _ seen: inout [String]
     ) throws(TokenFileError) -> String? {
         guard case .name(let string) = try next() else { return nil }
-        let name = String(decoding: decoded(string), as: UTF8.self)
+        let name = String(decoding: string.unescaped(in: text.span), as: UTF8.self)
         let start = string.range.lowerBound - 1
         guard known.contains(name) else {
             throw error("unknown name: use \(known.map { "\"\($0)\"" }.joined(separator: ", "))", at: start)
@@ -142,7 +142,7 @@ struct TokenReader {
 
     private mutating func string(_ name: String) throws(TokenFileError) -> [UInt8] {
         guard case .string(let string) = try next() else { throw error("\"\(name)\" expects a string") }
-        return decoded(string)
+        return string.unescaped(in: text.span)
     }
 
     private mutating func boolean(_ name: String) throws(TokenFileError) -> Bool {
@@ -157,12 +157,6 @@ struct TokenReader {
         } catch {
             throw self.error("\(error.problem.message)", at: error.offset)
         }
-    }
-
-    private func decoded(_ string: JSONString) -> [UInt8] {
-        var bytes: [UInt8] = []
-        string.append(from: text.span, to: &bytes)
-        return bytes
     }
 
     private static func isControl(_ byte: UInt8) -> Bool { byte < 0x20 || byte == 0x7F }

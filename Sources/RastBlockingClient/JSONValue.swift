@@ -57,7 +57,7 @@ public struct JSONValue: Sendable {
                 guard let value = try value(next, from: &scanner, in: bytes) else { return nil }
                 members.append(
                     ObjectMember(
-                        name: String(decoding: unescaped(name, in: bytes), as: UTF8.self), value: value))
+                        name: String(decoding: name.unescaped(in: bytes), as: UTF8.self), value: value))
             }
             return JSONValue(.object(members), start..<scanner.position)
         case .arrayStart:
@@ -69,7 +69,7 @@ public struct JSONValue: Sendable {
             return JSONValue(.array(elements), start..<scanner.position)
         case .string(let text):
             let range = (text.range.lowerBound - 1)..<(text.range.upperBound + 1)
-            return JSONValue(.string(unescaped(text, in: bytes)), range)
+            return JSONValue(.string(text.unescaped(in: bytes)), range)
         case .number(let range):
             var digits: [UInt8] = []
             digits.append(bytes: bytes.extracting(range))
@@ -81,12 +81,6 @@ public struct JSONValue: Sendable {
         case .objectEnd, .arrayEnd, .name, .end:
             return nil
         }
-    }
-
-    private static func unescaped(_ text: JSONString, in bytes: Span<UInt8>) -> [UInt8] {
-        var out: [UInt8] = []
-        text.append(from: bytes, to: &out)
-        return out
     }
 
     /// The value of a member; nil if there is none, or if this is not an object.

@@ -83,8 +83,7 @@ struct EtcdReader {
     private static func decodeLeniently(
         _ text: JSONString, _ body: Span<UInt8>, _ bytes: inout [UInt8]
     ) -> Bool {
-        var digits: [UInt8] = []
-        text.append(from: body, to: &digits)
+        var digits = text.unescaped(in: body)
         digits.removeAll { $0 == 0x0A || $0 == 0x0D }
         let padding = digits.suffix(2).reversed().prefix { $0 == UInt8(ascii: "=") }.count
         for index in digits.indices.suffix(padding) { digits[index] = UInt8(ascii: "A") }
@@ -95,9 +94,7 @@ struct EtcdReader {
 
     func text(_ body: Span<UInt8>) throws(EtcdError) -> [UInt8] {
         guard case .string(let text) = value else { throw invalid("a string was expected") }
-        var bytes: [UInt8] = []
-        text.append(from: body, to: &bytes)
-        return bytes
+        return text.unescaped(in: body)
     }
 
     func boolean() throws(EtcdError) -> Bool {

@@ -1,6 +1,14 @@
 // Decodes JSON strings: unescapes them, compares them with literals, decodes Base64 (RFC 4648 §4).
 
 extension JSONString {
+    /// The string without its escapes.
+    @inlinable
+    public func unescaped(in bytes: Span<UInt8>) -> [UInt8] {
+        var text: [UInt8] = []
+        append(from: bytes, to: &text)
+        return text
+    }
+
     /// Whether the unescaped string equals `literal`.
     @inlinable
     public func equals(_ literal: StaticString, in bytes: Span<UInt8>) -> Bool {

@@ -148,8 +148,7 @@ struct SnapshotRowReader {
         try expect(",\"reply\":", bytes)
         let reply = try replyObject(bytes)
         try expect("}\n", bytes)
-        var key: [UInt8] = []
-        text.append(from: bytes, to: &key)
+        let key = text.unescaped(in: bytes)
         var json: [UInt8] = []
         json.append(bytes: bytes.extracting(reply))
         let isAdded = restoration.add(

@@ -12,7 +12,7 @@ extension Envelope {
         _ route: PeerRoute, _ bytes: Span<UInt8>
     ) throws(WireError) -> (envelope: Envelope, rest: Range<Int>) {
         var reader = CanonicalReader(0..<bytes.count)
-        let head = try MessageHeader(&reader, in: bytes)
+        let head = try ForwardingHeader(&reader, in: bytes)
         let body: Message.Body
         var hashExchange: StateHashExchange?
         switch route {
@@ -85,7 +85,7 @@ extension Envelope {
     /// - Throws: `WireError`; always for a route without envelopes.
     public static func answer(_ route: PeerRoute, _ bytes: Span<UInt8>) throws(WireError) -> Envelope {
         var reader = CanonicalReader(0..<bytes.count)
-        let head = try MessageHeader(&reader, in: bytes)
+        let head = try ForwardingHeader(&reader, in: bytes)
         let body: Message.Body
         var hashExchange: StateHashExchange?
         switch route {
@@ -165,23 +165,8 @@ extension Envelope {
     }
 }
 
-/// The members with which every message begins.
-private struct MessageHeader {
-    let cluster: ClusterID
-    let from: NodeID
-    let incarnation: Incarnation
-    let to: NodeID
-    let term: Term
-
-    init(_ reader: inout CanonicalReader, in bytes: Span<UInt8>) throws(WireError) {
-        cluster = try reader.clusterID("{\"cluster\":\"", in: bytes)
-        from = NodeID(try reader.number("\",\"from\":", from: 1, in: bytes))
-        incarnation = Incarnation(try reader.number(",\"boot\":", in: bytes))
-        to = NodeID(try reader.number(",\"to\":", from: 1, in: bytes))
-        term = Term(try reader.number(",\"term\":", in: bytes))
-    }
-
-    func envelope(_ body: Message.Body, _ hashExchange: StateHashExchange?) -> Envelope {
+extension ForwardingHeader {
+    fileprivate func envelope(_ body: Message.Body, _ hashExchange: StateHashExchange?) -> Envelope {
         Envelope(
             cluster: cluster,
             message: Message(from: from, to: to, incarnation: incarnation, term: term, body: body),

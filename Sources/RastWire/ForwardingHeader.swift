@@ -6,7 +6,7 @@ internal import RastJSON
 /// ```
 /// {"cluster":"32 hex","from":2,"boot":5,"to":1,"term":7}
 /// ```
-/// The client's HTTP request follows it.
+/// The client's HTTP request follows it. Every ``Envelope`` begins with the same members.
 public struct ForwardingHeader: Hashable, Sendable {
     public let cluster: ClusterID
     public let from: NodeID
@@ -27,15 +27,17 @@ public struct ForwardingHeader: Hashable, Sendable {
         _ bytes: Span<UInt8>
     ) throws(WireError) -> (forwarding: ForwardingHeader, request: Int) {
         var reader = CanonicalReader(0..<bytes.count)
-        let cluster = try reader.clusterID("{\"cluster\":\"", in: bytes)
-        let from = NodeID(try reader.number("\",\"from\":", from: 1, in: bytes))
-        let incarnation = Incarnation(try reader.number(",\"boot\":", in: bytes))
-        let to = NodeID(try reader.number(",\"to\":", from: 1, in: bytes))
-        let term = Term(try reader.number(",\"term\":", in: bytes))
+        let forwarding = try ForwardingHeader(&reader, in: bytes)
         try reader.expect("}\n", in: bytes)
-        let forwarding = ForwardingHeader(
-            cluster: cluster, from: from, incarnation: incarnation, to: to, term: term)
         return (forwarding, reader.position)
+    }
+
+    init(_ reader: inout CanonicalReader, in bytes: Span<UInt8>) throws(WireError) {
+        cluster = try reader.clusterID("{\"cluster\":\"", in: bytes)
+        from = NodeID(try reader.number("\",\"from\":", from: 1, in: bytes))
+        incarnation = Incarnation(try reader.number(",\"boot\":", in: bytes))
+        to = NodeID(try reader.number(",\"to\":", from: 1, in: bytes))
+        term = Term(try reader.number(",\"term\":", in: bytes))
     }
 
     /// Appends the line.

@@ -38,39 +38,16 @@ public struct RequestCounts: Sendable {
     /// The rows in an order that does not depend on the order of the requests.
     var sorted: [Series] { seriesIndexes.filter { $0 > 0 }.map { series[Int($0) - 1] } }
 
+    /// The statuses of the API, the most frequent ones first.
+    private static let statuses: InlineArray<29, Int16> = [
+        200, 201, 204, 304, 307, 400, 401, 403, 404, 405, 408, 409, 410, 411, 412, 413, 414, 415, 417, 422,
+        429,
+        431, 501, 503, 504, 505, 507, 202, 500,
+    ]
+
     private func number(of status: Int) -> Int {
-        switch status {
-        case 200: 1
-        case 201: 2
-        case 204: 3
-        case 304: 4
-        case 307: 5
-        case 400: 6
-        case 401: 7
-        case 403: 8
-        case 404: 9
-        case 405: 10
-        case 408: 11
-        case 409: 12
-        case 410: 13
-        case 411: 14
-        case 412: 15
-        case 413: 16
-        case 414: 17
-        case 415: 18
-        case 417: 19
-        case 422: 20
-        case 429: 21
-        case 431: 22
-        case 501: 23
-        case 503: 24
-        case 504: 25
-        case 505: 26
-        case 507: 27
-        case 202: 28
-        case 500: 29
-        default: 0
-        }
+        for index in Self.statuses.indices where Int(Self.statuses[index]) == status { return index + 1 }
+        return 0
     }
 }
 

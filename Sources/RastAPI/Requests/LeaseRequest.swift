@@ -32,7 +32,6 @@ extension TransactionReader {
         try expectObject(body, "{\"ttl\":\"30s\"}")
         while let name = try nextName(body, of: ["ttl", "id"], &seen) {
             if name == 0 { ttl = try leaseTime(body) } else { id = try leaseID(body) }
-            endMember()
         }
         // The scanner throws if anything follows the object.
         _ = try next(body)

@@ -21,7 +21,7 @@ public struct MemberBody: Sendable, Equatable {
         let allowed = ["id", "url", "peerUrl"] + (isReplacement ? [] : ["role"])
         var seen: [String] = []
         while case .name(let string) = try scanner.nextToken(ofBody: body) {
-            let name = Self.text(string, in: body)
+            let name = String(decoding: string.unescaped(in: body), as: UTF8.self)
             guard allowed.contains(name), !seen.contains(name) else {
                 let names = allowed.joined(separator: ", ")
                 throw .badJSON(at: string.range.lowerBound, "the names allowed here are \(names), each once")
@@ -48,7 +48,7 @@ public struct MemberBody: Sendable, Equatable {
             return
         }
         guard case .string(let string) = value else { throw .badJSON(at: offset, "\(name) is a string") }
-        let text = Self.text(string, in: body)
+        let text = String(decoding: string.unescaped(in: body), as: UTF8.self)
         if name == "url" {
             url = text
         } else if name == "peerUrl" {
@@ -59,11 +59,5 @@ public struct MemberBody: Sendable, Equatable {
             }
             isVoter = text == "voter"
         }
-    }
-
-    private static func text(_ string: JSONString, in body: Span<UInt8>) -> String {
-        var bytes: [UInt8] = []
-        string.append(from: body, to: &bytes)
-        return String(decoding: bytes, as: UTF8.self)
     }
 }

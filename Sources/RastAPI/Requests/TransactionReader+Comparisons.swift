@@ -29,7 +29,6 @@ extension TransactionReader {
             case 6: subject = .number(.lease, try leaseBounds(body))
             default: range = try narrow(range ?? .all, by: name - 7, body)
             }
-            endMember()
         }
         guard (key == nil) != (range == nil) else {
             throw bad(key == nil ? "the key is missing" : "a key or a range is given, not both")
@@ -84,8 +83,7 @@ extension TransactionReader {
 
     /// Parses a lease's id, or 0 for none.
     private func lease(_ text: JSONString, _ body: Span<UInt8>) throws(Refusal) -> UInt64 {
-        var digits: [UInt8] = []
-        text.append(from: body, to: &digits)
+        let digits = text.unescaped(in: body)
         let isCanonical = !digits.isEmpty && (digits[0] != UInt8(ascii: "0") || digits.count == 1)
         guard isCanonical, digits.allSatisfy({ $0 &- 0x30 < 10 }),
             let id = Int64(String(decoding: digits, as: UTF8.self))
@@ -96,10 +94,7 @@ extension TransactionReader {
     /// Parses a value, or the bounds of one. `{"base64":"…"}` is a value.
     private mutating func valueBounds(_ body: Span<UInt8>) throws(Refusal) -> [Comparison.Bound<[UInt8]>] {
         switch try next(body, atMost: .max) {
-        case .string(let text):
-            var bytes: [UInt8] = []
-            text.append(from: body, to: &bytes)
-            return [Comparison.Bound(.eq, bytes)]
+        case .string(let text): return [Comparison.Bound(.eq, text.unescaped(in: body))]
         case .objectStart: break
         case .objectEnd, .arrayStart, .arrayEnd, .name, .number, .boolean, .null, .end:
             throw bad("a string, {\"base64\":\"…\"} or an object such as {\"ne\":\"x\"} was expected")
@@ -115,7 +110,6 @@ extension TransactionReader {
                 guard bytes == nil else { throw bad("relations cannot be combined with base64") }
                 bounds.append(Comparison.Bound(Self.relations[name], try blob(body)))
             }
-            endMember()
         }
         if let bytes { return [Comparison.Bound(.eq, bytes)] }
         guard !bounds.isEmpty else { throw bad("a relation is missing, such as eq") }
@@ -131,7 +125,6 @@ extension TransactionReader {
         var bounds: [Comparison.Bound<UInt64>] = []
         while let name = try nextName(body, of: names, &seen) {
             bounds.append(Comparison.Bound(Self.relations[name], try read(&self)))
-            endMember()
         }
         guard !bounds.isEmpty else { throw bad("a relation is missing, such as eq") }
         return bounds

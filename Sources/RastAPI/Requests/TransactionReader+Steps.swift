@@ -17,7 +17,6 @@ extension TransactionReader {
             case 4: step = try add(body)
             default: step = try count(body)
             }
-            endMember()
         }
         guard let step else { throw bad("an operation was expected: put, get, list, delete, add or count") }
         return step
@@ -46,7 +45,6 @@ extension TransactionReader {
                 if lifetime != .unbounded { throw bad("ttl or lease is given, not both") }
                 lifetime = try self.lifetime(body, isLease: name == 5)
             }
-            endMember()
         }
         guard let key else { throw bad("the key is missing") }
         guard let value else { throw bad("value or base64 is missing") }
@@ -72,7 +70,6 @@ extension TransactionReader {
                 if lifetime != .unbounded { throw bad("ttl or lease is given, not both") }
                 lifetime = try self.lifetime(body, isLease: name == 3)
             }
-            endMember()
         }
         guard let key else { throw bad("the key is missing") }
         return .add(key: key, amount: amount, lifetime: lifetime)
@@ -84,7 +81,6 @@ extension TransactionReader {
         try expectObject(body, "{\"prefix\":\"a/\"}")
         while let name = try nextName(body, of: ["prefix", "start", "end"], &seen) {
             range = try narrow(range, by: name, body)
-            endMember()
         }
         return .count(range)
     }
@@ -95,9 +91,7 @@ extension TransactionReader {
         guard case .string(let text) = token else { throw bad("a string was expected") }
         // Refuse a value that is too large before it is copied.
         if !text.isEscaped { try checkValue(text.range.count) }
-        var bytes: [UInt8] = []
-        text.append(from: body, to: &bytes)
-        return bytes
+        return text.unescaped(in: body)
     }
 
     private func checkValue(_ count: Int) throws(Refusal) {
@@ -109,10 +103,7 @@ extension TransactionReader {
     private mutating func lifetime(
         _ body: Span<UInt8>, isLease: Bool
     ) throws(Refusal) -> Lifetime {
-        if isLease {
-            let id = try leaseID(body)
-            return .lease(id)
-        }
+        if isLease { return .lease(try leaseID(body)) }
         let token = try next(body)
         guard let time = duration(token, in: body, in: Lifetime.ttlMilliseconds) else {
             throw bad("a time from 1s to ten years was expected, as \"30s\", or a number of seconds")
@@ -142,10 +133,7 @@ extension TransactionReader {
         var seen = SeenNames()
         var key: [UInt8]?
         try expectObject(body, "{\"key\":\"a\"}")
-        while try nextName(body, of: ["key"], &seen) != nil {
-            key = try self.key(body)
-            endMember()
-        }
+        while try nextName(body, of: ["key"], &seen) != nil { key = try self.key(body) }
         guard let key else { throw bad("the key is missing") }
         return .get(key: key)
     }
@@ -165,7 +153,6 @@ extension TransactionReader {
                 else { throw bad("an integer from 1 to \(Transaction.listMax) was expected") }
                 limit = Int(number)
             }
-            endMember()
         }
         guard let prefix else { throw bad("the prefix is missing; an empty one lists all keys") }
         return .list(prefix: prefix, limit: limit)
@@ -191,7 +178,6 @@ extension TransactionReader {
                 }
                 step = .deleteAll(prefix: prefix)
             }
-            endMember()
         }
         guard let step else { throw bad("key or prefix is missing") }
         return hasPrevious ? .withPrevious(step) : step
@@ -200,17 +186,11 @@ extension TransactionReader {
     /// Parses bytes: a string, or an object with base64.
     mutating func blob(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
         switch try next(body, atMost: .max) {
-        case .string(let text):
-            var bytes: [UInt8] = []
-            text.append(from: body, to: &bytes)
-            return bytes
+        case .string(let text): return text.unescaped(in: body)
         case .objectStart:
             var seen = SeenNames()
             var bytes: [UInt8]?
-            while try nextName(body, of: ["base64"], &seen) != nil {
-                bytes = try base64(body)
-                endMember()
-            }
+            while try nextName(body, of: ["base64"], &seen) != nil { bytes = try base64(body) }
             guard let bytes else { throw bad("base64 is missing") }
             return bytes
         case .objectEnd, .arrayStart, .arrayEnd, .name, .number, .boolean, .null, .end:

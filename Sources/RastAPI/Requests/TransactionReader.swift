@@ -49,7 +49,6 @@ struct TransactionReader {
             case 1: transaction.then = try steps(body, besides: transaction.otherwise.count)
             default: transaction.otherwise = try steps(body, besides: transaction.then.count)
             }
-            endMember()
         }
         // The scanner throws if anything follows the object.
         _ = try next(body)
@@ -124,7 +123,7 @@ struct TransactionReader {
             if error.problem == .stringTooLong {
                 throw bad("a string has more than \(bytesMax) bytes", code, status: status)
             }
-            throw Refusal(400, .badJSON, "At byte \(error.offset): \(error.problem.message).")
+            throw .badJSON(at: error.offset, "\(error.problem.message)")
         }
     }
 
@@ -135,10 +134,12 @@ struct TransactionReader {
     }
 
     /// Reads the name of the object's next member, and returns its index in `names`; nil at the end of the
-    /// object. The caller then reads the value, and calls ``endMember()``.
+    /// object. The caller then reads the value.
     mutating func nextName(
         _ body: Span<UInt8>, of names: [StaticString], _ seen: inout SeenNames
     ) throws(Refusal) -> Int? {
+        // The previous member has ended.
+        if seen.seen != 0 { path.removeLast() }
         guard case .name(let text) = try next(body) else { return nil }
         for index in names.indices where text.equals(names[index], in: body) {
             path.append(.name(names[index]))
@@ -154,9 +155,6 @@ struct TransactionReader {
         throw bad("the name is unknown; allowed are \(known)")
     }
 
-    /// Ends a member whose value has been read.
-    mutating func endMember() { path.removeLast() }
-
     /// Parses an array of objects. The first one beyond `countMax` is refused before it is read. `bound`
     /// describes the limit in the error message.
     private mutating func elements<Element>(
@@ -169,7 +167,7 @@ struct TransactionReader {
             path.append(.index(elements.count))
             switch try next(body) {
             case .arrayEnd:
-                endMember()
+                path.removeLast()
                 return elements
             case .objectStart:
                 guard elements.count < countMax else {
@@ -179,7 +177,7 @@ struct TransactionReader {
             case .objectEnd, .arrayStart, .name, .string, .number, .boolean, .null, .end:
                 throw bad("an object was expected")
             }
-            endMember()
+            path.removeLast()
         }
     }
 
@@ -189,9 +187,7 @@ struct TransactionReader {
         guard case .string(let text) = try next(body, orElse: code) else {
             throw bad("a string was expected")
         }
-        var bytes: [UInt8] = []
-        text.append(from: body, to: &bytes)
-        return bytes
+        return text.unescaped(in: body)
     }
 
     mutating func base64(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {

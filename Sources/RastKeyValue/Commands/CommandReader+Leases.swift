@@ -59,8 +59,7 @@ extension CommandReader {
         while let name = try nextName(bytes) {
             guard case .string(let text) = try next(bytes) else { throw MalformedCommand() }
             if name.equals("key", in: bytes), key == nil {
-                var plain: [UInt8] = []
-                text.append(from: bytes, to: &plain)
+                let plain = text.unescaped(in: bytes)
                 guard (1...IdempotencyKey.keyBytesMax).contains(plain.count) else { throw MalformedCommand() }
                 key = plain
             } else if name.equals("request", in: bytes), request == nil, !text.isEscaped {

@@ -26,8 +26,7 @@ extension CommandReader {
             skip("}", bytes, &offset), let put = simplePut(bytes, at: offset),
             let request = IdempotencyKey.Fingerprint(hexadecimal: bytes.extracting(hash.range))
         else { return nil }
-        var key: [UInt8] = []
-        name.append(from: bytes, to: &key)
+        let key = name.unescaped(in: bytes)
         return (ClusterTime(milliseconds: at), IdempotencyKey(key: key, request: request), put)
     }
 

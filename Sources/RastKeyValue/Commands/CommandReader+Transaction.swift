@@ -212,8 +212,7 @@ extension CommandReader {
         var bounds: [Comparison.Bound<Operand>] = []
         try expectObject(bytes)
         while let name = try nextName(bytes) {
-            var plain: [UInt8] = []
-            name.append(from: bytes, to: &plain)
+            let plain = name.unescaped(in: bytes)
             guard let relation = Comparison.Relation(rawValue: String(decoding: plain, as: UTF8.self)),
                 !bounds.contains(where: { $0.relation == relation })
             else { throw MalformedCommand() }
@@ -238,8 +237,7 @@ extension CommandReader {
     }
 
     private func key(_ text: JSONString, _ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8] {
-        var key: [UInt8] = []
-        text.append(from: bytes, to: &key)
+        let key = text.unescaped(in: bytes)
         guard !key.isEmpty, key.count <= Command.keyBytesMax else { throw MalformedCommand() }
         return key
     }

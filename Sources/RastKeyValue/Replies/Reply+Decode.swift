@@ -247,8 +247,6 @@ extension CommandReader {
 
     private mutating func string(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8] {
         guard case .string(let text) = try next(bytes) else { throw MalformedCommand() }
-        var plain: [UInt8] = []
-        text.append(from: bytes, to: &plain)
-        return plain
+        return text.unescaped(in: bytes)
     }
 }

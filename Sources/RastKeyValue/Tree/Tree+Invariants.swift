@@ -10,27 +10,27 @@ extension Tree {
         precondition(root.count > 0, "a root holds a record")
         var last: Record?
         var total = TreeNode.Growth()
-        let depth = depthOfLeftEdge()
         root.checkInvariants(depth: depth, isRightEdge: true, isRoot: true, last: &last, total: &total)
         precondition(total.count == count, "count is the number of records")
         precondition(total.memoryBytes == memoryBytes, "memoryBytes is the sum over the records")
     }
 
     /// The number of nodes. O(n).
-    public var nodeCount: Int { root?.subtreeCount ?? 0 }
-
-    /// The number of levels.
-    public var depth: Int { root == nil ? 0 : depthOfLeftEdge() }
+    public var nodeCount: Int { nodes.count }
 
     /// The number of nodes that this tree does not share with another one. O(n).
     public func nodeCount(notSharedWith other: Tree) -> Int {
-        guard let root else { return 0 }
-        var theirs = Set<ObjectIdentifier>()
-        other.root?.addIdentities(to: &theirs)
-        return root.count(notIn: theirs)
+        nodes.subtracting(other.nodes).count
     }
 
-    private func depthOfLeftEdge() -> Int {
+    private var nodes: Set<ObjectIdentifier> {
+        var identities = Set<ObjectIdentifier>()
+        root?.addIdentities(to: &identities)
+        return identities
+    }
+
+    /// The number of levels.
+    public var depth: Int {
         var depth = 0
         var node = root
         while let here = node {
@@ -71,20 +71,8 @@ extension TreeNode {
         }
     }
 
-    fileprivate var subtreeCount: Int {
-        var total = 1
-        if !isLeaf { for i in 0...count { unsafe total += children[i].subtreeCount } }
-        return total
-    }
-
     fileprivate func addIdentities(to identities: inout Set<ObjectIdentifier>) {
         identities.insert(ObjectIdentifier(self))
         if !isLeaf { for i in 0...count { unsafe children[i].addIdentities(to: &identities) } }
-    }
-
-    fileprivate func count(notIn identities: Set<ObjectIdentifier>) -> Int {
-        var total = identities.contains(ObjectIdentifier(self)) ? 0 : 1
-        if !isLeaf { for i in 0...count { unsafe total += children[i].count(notIn: identities) } }
-        return total
     }
 }

@@ -172,7 +172,7 @@ let package = Package(
                 "RastServer",
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
-                "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib",
+                "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib", "TestSupport",
             ],
             exclude: ["malformed.requests"]),
         tests("Simulation", ["RastSimulation", "RastKeyValue", "RaftCore"]),
@@ -180,11 +180,13 @@ let package = Package(
             name: "PageTests", dependencies: ["CRastAssets"], swiftSettings: common + [unoptimised]),
         .testTarget(name: "TidyTests", swiftSettings: common),
         // Tests with real processes.
+        .target(name: "TestSupport", path: "Tests/Support", swiftSettings: common + [unoptimised]),
         .target(name: "CCurl", path: "Tests/CCurl", linkerSettings: [.linkedLibrary("curl")]),
         .testTarget(
             name: "FailureTests",
             dependencies: [
                 "CCurl", "RastSimulation", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastTLS",
+                "TestSupport",
             ],
             swiftSettings: common + [unoptimised]),
         // Fuzzing targets, and their corpus as a test. Fuzz/Package.swift builds the fuzzer.

@@ -12,15 +12,12 @@ import Testing
 
 /// A test's folder. It is removed with its owner.
 final class ScratchFolder: Sendable {
-    let path: String
+    private let folder: TemporaryFolder
+    var path: String { folder.path }
 
-    init() throws {
-        var template = Array("/tmp/rast-scratch-XXXXXX".utf8CString)
-        try #require(mkdtemp(&template) != nil)
-        path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-    }
+    init() throws { folder = try TemporaryFolder() }
 
-    deinit { Self.remove(path) }
+    deinit { folder.remove() }
 
     /// The files in a folder and the folders below it.
     static func files(_ path: String) -> [String] {
@@ -53,21 +50,6 @@ final class ScratchFolder: Sendable {
         let file = Glibc.open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         pwrite(file, bytes, bytes.count, off_t(offset))
         close(file)
-    }
-
-    static func remove(_ path: String) {
-        if let list = opendir(path) {
-            var names: [String] = []
-            while let row = readdir(list) {
-                names.append(
-                    withUnsafePointer(to: &row.pointee.d_name) {
-                        $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-                    })
-            }
-            closedir(list)
-            for name in names where name != "." && name != ".." { remove("\(path)/\(name)") }
-        }
-        Glibc.remove(path)
     }
 }
 

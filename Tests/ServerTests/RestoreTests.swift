@@ -12,15 +12,12 @@ private let newCluster = ClusterID(high: 3, low: 4)
 
 /// A folder that is removed with its owner.
 private final class RestoreFolder {
-    let path: String
+    private let folder: TemporaryFolder
+    var path: String { folder.path }
 
-    init() throws {
-        var template = Array("/tmp/rast-restore-XXXXXX".utf8CString)
-        try #require(mkdtemp(&template) != nil)
-        path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-    }
+    init() throws { folder = try TemporaryFolder() }
 
-    deinit { Self.remove(path) }
+    deinit { folder.remove() }
 
     var data: String { path + "/data" }
 
@@ -35,11 +32,6 @@ private final class RestoreFolder {
             if name != "." && name != ".." { names.append(name) }
         }
         return names.sorted()
-    }
-
-    static func remove(_ path: String) {
-        for name in names(path) { remove("\(path)/\(name)") }
-        Glibc.remove(path)
     }
 
     func write(_ name: String, _ bytes: [UInt8] = [1]) throws {

@@ -8,13 +8,9 @@ import Testing
 @Suite struct StartTests {
     @Test("a directory in use is refused, with the process that uses it")
     func locked() throws {
-        var template = Array("/tmp/rast-lock-XXXXXX".utf8CString)
-        try #require(mkdtemp(&template) != nil)
-        let path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        defer {
-            unlink("\(path)/a/b/lock")
-            for folder in ["a/b/log", "a/b/snapshot", "a/b", "a", ""] { rmdir("\(path)/\(folder)") }
-        }
+        let folder = try TemporaryFolder()
+        defer { folder.remove() }
+        let path = folder.path
         do {
             let held = try DataDirectory.open("\(path)/a/b")
             do {

@@ -33,16 +33,9 @@ final class TestClient {
         if var size = receiveBufferBytes {
             setsockopt(socket, SOL_SOCKET, SO_RCVBUF, &size, socklen_t(MemoryLayout<Int32>.size))
         }
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = port.bigEndian
-        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-        let result = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                connect(socket, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
+        guard Sockets.connect(socket, "127.0.0.1", port) else {
+            throw TestError(description: "connect: errno \(errno)")
         }
-        if result != 0 { throw TestError(description: "connect: errno \(errno)") }
     }
 
     deinit { close(socket) }

@@ -24,9 +24,9 @@ let ioThreads = getenv("TEST_IO_THREADS").flatMap { Int(String(cString: $0)) } ?
 /// One `rast serve` with temporary data.
 final class TestNode {
     let port: UInt16
-    let process: pid_t
-    private let folder: String
-    private let endings = Mailbox<Int32>()
+    var process: pid_t { child.id }
+    private var child: ChildProcess
+    private let folder: TemporaryFolder
 
     /// Starts it with further flags and an election timeout in milliseconds. Waits until it is ready, or only
     /// until it listens.
@@ -34,30 +34,17 @@ final class TestNode {
         _ flags: [String] = [], listen: String = "127.0.0.1:0", electionTimeout: Int = 40,
         descriptors: Int? = nil, waitsUntilReady: Bool = true
     ) throws {
-        var template = Array("/tmp/rast-server-tests-XXXXXX".utf8CString)
-        guard mkdtemp(&template) != nil else { throw TestError(description: "no temporary folder") }
-        let folder = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        self.folder = folder
-        let arguments =
-            [
-                "rast", "serve", "--listen", listen, "--data", "\(folder)/data", "--election-timeout",
-                "\(electionTimeout)ms", "--heartbeat", "10ms", "--segment-size", "1048576",
-                "--parent", "\(getpid())", "--io-threads", "\(ioThreads)",
+        let folder = try TemporaryFolder()
+        let limit = descriptors.map { ["prlimit", "--nofile=\($0)"] } ?? []
+        let command =
+            limit + [
+                programUnderTest, "serve", "--listen", listen, "--data", "\(folder.path)/data",
+                "--election-timeout", "\(electionTimeout)ms", "--heartbeat", "10ms", "--segment-size",
+                "1048576", "--parent", "\(getpid())", "--io-threads", "\(ioThreads)",
             ] + flags
-        let starts = Mailbox<pid_t>()
-        // The parent-death signal comes when the thread ends that has started the child, so this one waits.
-        try Thread(named: "node") { [endings] in
-            let process = Self.spawn(arguments, log: "\(folder)/log", descriptors: descriptors)
-            starts.put(process)
-            var status: Int32 = 0
-            while process > 0 && waitpid(process, &status, 0) < 0 && errno == EINTR {}
-            endings.put(status & 0x7F == 0 ? status >> 8 & 0xFF : -(status & 0x7F))
-        }.detach()
-        var started: [pid_t] = []
-        _ = starts.take(into: &started)
-        process = started[0]
-        guard process > 0 else { throw TestError(description: "\(Self.program) cannot be started") }
-        port = try Self.port(in: "\(folder)/log")
+        self.folder = folder
+        child = try ChildProcess(command[0], Array(command.dropFirst()), log: "\(folder.path)/log")
+        port = try Self.port(in: "\(folder.path)/log")
         if waitsUntilReady { try waitUntilReady() }
     }
 
@@ -70,23 +57,18 @@ final class TestNode {
     }
 
     /// The log so far.
-    var log: String { Self.text("\(folder)/log") }
+    var log: String { Self.text("\(folder.path)/log") }
 
     deinit {
-        kill(process, SIGKILL)
-        var codes: [Int32] = []
-        _ = endings.take(into: &codes, until: monotonicNanoseconds() + 5_000_000_000)
-        Self.remove(folder)
+        child.killNow()
+        folder.remove()
     }
 
-    /// Sends a signal, and waits for the end. Answers the exit status or the negated signal; nil if it does
+    /// Sends a signal, and waits for the end. Returns the exit status or the negated signal; nil if it does
     /// not end.
     func end(_ signal: Int32, within seconds: UInt64 = 10) -> Int32? {
-        kill(process, signal)
-        var codes: [Int32] = []
-        _ = endings.take(into: &codes, until: monotonicNanoseconds() + seconds * 1_000_000_000)
-        if let code = codes.first { endings.put(code) }
-        return codes.first
+        child.send(signal)
+        return child.wait(seconds: Double(seconds))
     }
 
     /// The resident memory of the process in bytes.
@@ -100,14 +82,6 @@ final class TestNode {
     func grown(since before: Int) -> Int {
         getenv("RAST_SANITIZER") == nil ? residentBytes - before : 0
     }
-
-    /// The build puts the program next to the tests.
-    private static let program: String = {
-        var path = [CChar](repeating: 0, count: 4_096)
-        let count = max(0, readlink("/proc/self/exe", &path, path.count))
-        let own = String(decoding: path[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        return own.split(separator: "/").dropLast().reduce("") { "\($0)/\($1)" } + "/rast"
-    }()
 
     /// The processor time of the process, in hundredths of a second.
     var processorTicks: Int {
@@ -134,7 +108,7 @@ final class TestNode {
     }
 
     /// Whether the log's second file is prepared. It stays open.
-    var hasSpare: Bool { access("\(folder)/data/log/2.spare", F_OK) == 0 }
+    var hasSpare: Bool { access("\(folder.path)/data/log/2.spare", F_OK) == 0 }
 
     /// The number of descriptors that the process has open.
     var openDescriptors: Int {
@@ -148,29 +122,8 @@ final class TestNode {
     /// Limits the descriptors of the running process.
     func limitDescriptors(to count: Int) throws {
         // From util-linux, which every Debian has. Glibc's module lacks the call.
-        let command = ["prlimit", "--pid", "\(process)", "--nofile=\(count):\(descriptorLimit)"]
-        var words: [UnsafeMutablePointer<CChar>?] = command.map { strdup($0) } + [nil]
-        defer { for word in words { free(word) } }
-        var child: pid_t = 0
-        var status: Int32 = -1
-        if posix_spawnp(&child, "prlimit", nil, nil, &words, environ) == 0 {
-            while waitpid(child, &status, 0) < 0 && errno == EINTR {}
-        }
-        if status != 0 { throw TestError(description: "prlimit cannot set the limit") }
-    }
-
-    private static func spawn(_ arguments: [String], log: String, descriptors: Int?) -> pid_t {
-        var actions = posix_spawn_file_actions_t()
-        posix_spawn_file_actions_init(&actions)
-        defer { posix_spawn_file_actions_destroy(&actions) }
-        posix_spawn_file_actions_addopen(&actions, 2, log, O_WRONLY | O_CREAT, 0o644)
-        let limited = descriptors.map { ["/bin/sh", "-c", "ulimit -n \($0) && exec \"$0\" \"$@\"", program] }
-        let start = limited ?? [program]
-        var words: [UnsafeMutablePointer<CChar>?] =
-            (start + arguments.dropFirst()).map { strdup($0) } + [nil]
-        defer { for word in words { free(word) } }
-        var process: pid_t = 0
-        return posix_spawn(&process, start[0], &actions, nil, &words, environ) == 0 ? process : 0
+        let run = try ProgramRun("prlimit", ["--pid", "\(process)", "--nofile=\(count):\(descriptorLimit)"])
+        if run.end != 0 { throw TestError(description: "prlimit cannot set the limit: \(run.output)") }
     }
 
     /// The port that the system chose, from the node's log.
@@ -197,23 +150,5 @@ final class TestNode {
         var bytes = [UInt8](repeating: 0, count: 64 << 10)
         let count = max(0, read(file, &bytes, bytes.count))
         return String(decoding: bytes[..<count], as: UTF8.self)
-    }
-
-    /// Removes a folder and its content.
-    private static func remove(_ path: String) {
-        var names: [String] = []
-        if let folder = opendir(path) {
-            while let row = readdir(folder) {
-                names.append(
-                    withUnsafePointer(to: &row.pointee.d_name) {
-                        $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-                    })
-            }
-            closedir(folder)
-        }
-        for name in names where name != "." && name != ".." {
-            if unlink("\(path)/\(name)") != 0 { remove("\(path)/\(name)") }
-        }
-        rmdir(path)
     }
 }

@@ -28,9 +28,7 @@ final class TestCluster {
     /// The network faults between the nodes, if the test uses any.
     private(set) var networkFaults: (any NetworkFaults)?
 
-    /// The program under test, in the same build directory as the tests.
-    static let program = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
-        .deletingLastPathComponent().appendingPathComponent("rast").path
+    static let program = programUnderTest
 
     /// `hasNetworkFaults`: messages between the nodes can be dropped and delayed.
     init(_ count: Int, hasNetworkFaults: Bool = false) throws {

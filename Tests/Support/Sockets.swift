@@ -1,9 +1,9 @@
 // Sockets of the tests: free ports, listeners, and raw connections to a node.
-import Foundation
+package import Foundation
 import Synchronization
 
 /// Free ports on 127.0.0.1.
-enum Ports {
+package enum Ports {
     /// `scripts/run-suites` gives each concurrent process its own ports, as in `TEST_PORTS=10000-12999`.
     private static let range: ClosedRange<UInt16> = {
         let text = getenv("TEST_PORTS").map { String(cString: $0) } ?? ""
@@ -16,7 +16,7 @@ enum Ports {
 
     /// Chooses ports below the kernel's range for outgoing connections, so that no client takes the port of a
     /// stopped node.
-    static func free(_ count: Int, except taken: [UInt16] = []) throws -> [UInt16] {
+    package static func free(_ count: Int, except taken: [UInt16] = []) throws -> [UInt16] {
         var ports: [UInt16] = []
         for _ in 0..<1_000 where ports.count < count {
             let port = next.withLock { next in
@@ -30,15 +30,18 @@ enum Ports {
     }
 
     private static func isFree(_ port: UInt16) -> Bool {
-        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         defer { close(socket) }
+        // A process that is just being started has a copy of this socket, which must not block the node.
+        var isOn: Int32 = 1
+        setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
         return Sockets.bind(socket, "127.0.0.1", port)
     }
 }
 
 /// Socket functions of the tests.
-enum Sockets {
-    static func address(_ host: String, _ port: UInt16) -> sockaddr_in {
+package enum Sockets {
+    package static func address(_ host: String, _ port: UInt16) -> sockaddr_in {
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_port = port.bigEndian
@@ -56,11 +59,15 @@ enum Sockets {
         }
     }
 
-    static func bind(_ socket: Int32, _ host: String, _ port: UInt16) -> Bool {
+    package static func bind(_ socket: Int32, _ host: String, _ port: UInt16) -> Bool {
         with(address(host, port)) { Glibc.bind(socket, $0, $1) == 0 }
     }
 
-    static func listen(_ port: UInt16) throws -> Int32 {
+    package static func connect(_ socket: Int32, _ host: String, _ port: UInt16) -> Bool {
+        with(address(host, port)) { Glibc.connect(socket, $0, $1) == 0 }
+    }
+
+    package static func listen(_ port: UInt16) throws -> Int32 {
         let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         var isOn: Int32 = 1
         setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
@@ -72,46 +79,37 @@ enum Sockets {
         return socket
     }
 
-    static func connect(_ host: String, _ port: UInt16) -> Int32? {
+    package static func connect(_ host: String, _ port: UInt16) -> Int32? {
         let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         var isOn: Int32 = 1
         setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &isOn, socklen_t(MemoryLayout<Int32>.size))
-        guard with(address(host, port), { Glibc.connect(socket, $0, $1) }) == 0 else {
+        guard connect(socket, host, port) else {
             close(socket)
             return nil
         }
         return socket
     }
 
-    static func setNonblocking(_ socket: Int32) {
+    package static func setNonblocking(_ socket: Int32) {
         _ = fcntl(socket, F_SETFL, fcntl(socket, F_GETFL) | O_NONBLOCK)
         _ = fcntl(socket, F_SETFD, FD_CLOEXEC)
     }
 
     /// Closing the socket will send a reset.
-    static func setReset(_ socket: Int32) {
+    package static func setReset(_ socket: Int32) {
         var value = linger(l_onoff: 1, l_linger: 0)
         setsockopt(socket, SOL_SOCKET, SO_LINGER, &value, socklen_t(MemoryLayout<linger>.size))
     }
 }
 
 /// Raw TCP connections.
-enum RawConnection {
+package enum RawConnection {
     private static func connect(_ port: UInt16) throws -> Int32 {
         let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         var time = timeval(tv_sec: 5, tv_usec: 0)
         setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &time, socklen_t(MemoryLayout<timeval>.size))
         setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &time, socklen_t(MemoryLayout<timeval>.size))
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = port.bigEndian
-        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-        let code = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                Glibc.connect(socket, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
-        if code != 0 {
+        guard Sockets.connect(socket, "127.0.0.1", port) else {
             close(socket)
             throw Unexpected("cannot connect to port \(port)")
         }
@@ -119,14 +117,14 @@ enum RawConnection {
     }
 
     /// Sends as much as the node accepts, and closes without reading.
-    static func send(_ bytes: [UInt8], to port: UInt16) throws {
+    package static func send(_ bytes: [UInt8], to port: UInt16) throws {
         let socket = try connect(port)
         _ = Glibc.send(socket, bytes, bytes.count, Int32(MSG_NOSIGNAL))
         close(socket)
     }
 
     /// Sends bytes, and reads until the node closes or is silent for 5 s.
-    static func exchange(_ bytes: [UInt8], with port: UInt16) throws -> String {
+    package static func exchange(_ bytes: [UInt8], with port: UInt16) throws -> String {
         let socket = try connect(port)
         defer { close(socket) }
         _ = Glibc.send(socket, bytes, bytes.count, Int32(MSG_NOSIGNAL))

@@ -1,25 +1,29 @@
 // Child processes of tests. Their output goes to a file, and they end with the test.
-import Foundation
+package import Foundation
 
 /// For the environment of a program with a small limit on file sizes. The thread sanitizer would crash on the
 /// temporary file that it writes at the start, and does without it if it has no folder.
-let withoutTemporaryFiles = "TMPDIR=/dev/null"
+package let withoutTemporaryFiles = "TMPDIR=/dev/null"
+
+/// The program under test. The build puts it next to the tests.
+package let programUnderTest = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
+    .deletingLastPathComponent().appendingPathComponent("rast").path
 
 /// A child process.
-struct ChildProcess {
-    let id: pid_t
+package struct ChildProcess {
+    package let id: pid_t
     /// The exit status, or the negated signal; nil while the process runs.
-    private(set) var end: Int32?
+    package private(set) var end: Int32?
 
     /// Starts `path` without input. Its output and errors are appended to `log`.
-    init(_ path: String, _ arguments: [String], environment: [String] = [], log: String) throws {
+    package init(_ path: String, _ arguments: [String], environment: [String] = [], log: String) throws {
         id = try Spawner.shared.spawn(path, arguments, environment, log)
     }
 
-    func send(_ signal: Int32) { if end == nil { kill(id, signal) } }
+    package func send(_ signal: Int32) { if end == nil { kill(id, signal) } }
 
     /// Whether the process has ended.
-    mutating func hasEnded() -> Bool {
+    package mutating func hasEnded() -> Bool {
         if end != nil { return true }
         var status: Int32 = 0
         guard waitpid(id, &status, WNOHANG) == id else { return false }
@@ -29,14 +33,14 @@ struct ChildProcess {
     }
 
     /// Waits for the process to end, up to a limit.
-    mutating func wait(seconds: Double) -> Int32? {
+    package mutating func wait(seconds: Double) -> Int32? {
         let deadline = Clock.now + seconds
         while !hasEnded() && Clock.now < deadline { usleep(2_000) }
         return end
     }
 
     /// Kills the process and its process group.
-    mutating func killNow() {
+    package mutating func killNow() {
         if end == nil { kill(-id, SIGKILL) }
         _ = wait(seconds: 10)
     }
@@ -46,12 +50,10 @@ struct ChildProcess {
 ///
 /// The kernel sends a child's parent-death signal when the *thread* that started it ends. The runtime may end
 /// test threads at any time, but this thread lives as long as the process.
-final class Spawner: @unchecked Sendable {
+private final class Spawner: @unchecked Sendable {
     static let shared = Spawner()
     private let queue = NSCondition()
     private var jobs: [() -> Void] = []
-
-    struct Failure: Error, CustomStringConvertible { let description: String }
 
     private init() {
         Thread.detachNewThread { [self] in
@@ -84,7 +86,7 @@ final class Spawner: @unchecked Sendable {
         queue.unlock()
         outcome.isDone.wait()
         if outcome.code != 0 {
-            throw Failure(description: "cannot start \(path): \(String(cString: strerror(outcome.code)))")
+            throw Unexpected("cannot start \(path): \(String(cString: strerror(outcome.code)))")
         }
         return outcome.process
     }
@@ -127,13 +129,15 @@ final class Spawner: @unchecked Sendable {
 }
 
 /// The result of a program that has ended.
-struct ProgramRun {
+package struct ProgramRun {
     /// The exit status, or the negated signal; nil if the program exceeded its time and was killed.
-    let end: Int32?
-    let output: String
+    package let end: Int32?
+    package let output: String
 
     /// Runs `path` with `arguments`, up to a time limit. The program is found by `PATH`.
-    init(_ path: String, _ arguments: [String], environment: [String] = [], seconds: Double = 20) throws {
+    package init(
+        _ path: String, _ arguments: [String], environment: [String] = [], seconds: Double = 20
+    ) throws {
         let folder = try TemporaryFolder()
         defer { folder.remove() }
         let log = folder.path + "/output"

@@ -212,7 +212,7 @@ let package = Package(
     ]
 )
 
-// Builds of the server and its tests can do without SwiftNIO. scripts/test-products tests this part.
+// Builds of the server and its tests can do without SwiftNIO. Tests/Acceptance/test-products tests this part.
 if Context.environment["RAST_SERVER_ONLY", default: ""].isEmpty {
     package.products.append(.library(name: "RastClient", targets: ["RastClient"]))
     package.dependencies.append(.package(url: "https://github.com/apple/swift-nio", from: "2.101.0"))

@@ -1,74 +1,18 @@
 # The systems that the benchmarks compare: how to start them, find the leader, write and read.
-import atexit
 import base64
-import ctypes
-import http.client
 import json
 import os
-import random
 import shutil
-import signal
 import socket
 import subprocess
 import time
 
-LIBC = ctypes.CDLL(None)
-RUNNING = []
-
-
-def die_with_parent():
-    LIBC.prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
-
-
-def end_all():
-    for process in RUNNING:
-        if process.poll() is None:
-            process.kill()
-            process.wait()
-
-
-atexit.register(end_all)
-
-
-USED_PORTS = set()
-
-
-def free_port():
-    """A free port below the ephemeral range, so that no client connection takes it. Never returns a port twice."""
-    first, last = os.environ.get("TEST_PORTS", "10000-31999").split("-")
-    while True:
-        port = random.randint(int(first), int(last))
-        if port in USED_PORTS:
-            continue
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-                USED_PORTS.add(port)
-                return port
-            except OSError:
-                continue
-
-
-def call(port, method, path, body=None, headers=None, timeout=5.0, tls=None):
-    """Sends a request on a new connection, with the TLS context if there is one. Returns status, headers and body."""
-    if tls:
-        link = http.client.HTTPSConnection("127.0.0.1", port, timeout=timeout, context=tls)
-    else:
-        link = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
-    try:
-        link.request(method, path, body, headers or {})
-        answer = link.getresponse()
-        return answer.status, answer.headers, answer.read()
-    finally:
-        link.close()
+from cluster import NETWORK_ERRORS, Process, call, die_with_parent, free_port, missing, serve_command, wait_until
 
 
 def wait_for(what, is_true, seconds=30.0, every=0.005):
-    deadline = time.monotonic() + seconds
-    while not is_true():
-        if time.monotonic() > deadline:
-            raise SystemExit(f"compare: no {what} within {seconds:.0f} s")
-        time.sleep(every)
+    """Polls often, because some benchmarks measure the time until the condition holds."""
+    wait_until(f"no {what}", is_true, seconds, every)
 
 
 class Contender:
@@ -82,17 +26,12 @@ class Contender:
     tls = None
 
     def __init__(self, folder):
-        self.folder = os.path.join(folder, self.name.replace("/", ""))
+        self.folder = os.path.abspath(os.path.join(folder, self.name.replace("/", "")))
         self.processes = {}
         self.ports = []
 
     def spawn(self, index, command):
-        with open(os.path.join(self.folder, f"{index}.log"), "ab") as log:
-            process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent
-            )
-        RUNNING.append(process)
-        self.processes[index] = process
+        self.processes[index] = Process(str(index), command, self.folder, os.environ)
 
     def start(self):
         os.makedirs(self.folder, exist_ok=True)
@@ -104,7 +43,6 @@ class Contender:
     def stop(self):
         for process in self.processes.values():
             process.kill()
-            process.wait()
         self.processes = {}
         shutil.rmtree(self.folder, ignore_errors=True)
 
@@ -122,17 +60,13 @@ class Contender:
 
     def resident_bytes(self):
         """Resident memory of each node."""
-        sizes = []
-        for pid in self.pids():
-            with open(f"/proc/{pid}/statm") as file:
-                sizes.append(int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE"))
-        return sizes
+        return [process.resident_bytes() for process in self.processes.values()]
 
     def is_answering(self, index, path, needle=b""):
         try:
             status, _, body = call(self.ports[index], "GET", path, timeout=1.0, tls=self.tls)
             return status == 200 and needle in body
-        except (OSError, http.client.HTTPException):
+        except NETWORK_ERRORS:
             return False
 
     def find_leader(self):
@@ -174,24 +108,19 @@ class Rast(Contender):
     def __init__(self, folder, binary, options=("--max-connections", "15000")):
         """With 10,000 client connections, some of the previous run are still closing, so the default is more."""
         super().__init__(folder)
-        self.binary = binary
+        self.binary = os.path.abspath(binary)
         self.options = options
         self.ports = [free_port() for _ in range(self.nodes)]
 
-    @staticmethod
-    def missing(binary):
-        return None if os.access(binary, os.X_OK) else f"{binary} is missing: swift build -c release"
+    missing = staticmethod(missing)
 
     def version(self):
         return subprocess.run([self.binary, "--version"], capture_output=True, text=True).stdout.strip()
 
     def run(self, index):
-        peers = ",".join(f"{i + 1}={self.scheme}://127.0.0.1:{port}" for i, port in enumerate(self.ports))
-        self.spawn(
-            index,
-            [self.binary, "serve", "--id", str(index + 1), "--listen", f"127.0.0.1:{self.ports[index]}"]
-            + ["--peers", peers, "--data", os.path.join(self.folder, str(index + 1)), *self.options],
-        )
+        urls = {node: f"{self.scheme}://127.0.0.1:{port}" for node, port in enumerate(self.ports, 1)}
+        data = os.path.join(self.folder, str(index + 1))
+        self.spawn(index, [*serve_command(self.binary, index + 1, urls, data), *self.options])
 
     def wait_until_ready(self):
         for index in self.processes:
@@ -310,7 +239,7 @@ class GoRaft(Contender):
         super().__init__(folder)
         self.ports = [free_port() for _ in range(self.nodes)]
         self.peers = [f"127.0.0.1:{free_port()}" for _ in range(self.nodes)]
-        self.binary = os.path.join(output, "go-raft")
+        self.binary = os.path.abspath(os.path.join(output, "go-raft"))
         self.build(os.path.join(output, "go-cache"))
 
     @staticmethod

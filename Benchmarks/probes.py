@@ -12,6 +12,7 @@ import time
 import types
 
 import contenders
+from cluster import call, die_with_parent
 from wrk import wrk
 
 
@@ -37,7 +38,7 @@ def list_once(cluster, path):
     """Lists keys with curl, which is faster than Python. Returns the size in bytes and the duration in seconds."""
     command = ["curl", "-sf", "-o", "/dev/null", "-w", "%{size_download} %{time_total}"]
     command += ["-H", "Accept: application/x-ndjson", f"http://127.0.0.1:{cluster.port}{path}"]
-    done = subprocess.run(command, capture_output=True, text=True, check=True, preexec_fn=contenders.die_with_parent)
+    done = subprocess.run(command, capture_output=True, text=True, check=True, preexec_fn=die_with_parent)
     size, seconds = done.stdout.split()
     return int(size), float(seconds)
 
@@ -67,10 +68,10 @@ def failover(cluster, kills):
                     # The same placeholders as in load.lua.
                     target = path.replace("%d", str(index))
                     content = body.replace("%s", base64.b64encode(f"k{index}".encode()).decode())
-                    status, answer, _ = contenders.call(port, method, target, content, headers, timeout=0.5)
+                    status, answer, _ = call(port, method, target, content, headers, timeout=0.5)
                     if status == 307:
                         port = int(answer["Location"].split(":")[2].split("/")[0])
-                        status, _, _ = contenders.call(port, method, target, content, headers, timeout=0.5)
+                        status, _, _ = call(port, method, target, content, headers, timeout=0.5)
                     if 200 <= status < 300:
                         acknowledged.append((began, time.monotonic()))
                         continue

@@ -5,6 +5,7 @@ import ssl
 import subprocess
 
 import contenders
+from cluster import die_with_parent
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TESTS = ("new", "resumed")
@@ -36,7 +37,7 @@ def prepare(folder, rast):
             raise SystemExit(f"compare: {' '.join(command[:3])} failed: {done.stderr}")
     with open(f"{folder}/openssl.cnf", "w") as file:
         file.write(CONFIGURATION)
-    os.environ["OPENSSL_CONF"] = f"{folder}/openssl.cnf"
+    os.environ["OPENSSL_CONF"] = os.path.abspath(f"{folder}/openssl.cnf")
 
 
 class Rast(contenders.Rast):
@@ -44,6 +45,7 @@ class Rast(contenders.Rast):
 
     def __init__(self, folder, binary):
         super().__init__(folder, binary)
+        folder = os.path.abspath(folder)
         self.tls = ssl.create_default_context(cafile=f"{folder}/ca.pem")
         self.options += ("--peer-tls-ca", f"{folder}/ca.pem")
         for side in ("--tls", "--peer-tls"):
@@ -67,7 +69,7 @@ def handshakes(contender, request, test, connections, seconds):
     program = os.path.join(os.path.dirname(contender.folder), "handshakes")
     command = [program, contender.port, request[1].replace("%d", "1"), connections, seconds, test, CIPHER]
     done = subprocess.run(
-        [str(word) for word in command], capture_output=True, text=True, preexec_fn=contenders.die_with_parent
+        [str(word) for word in command], capture_output=True, text=True, preexec_fn=die_with_parent
     )
     if done.returncode:
         raise SystemExit(f"compare: handshakes with {contender.name} failed: {done.stderr}")

@@ -4,7 +4,7 @@ import os
 import shutil
 import subprocess
 
-import contenders
+from cluster import die_with_parent
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -28,7 +28,7 @@ def wrk(contender, request, connections, seconds, arguments, first=None):
     content = f"@{len(body)}" if body and len(body) > 65_536 else body or "-"
     command += [method, path, content, str(arguments.keys), "-" if first is None else str(first), str(most)]
     command += [f"{name}: {value}" for name, value in headers.items()]
-    done = subprocess.run(command, capture_output=True, text=True, preexec_fn=contenders.die_with_parent)
+    done = subprocess.run(command, capture_output=True, text=True, preexec_fn=die_with_parent)
     lines = [line for line in done.stdout.split("\n") if line.startswith("{")]
     if done.returncode != 0 or not lines:
         raise SystemExit(f"wrk failed: {done.stdout} {done.stderr}")

@@ -40,7 +40,7 @@ struct PageTests {
         let hash = base64(sha256(try inside(tag)))
         #expect(
             policy.contains("; \(tag)-src 'sha256-\(hash)';"),
-            "the page has changed: run scripts/check-page --policy")
+            "the page has changed: run Tests/Acceptance/check-page --policy")
         #expect(policy.hasPrefix("default-src 'none'; connect-src 'self'; "))
         #expect(!policy.contains("unsafe"))
         #expect(policy.utf8.allSatisfy { (0x20...0x7E).contains($0) })

@@ -5,7 +5,7 @@ import RastNode
 import Synchronization
 import Testing
 
-/// The path of a certificate or token file that scripts/test-products has made.
+/// The path of a certificate or token file that Tests/Acceptance/test-products has made.
 func secret(_ name: String) -> String {
     "\(ProcessInfo.processInfo.environment["TEST_SECRETS"] ?? "")/\(name)"
 }

@@ -1,4 +1,4 @@
-"""The examples in the documentation of the Swift products, for scripts/test-products.
+"""The examples in the documentation of the Swift products, for Tests/Acceptance/test-products.
 
     swift_examples.py                    prints them as one Swift file
     swift_examples.py --check OPTION…    checks that they cover the products, which these options of swiftc find
@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 PRODUCTS = ["RaftCore", "RastClient", "RastNode"]
 PAGES = ["README.md", "docs/guide/swift.md", "docs/guide/raft-core.md"]
 IMPORTS = [f"import {product}" for product in PRODUCTS]

@@ -1,16 +1,14 @@
 # Tests the dashboard's changes of members. New nodes start with the command that the page shows.
-import json
 import re
 import shlex
 
 from playwright.sync_api import expect
 
-from client_servers import Cluster, Process, free_ports
-from page_setup import wait_until
+from cluster import SMALL_FILES, Cluster, free_port, wait_until
 
 
 def run(visitor, rast, folder):
-    cluster = Cluster("changing", rast, folder)
+    cluster = Cluster("changing", rast, folder, *SMALL_FILES)
     visitor.urls = {node: cluster.url(node) for node in cluster.ports}
     try:
         cluster.start(*cluster.ports)
@@ -18,7 +16,7 @@ def run(visitor, rast, folder):
         leader = cluster.leader()
         follower, other = (node for node in cluster.ports if node != leader)
         page = visitor.visit(follower, address="#/cluster")
-        formats(page, json.loads(cluster.ask(follower, "/status")))
+        formats(page, cluster.status(follower))
         growing(visitor, page, cluster)
         shrinking(visitor, page, cluster)
         page.context.close()
@@ -41,15 +39,11 @@ def confirm(page, text):
 
 def add(page, cluster, node):
     """Completes the open dialog with a new address. Returns a function that starts the node."""
-    cluster.ports[node] = free_ports(1)[0]
+    cluster.ports[node] = free_port()
     page.fill("#member-url", cluster.url(node))
     confirm(page, "rast serve --join")
-    name = f"{cluster.name}-{node}"
-    words = shlex.split(page.text_content("#done pre").replace("DIR", name))
-
-    def start():
-        cluster.running[node] = Process(name, [cluster.rast, *words[1:], *cluster.flags], cluster.folder)
-    return start
+    words = shlex.split(page.text_content("#done pre").replace("DIR", cluster.data(node).name))
+    return lambda: cluster.spawn(node, [cluster.rast, *words[1:]])
 
 
 def row(page, node):
@@ -118,4 +112,4 @@ def replacing(visitor, page, cluster, healthy, dead):
     start()
     expect(row(page, dead)).to_have_count(0)
     expect(page.locator("#health-text")).to_have_text("All 3 members answer.")
-    wait_until("the new node votes", lambda: json.loads(cluster.ask(5, "/status"))["node"]["role"] != "learner")
+    wait_until("the new node votes", lambda: cluster.status(5)["node"]["role"] != "learner")

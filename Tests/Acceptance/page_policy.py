@@ -4,7 +4,7 @@ import hashlib
 import pathlib
 import re
 
-ASSETS = pathlib.Path(__file__).resolve().parent.parent / "Sources/CRastAssets"
+ASSETS = pathlib.Path(__file__).resolve().parents[2] / "Sources/CRastAssets"
 SOURCE = ASSETS / "CRastAssets.c"
 
 

@@ -1,6 +1,5 @@
-# Shared by the tests of the dashboard: requests to nodes, conditions with deadlines, and pages in the browser.
+# Shared by the tests of the dashboard: requests to nodes, and pages in the browser.
 import json
-import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -40,20 +39,7 @@ def stored(url, key):
 
 def check(holds, what):
     if not holds:
-        raise SystemExit(f"scripts/check-page: {what}")
-
-
-def wait_until(what, holds, seconds=30):
-    end = time.monotonic() + seconds
-    while True:
-        try:
-            value = holds()
-            if value:
-                return value
-        except OSError:
-            pass
-        check(time.monotonic() < end, f"timeout after {seconds} s: {what}")
-        time.sleep(0.1)
+        raise SystemExit(f"check-page: {what}")
 
 
 def address_of(key):
@@ -83,7 +69,7 @@ class Visitor:
 
         `node` is an id in `urls`. Unless `is_open`, the page is expected to ask for a token.
         """
-        # scripts/try-clients tests that the browser accepts the certificates.
+        # Tests/Acceptance/try-clients tests that the browser accepts the certificates.
         context = self.browser.new_context(
             viewport={"width": width, "height": height}, color_scheme=scheme, ignore_https_errors=True)
         page = context.new_page()

@@ -1,4 +1,4 @@
-# Requests through the proxies while nodes restart, for scripts/try-clients.
+# Requests through the proxies while nodes restart, for Tests/Acceptance/try-clients.
 import collections
 import http.client
 import ssl

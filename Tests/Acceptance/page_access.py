@@ -4,7 +4,7 @@ import time
 
 from playwright.sync_api import expect
 
-from client_servers import Cluster, Secrets
+from cluster import SMALL_FILES, Cluster, Secrets
 from page_setup import check, go, open_key
 
 
@@ -12,7 +12,7 @@ def run(visitor, rast, folder):
     secrets = Secrets(rast, folder)
     grants = [f"--grant={grant}" for grant in ["app/:rw", "app/deep/:r", "shared/flags/:r", "inbox/:w"]]
     tokens = {name: secrets.token(name, *grants) for name in ["app", "expiring", "removed"]}
-    cluster = Cluster("secured", rast, folder, secrets=secrets)
+    cluster = Cluster("secured", rast, folder, *SMALL_FILES, secrets=secrets)
     visitor.urls = {node: cluster.url(node) for node in cluster.ports}
     try:
         cluster.start(*cluster.ports)

@@ -5,7 +5,8 @@ import re
 
 from playwright.sync_api import expect
 
-from page_setup import address_of, ask, check, go, open_key, stored, transact, wait_until
+from cluster import wait_until
+from page_setup import address_of, ask, check, go, open_key, stored, transact
 
 MARKUP = "<img src=x onerror=fail()>/../é %2F+"
 

@@ -1,4 +1,4 @@
-# Validates openapi.yaml and its examples, and compares it with the router. Run by scripts/check-openapi.
+# Validates openapi.yaml and its examples, and compares it with the router. Run by Tests/Acceptance/check-openapi.
 import pathlib
 import re
 import sys

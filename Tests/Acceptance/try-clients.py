@@ -1,4 +1,4 @@
-# Runs each client of scripts/clients through each way to a node. Run by scripts/try-clients.
+# Runs each client of Tests/Acceptance/clients through each way to a node. Run by Tests/Acceptance/try-clients.
 import argparse
 import concurrent.futures
 import contextlib
@@ -12,8 +12,8 @@ import tempfile
 import time
 
 from client_load import Load
-from client_servers import (
-    ENVIRONMENT, Cluster, Secrets, certificate, free_ports, start_caddy, start_haproxy, start_nginx, wait_until)
+from cluster import ENVIRONMENT, SMALL_FILES, Cluster, Secrets, free_ports, wait_until
+from proxies import certificate, start_caddy, start_haproxy, start_nginx
 
 CLIENTS = ["curl", "requests", "httpx", "urllib", "node", "java", "browser"]
 WAYS = ["leader", "follower", "nginx", "nginx-default", "haproxy", "haproxy-leader", "caddy"]
@@ -54,7 +54,7 @@ NEEDS = [
 
 
 def arguments():
-    parser = argparse.ArgumentParser(prog="scripts/try-clients")
+    parser = argparse.ArgumentParser(prog="Tests/Acceptance/try-clients")
     parser.add_argument("--rast", type=pathlib.Path, default=pathlib.Path(sys.argv[1]) / ".build/release/rast")
     parser.add_argument("--secure", action="store_true")
     parser.add_argument("--only", default="", metavar="NAME,…")
@@ -87,11 +87,11 @@ def missing(selected):
             capture_output=True, text=True)
         if probe.returncode:
             names.add("node")
-            print("scripts/try-clients: node has no EventSource: install 20.18, 22.3 or later", file=sys.stderr)
+            print("try-clients: node has no EventSource: install 20.18, 22.3 or later", file=sys.stderr)
         elif int(probe.stdout.split(".")[0]) < 7:
             IMPOSSIBLE["node", "leader", "restart"] = IMPOSSIBLE["node", "follower", "restart"] = REFUSED
     if packages:
-        print(f"scripts/try-clients: missing: apt-get install --no-install-recommends {' '.join(packages)}\n"
+        print(f"try-clients: missing: apt-get install --no-install-recommends {' '.join(packages)}\n"
               "(Debian starts proxies after their installation: systemctl disable --now nginx haproxy caddy)",
               file=sys.stderr)
     return names
@@ -218,7 +218,7 @@ def serve(options, ways, folder, stack, secrets):
     ports = dict(zip(["nginx", "haproxy", "haproxy-leader", "caddy", "nginx-default"], free_ports(5)))
 
     def cluster(name, *flags):
-        made = Cluster(name, options.rast, folder, *flags, secrets=secrets)
+        made = Cluster(name, options.rast, folder, *SMALL_FILES, *flags, secrets=secrets)
         stack.callback(made.kill)
         made.start(*made.ports)
         made.wait_until_ready()
@@ -306,8 +306,8 @@ def main():
         print(f"{way}, while one node after the other restarted: {failed or 'no failures'} in {count:,} requests")
         has_failed = has_failed or bool(failed)
     if has_failed:
-        raise SystemExit("scripts/try-clients: FAILED")
-    print("scripts/try-clients: passed")
+        raise SystemExit("try-clients: FAILED")
+    print("try-clients: passed")
 
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))

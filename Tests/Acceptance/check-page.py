@@ -1,4 +1,4 @@
-# Tests the dashboard in a browser. Run by scripts/check-page.
+# Tests the dashboard in a browser. Run by Tests/Acceptance/check-page.
 import argparse
 import json
 import os
@@ -15,10 +15,11 @@ from playwright.sync_api import expect, sync_playwright
 import page_access
 import page_keys
 import page_members
-from page_setup import Visitor, ask, check, go, open_key, wait_until
+from cluster import Process, serve_command, wait_until
+from page_setup import Visitor, ask, check, go, open_key
 
 root = pathlib.Path(sys.argv[1])
-options = argparse.ArgumentParser(prog="scripts/check-page")
+options = argparse.ArgumentParser(prog="Tests/Acceptance/check-page")
 options.add_argument("--rast", type=pathlib.Path, default=root / ".build/release/rast")
 options.add_argument("--pictures", type=pathlib.Path)
 options.add_argument("--files", action="store_true")
@@ -45,16 +46,8 @@ def kill(node):
 
 def start(node, *flags):
     """Starts a killed node again. Returns its process."""
-    peers = ",".join(f"{id}={url}" for id, url in urls.items())
-    return subprocess.Popen(
-        [options.rast, "serve", "--id", str(node), "--listen", urls[node].removeprefix("http://"), "--peers", peers,
-         "--data", f"{data.name}/{node}", "--segment-size", str(1 << 20), *flags],
-        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-
-
-def stop(process):
-    process.kill()
-    process.wait()
+    command = serve_command(options.rast.resolve(), node, urls, f"{data.name}/{node}")
+    return Process(f"restarted-{node}", [*command, "--segment-size", str(1 << 20), *flags], data.name)
 
 
 def members(visitor, leader, follower):
@@ -136,7 +129,7 @@ def lost_data(visitor, pages, node, leader_url):
         visitor.take_picture(own, "lost-data")
         own.context.close()
     finally:
-        stop(process)
+        process.kill()
 
 
 def unreachable(visitor, page, phone, leader, follower):
@@ -163,7 +156,7 @@ def unreachable(visitor, page, phone, leader, follower):
         page.click("#save")
         expect(page.locator("#outcome")).to_contain_text("Saved at revision", timeout=20000)
     finally:
-        stop(process)
+        process.kill()
 
 
 def run(visitor):
@@ -183,7 +176,7 @@ def run(visitor):
     if shutil.disk_usage(data.name).free < 1 << 40:
         lost_data(visitor, [page, phone], first, urls[leader])
     else:
-        print("scripts/check-page: skipped the test of a full disk, because this disk is too large")
+        print("check-page: skipped the test of a full disk, because this disk is too large")
     unreachable(visitor, page, phone, leader, follower)
 
 
@@ -218,4 +211,4 @@ with data, sync_playwright() as play:
         print(*visitor.errors, sep="\n", file=sys.stderr)
         browser.close()
 check(not visitor.errors, "the browser reported these errors")
-print("scripts/check-page: passed")
+print("check-page: passed")

@@ -13,9 +13,8 @@ import subprocess
 import sys
 import tempfile
 
-from client_servers import NODES, Cluster, Process, Secrets, free_ports, wait_until
+from cluster import NODES, ROOT, SMALL_FILES, Cluster, Process, Secrets, free_ports, wait_until
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
 EVERYTHING = {"key": "AA==", "range_end": "AA=="}
 
 
@@ -142,7 +141,7 @@ def cluster_under_test(options, is_secure=False, baseline_nodes=NODES):
     with tempfile.TemporaryDirectory(prefix="try-etcd-") as name:
         folder = pathlib.Path(name)
         cluster = EtcdCluster("baseline", folder, nodes=baseline_nodes) if options.baseline else Cluster(
-            "rast", options.rast, folder, secrets=Secrets(options.rast, folder) if is_secure else None)
+            "rast", options.rast, folder, *SMALL_FILES, secrets=Secrets(options.rast, folder) if is_secure else None)
         try:
             with running(cluster):
                 yield cluster

@@ -1,0 +1,228 @@
+"""Starts clusters of rast, and other servers, on loopback. Benchmarks and Tests/Acceptance link to this file."""
+import atexit
+import contextlib
+import ctypes
+import http.client
+import json
+import os
+import pathlib
+import random
+import signal
+import socket
+import ssl
+import subprocess
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, TypeVar
+
+Value = TypeVar("Value")
+Word = str | pathlib.Path
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+NODES = (1, 2, 3)
+# Flags for nodes that store little, and must start on a nearly full disk.
+SMALL_FILES = ("--segment-size", "1048576", "--disk-reserve", "0")
+NETWORK_ERRORS = (OSError, http.client.HTTPException)
+# Without options of `rast`, and without the proxy of this machine. Debian has nginx and HAProxy in /usr/sbin.
+ENVIRONMENT = {name: value for name, value in os.environ.items()
+               if not name.startswith("RAST_") and not name.lower().endswith("_proxy")}
+ENVIRONMENT["PATH"] += ":/usr/sbin"
+
+_LIBC = ctypes.CDLL(None)
+_PR_SET_PDEATHSIG = 1
+_started: list["Process"] = []
+_given_ports: set[int] = set()
+
+
+def die_with_parent() -> None:
+    """For `preexec_fn`. The kernel kills the child when the thread that started it ends."""
+    _LIBC.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
+
+
+@atexit.register
+def end_all() -> None:
+    while _started:
+        _started.pop().kill()
+
+
+def free_port() -> int:
+    """A port below the kernel's range for outgoing connections, so that no client takes it. None is given twice."""
+    first, last = map(int, os.environ.get("TEST_PORTS", "10000-31999").split("-"))
+    for port in random.sample(range(first, last + 1), last + 1 - first):
+        if port not in _given_ports:
+            with contextlib.suppress(OSError), socket.socket() as probe:
+                probe.bind(("127.0.0.1", port))
+                _given_ports.add(port)
+                return port
+    raise SystemExit(f"no free port from {first} to {last}")
+
+
+def free_ports(count: int) -> list[int]:
+    return [free_port() for _ in range(count)]
+
+
+def wait_until(what: str, holds: Callable[[], Value | None], seconds: float = 30, every: float = 0.1) -> Value:
+    """Returns the first true result of `holds`. A failed request or an invalid response counts as false."""
+    deadline = time.monotonic() + seconds
+    while True:
+        with contextlib.suppress(*NETWORK_ERRORS, ValueError):
+            if value := holds():
+                return value
+        if time.monotonic() > deadline:
+            raise SystemExit(f"timeout after {seconds:.0f} s: {what}")
+        time.sleep(every)
+
+
+def call(
+    port: int, method: str, path: str, body: bytes | str | None = None, headers: Mapping[str, str] | None = None,
+    timeout: float = 5, tls: ssl.SSLContext | None = None,
+) -> tuple[int, http.client.HTTPMessage, bytes]:
+    """Sends a request on a new connection. Returns status, headers and body."""
+    link = (http.client.HTTPSConnection("127.0.0.1", port, timeout=timeout, context=tls) if tls
+            else http.client.HTTPConnection("127.0.0.1", port, timeout=timeout))
+    with contextlib.closing(link):
+        link.request(method, path, body, headers or {})
+        response = link.getresponse()
+        return response.status, response.headers, response.read()
+
+
+def missing(rast: Word) -> str | None:
+    """The reason why the program cannot run."""
+    return None if os.access(rast, os.X_OK) else f"{rast} is missing: swift build -c release"
+
+
+def serve_command(rast: Word, node: int, urls: Mapping[int, str], data: Word) -> list[Word]:
+    """The command line of one of the first members. `urls` has all of them."""
+    peers = ",".join(f"{peer}={url}" for peer, url in urls.items())
+    listen = urls[node].partition("://")[2]
+    return [rast, "serve", "--id", str(node), "--listen", listen, "--peers", peers, "--data", data]
+
+
+class Process(subprocess.Popen[bytes]):
+    """A server that runs in `folder`, and appends its output to NAME.log there. It ends with the calling thread."""
+
+    def __init__(
+        self, name: str, command: Sequence[Word], folder: Word, environment: Mapping[str, str] = ENVIRONMENT
+    ) -> None:
+        self.name = name
+        self.log = pathlib.Path(folder, f"{name}.log")
+        with self.log.open("ab") as log:
+            super().__init__(
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, cwd=folder,
+                preexec_fn=die_with_parent)
+        _started.append(self)
+
+    def check(self) -> None:
+        if self.poll() is not None:
+            last = self.log.read_text(errors="replace").strip().splitlines()[-3:]
+            raise SystemExit(f"{self.name} ended: " + " / ".join(last))
+
+    def resident_bytes(self) -> int:
+        return int(pathlib.Path(f"/proc/{self.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+
+    def stop(self) -> None:
+        self.terminate()
+        try:
+            self.wait(30)
+        except subprocess.TimeoutExpired:
+            self.kill()
+
+    def kill(self) -> None:
+        super().kill()
+        self.wait()
+
+
+class Secrets:
+    """The files of a secured cluster, made by the documented commands."""
+
+    def __init__(self, rast: Word, folder: pathlib.Path) -> None:
+        self.rast, self.folder = rast, folder / "secrets"
+        self.ca, self.tokens = self.folder / "ca.pem", self.folder / "tokens.json"
+        self.run("cert", "create-ca", self.folder)
+        self.run("cert", "create-node", self.folder, "--name", "node", "--host", "localhost", "--host", "127.0.0.1")
+        self.admin = self.token("root", "--admin")
+        certificate, key = self.folder / "node.pem", self.folder / "node-key.pem"
+        self.flags: list[Word] = [
+            "--tls-cert", certificate, "--tls-key", key, "--tokens", self.tokens,
+            "--peer-tls-cert", certificate, "--peer-tls-key", key, "--peer-tls-ca", self.ca]
+
+    def run(self, *arguments: Word) -> str:
+        done = subprocess.run([self.rast, *arguments], env=ENVIRONMENT, capture_output=True, text=True)
+        if done.returncode:
+            raise SystemExit(done.stderr)
+        return done.stdout.strip()
+
+    def token(self, name: str, *rights: str) -> str:
+        return self.run("token", "create", name, *rights, "--file", self.tokens)
+
+
+class Cluster:
+    """Three nodes, and any that join them. With `secrets`, they use TLS and tokens."""
+
+    def __init__(
+        self, name: str, rast: Word, folder: pathlib.Path, *flags: Word, secrets: Secrets | None = None
+    ) -> None:
+        self.name, self.folder, self.secrets = name, folder, secrets
+        # A node keeps its program until its next start, so a change of this starts an upgrade.
+        self.rast = os.path.abspath(rast)
+        self.flags = [*flags, *(secrets.flags if secrets else [])]
+        self.ports = dict(zip(NODES, free_ports(len(NODES))))
+        self.running: dict[int, Process] = {}
+
+    def url(self, node: int) -> str:
+        return f"{'https' if self.secrets else 'http'}://127.0.0.1:{self.ports[node]}"
+
+    def data(self, node: int) -> pathlib.Path:
+        return self.folder / f"{self.name}-{node}"
+
+    def spawn(self, node: int, command: Sequence[Word]) -> None:
+        self.running[node] = Process(f"{self.name}-{node}", [*command, *self.flags], self.folder)
+
+    def start(self, *nodes: int) -> None:
+        for node in nodes:
+            self.spawn(node, serve_command(self.rast, node, {peer: self.url(peer) for peer in NODES}, self.data(node)))
+
+    def join(self, node: int, member: int, *flags: str) -> None:
+        """Starts a further node, which joins through `member`."""
+        self.ports[node] = free_port()
+        self.spawn(node, [
+            self.rast, "serve", "--listen", f"127.0.0.1:{self.ports[node]}", "--data", self.data(node),
+            "--join", self.url(member), *flags])
+
+    def stop(self, node: int) -> None:
+        self.running.pop(node).stop()
+
+    def kill(self) -> None:
+        while self.running:
+            self.running.popitem()[1].kill()
+
+    def ask(
+        self, node: int, path: str, method: str = "GET", body: bytes | str | None = None, timeout: float = 5
+    ) -> bytes:
+        """The body of a successful response, with the rights of an admin. It follows the redirect of a follower."""
+        tls = ssl.create_default_context(cafile=self.secrets.ca) if self.secrets else None
+        token = {"Authorization": f"Bearer {self.secrets.admin}"} if self.secrets else {}
+        status, headers, content = call(self.ports[node], method, path, body, token, timeout, tls)
+        if status == 307:
+            leader = next(peer for peer in self.ports if headers["Location"].startswith(f"{self.url(peer)}/"))
+            status, _, content = call(self.ports[leader], method, path, body, token, timeout, tls)
+        if not 200 <= status < 300:
+            raise OSError(f"{method} {path} at node {node}: {status} {content[:200]!r}")
+        return content
+
+    def status(self, node: int) -> Any:
+        return json.loads(self.ask(node, "/status"))
+
+    def is_ready(self, node: int) -> bool:
+        for process in self.running.values():
+            process.check()
+        return bool(self.ask(node, "/readyz"))
+
+    def wait_until_ready(self) -> None:
+        for node in self.running:
+            wait_until(f"node {node} of {self.name} is ready", lambda: self.is_ready(node), every=0.02)
+
+    def leader(self) -> int:
+        def known() -> int | None:
+            return (self.status(min(self.running))["cluster"].get("leader") or {}).get("id")
+        return wait_until(f"{self.name} has a leader", known, every=0.02)

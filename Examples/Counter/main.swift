@@ -1,7 +1,7 @@
 // A counter on three nodes in one process: `swift run CounterExample`. Duties are in docs/guide/raft-core.md.
 import RaftCore
 
-/// The content of a log entry. The core sees only its term and index.
+/// The content of a log entry. `RaftCore` sees only its term and index.
 enum Entry {
     case add(Int)
     case members(ClusterConfiguration)
@@ -43,7 +43,7 @@ final class Node {
 
     func propose(adding amount: Int) { step(.propose(count: 1), entries: [.add(amount)]) }
 
-    /// Duty 8: the core cannot see the configurations among the entries by itself.
+    /// Duty 8: `RaftCore` cannot see the configurations among the entries by itself.
     private func receive(_ packet: Packet) {
         var configurations: [ClusterConfiguration] = []
         for case .members(let configuration) in packet.entries { configurations.append(configuration) }

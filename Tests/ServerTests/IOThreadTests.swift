@@ -138,7 +138,7 @@ import Testing
         #expect(sleeps < idleSleeps + 30)
     }
 
-    @Test("a connection that moves to the core's thread keeps its unsent responses and unread requests")
+    @Test("a connection that moves to the main thread keeps its unsent responses and unread requests")
     func moving() throws {
         let node = try TestNode(Self.flags)
         let client = try clients(1, of: node)[0]

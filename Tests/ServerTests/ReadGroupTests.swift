@@ -1,4 +1,4 @@
-// Reads that reach an I/O thread together share one request to the core, and keep their own results.
+// Reads that reach an I/O thread together share one request to the service, and keep their own results.
 import Glibc
 import RastNetwork
 import Testing

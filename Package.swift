@@ -27,7 +27,10 @@ func target(
 
 /// Tests with much computation are optimised. The others compile in half the time without optimisation.
 enum TestOptimisation { case optimised, unoptimised }
-let unoptimised = SwiftSetting.unsafeFlags(["-Onone"], .when(configuration: .release))
+/// Without the second flag, a further process would expand the macros of all tests again, only for a module
+/// file.
+let unoptimised = SwiftSetting.unsafeFlags(
+    ["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
 
 func tests(
     _ name: String, _ dependencies: [Target.Dependency], exclude: [String] = [],

@@ -1,7 +1,8 @@
 // Client connections: everything between their bytes and the service.
+internal import DequeModule
 internal import RaftCore
 internal import RastAPI
-internal import RastHTTP
+internal import RastEtcdAPI
 internal import RastIO
 public import RastKeyValue
 internal import RastReplica
@@ -9,86 +10,105 @@ public import RastService
 
 /// Reads requests, and sends responses, lists and events. The main thread and each I/O thread have one.
 ///
-/// It knows neither the replica nor the journal, and does not interpret messages of peers. Its owner passes
-/// ``requests`` to the service, and the replies back. ``RestAPI`` and ``EtcdAPI`` decide what a request
-/// means. A connection's functions take its slot in ``connections``.
+/// It connects the connections with their calls, and the calls with their APIs. It knows neither the replica
+/// nor the journal. Its owner passes ``requests`` to the service, and the replies back.
 public struct Frontend: ~Copyable {
-    /// For the service, which empties it.
-    public var requests: [ServiceRequest] = []
-    public var phase = ServicePhase()
-    public let identity: FrontendIdentity
-    /// Nanoseconds of the monotonic clock at the beginning of the iteration.
-    public private(set) var now: UInt64 = 0
-
-    private(set) var settings: FrontendSettings
-    private(set) var limits: FrontendLimits
-    let host: any FrontendHost
-    let clocks: any Clocks
-    var access: AccessControl
-    var connections = SlotMap<Connection>()
-    var reserve = ReservedConnections()
-    /// As the service last published it.
-    var service = ServiceState()
-    var schedule = Schedule()
-    var budget: TimeBudget
-    var pool: BufferPool
-    var memory: ConnectionMemory
-    var streams = OpenStreams()
-    var watches = Watches()
-    var responses: ResponseContext
-    /// For lines of lists and events.
-    var scratch: [UInt8] = []
+    var connections = SlotMap<HTTP1Connection>()
+    var calls: CallTable
+    /// The calls of connections beyond the limit, oldest first. Some may be closed.
+    var reserved: [CallID] = []
+    /// The frontend that got the last connection.
+    var lastFrontend = 0
+    /// Calls that got a reply, and have further input. They continue in the same iteration, if the service
+    /// still takes requests in it.
+    var answered: [CallID] = []
+    /// Peers' calls whose requests the service is taking. They continue as soon as it has them.
+    var submitting: [CallID] = []
+    /// The list that is being worked off, kept for its memory.
+    var running: [CallID] = []
+    /// Peers' calls that an I/O thread passes to the main thread in this iteration.
+    var departing: [CallID] = []
+    /// Peers' connections that are not registered with the urgent poller yet.
+    var newPeers: [SlotToken] = []
 
     public init(
         _ settings: FrontendSettings, _ identity: FrontendIdentity, _ credentials: AccessCredentials,
         host: any FrontendHost
     ) {
-        self.settings = settings
-        self.identity = identity
-        self.host = host
-        clocks = host.clocks
-        budget = TimeBudget(host.clocks)
-        memory = ConnectionMemory(identity)
-        access = AccessControl(settings.access, credentials, host)
-        pool = BufferPool(oneOf: max(1, identity.group.shares.count - 1))
-        responses = ResponseContext(node: settings.node)
-        limits = FrontendLimits(settings)
+        calls = CallTable(settings, identity, credentials, host)
     }
 
+    /// For the service, which empties it.
+    public var requests: [ServiceRequest] {
+        get { calls.requests }
+        _modify { yield &calls.requests }
+    }
+    public var phase: ServicePhase {
+        get { calls.phase }
+        set { calls.phase = newValue }
+    }
     public var isStopping: Bool { phase.isStopping }
-    var isLeaving: Bool { phase.isLeaving }
+    public var identity: FrontendIdentity { calls.identity }
+    /// Nanoseconds of the monotonic clock at the beginning of the iteration.
+    public var now: UInt64 { calls.now }
 
     /// Takes over the settings that can change while the node runs.
-    public mutating func reload(_ settings: FrontendSettings) {
-        self.settings = settings
-        limits = FrontendLimits(settings)
-    }
+    public mutating func reload(_ settings: FrontendSettings) { calls.settings = settings }
+    public mutating func reload(_ credentials: AccessCredentials) { calls.access.credentials = credentials }
+
+    // An iteration ----------------------------------------------------------------------------------------
 
     /// Whether there is something to do though no event comes.
-    public var hasWork: Bool { !requests.isEmpty || !schedule.isEmpty }
+    public var hasWork: Bool {
+        !calls.requests.isEmpty || !submitting.isEmpty || !calls.schedule.isEmpty || calls.scheduler.hasWork
+    }
 
     /// When the next iteration is due though nothing happens.
     public var wakeAt: UInt64 {
-        var moment = min(schedule.timers.next ?? .max, schedule.held.wakeAt, memory.wakeAt(now))
-        if !streams.throttle.paused.isEmpty { moment = min(moment, streams.throttle.resumesAt) }
-        if let next = watches.serveAt { moment = min(moment, next) }
-        return moment
+        let owners = min(calls.forwarder.wakeAt, calls.scheduler.wakeAt, calls.watches.wakeAt)
+        return min(owners, calls.schedule.timers.next ?? .max, calls.memory.wakeAt(now))
     }
 
     public mutating func beginIteration(at now: UInt64, _ service: ServiceState) {
-        self.now = now
-        self.service = service
-        budget.begin(at: now)
-        responses.updateDate(at: now, clocks)
+        calls.beginIteration(at: now, service)
     }
+
+    /// Ends the calls whose token or secret is not valid any more.
+    public mutating func reviewAccess() { calls.reviewAccess() }
+
+    /// Continues the calls that wait for the next leader.
+    public mutating func continueHeld() { calls.forwarder.resumeHeld(&calls) }
+
+    // Watches ---------------------------------------------------------------------------------------------
+
+    /// While an I/O thread has the history, each batch of writes copies its last chunk and wakes the thread.
+    public var needsHistory: Bool { calls.watches.count > 0 }
+
+    /// Whether there is more to read in the history though no write comes.
+    public var hasHistoryWork: Bool { calls.watches.hasHistoryWork }
+
+    /// Continues watchers that are behind. The history ends at the revision of the service's last state.
+    public mutating func readHistory(_ history: EventHistory) { calls.watches.catchUp(history, &calls) }
+
+    /// Writes the new events for the live watchers.
+    public mutating func writeEvents(from history: EventHistory) { calls.watches.write(history, &calls) }
+
+    /// Sends the written events to the live watchers.
+    public mutating func serveWatchers() {
+        calls.watches.serve(&calls)
+        removeClosed()
+    }
+
+    /// Ends all watches, and all long polls with this failure.
+    public mutating func endWatches(_ failure: ServiceFailure) { calls.watches.endAll(failure, &calls) }
 
     // Beside the service ----------------------------------------------------------------------------------
 
     /// Passes requests to the service and replies back, until no connection has a further request. Only local
     /// reads and the like have their replies here: the others wait for the end of the iteration or longer.
     public mutating func exchange(with service: inout Service) {
-        while !requests.isEmpty {
-            service.execute(&requests)
+        while !calls.requests.isEmpty {
+            service.execute(&calls.requests)
             take(&service.replies[0], service.state)
             continueAnswered()
         }
@@ -112,18 +132,37 @@ public struct Frontend: ~Copyable {
     /// Cuts off responses whose copies of the store hold too much memory.
     private mutating func limitPins(of service: inout Service) {
         let storeBytes = service.replica.store.memoryBytes
-        let storeBytesMax = max(min(settings.storeBytesMax, 1 << 60), storeBytes)
+        let storeBytesMax = max(min(calls.settings.storeBytesMax, 1 << 60), storeBytes)
         let revoked = service.pins.revoke(
-            beyond: shares.pinnedBytesMax(besideBuffers: identity.group.bufferBytes),
+            beyond: calls.shares.pinnedBytesMax(besideBuffers: identity.group.bufferBytes),
             spareBytes: 2 * storeBytesMax - storeBytes, at: now)
         identity.group.publish(service.pins, revoked: revoked)
         if revoked == 0 { return }
-        for number in identity.group.shares.indices.dropFirst() { host.wake(frontend: number) }
-        host.log(
+        for number in identity.group.shares.indices.dropFirst() { calls.host.wake(frontend: number) }
+        calls.host.log(
             LogMessage(
                 .warning, "cut off \(revoked) slow responses, because they kept overwritten keys in memory",
                 limitedAs: LimitedMessages("responses that were cut off")))
     }
+
+    // Stopping --------------------------------------------------------------------------------------------
+
+    /// Whether a long poll or a lock still needs the service: to read its result, or to withdraw its key.
+    public var hasWaits: Bool {
+        for id in calls.ids where calls[id].hasRequest {
+            if calls[id].request.wait != nil { return true }
+            if case .enqueue = calls[id].etcd?.request { return true }
+        }
+        return !calls.requests.isEmpty
+    }
+
+    public var isBusy: Bool {
+        !calls.schedule.unflushed.isEmpty || !calls.schedule.sending.isEmpty || needsHistory
+            || calls.ids.contains { calls[$0].isStreaming || calls[$0].isInFlight }
+    }
+
+    /// Whether a client is still to get a response, or the rest of one.
+    public var hasRequestsInFlight: Bool { calls.ids.contains { calls[$0].isInFlight } }
 }
 
 /// How far the node's shutdown is, as frontends know it.
@@ -140,27 +179,4 @@ public struct ServicePhase: Equatable, Sendable {
     public var isOver = false
 
     public init() {}
-}
-
-/// The part that all responses have in common, and the number of responses.
-struct ResponseContext {
-    /// The date and the node's id.
-    private(set) var commonFields: CommonFields
-    private var updatedAt: UInt64 = 0
-    /// Responses that are not in ``FrontendGroup/requestCounts`` yet.
-    var uncounted: [(route: Route?, method: Method, status: Int, nanoseconds: UInt64)] = []
-
-    init(node: NodeID) { commonFields = CommonFields(node: node.rawValue) }
-
-    mutating func updateDate(at now: UInt64, _ clocks: any Clocks) {
-        guard now >= updatedAt + 1_000_000_000 else { return }
-        updatedAt = now
-        commonFields.setTime(secondsSince1970: Int(clocks.wallClockMilliseconds / 1_000))
-    }
-}
-
-/// Responses that are sent in chunks.
-struct OpenStreams {
-    var count = 0
-    var throttle = ListThrottle()
 }

@@ -53,9 +53,6 @@ public final class FrontendGroup: Sendable {
     /// The memory of connections without the copies of the store.
     var bufferBytes: Int { bytesHeld.load(ordering: .relaxed) - budgetedPinnedBytes.load(ordering: .relaxed) }
 
-    /// Everything that the node holds for clients.
-    var clientBytes: Int { bufferBytes + pinnedBytes.load(ordering: .relaxed) }
-
     /// Takes over the ledger's sums, and has the frontends end the responses of revoked pins.
     func publish(_ pins: borrowing PinLedger, revoked: Int) {
         pinnedBytes.store(pins.bytes, ordering: .relaxed)
@@ -63,6 +60,15 @@ public final class FrontendGroup: Sendable {
         bytesHeld.add(pins.budgetedBytes - before, ordering: .relaxed)
         if revoked == 0 { return }
         revocations.add(revoked, ordering: .releasing)
+    }
+
+    /// Adds the numbers of all frontends.
+    func addCounts(to metrics: inout Metrics) {
+        metrics.watchers = UInt64(watchers)
+        metrics.requests = requestCounts.withLock { $0 }
+        for share in shares { metrics.loops.add(share.loops.withLock { $0 }) }
+        metrics.connections = UInt64(connections)
+        metrics.connectionBytes = UInt64(max(0, bufferBytes + pinnedBytes.load(ordering: .relaxed)))
     }
 
     /// Counts a further backup, if one may begin.
@@ -96,7 +102,7 @@ public final class FrontendGroup: Sendable {
     }
 }
 
-/// A frontend's place in its group.
+/// A frontend's number in its group.
 public struct FrontendIdentity: Sendable {
     let group: FrontendGroup
     public let number: Int

@@ -65,7 +65,7 @@ public protocol FrontendHost {
         _ challenge: PeerChallenge, secrets: PeerSecrets, on transport: (any Transport)?
     ) -> (session: any PeerProofs, answer: PeerChallenge)?
 
-    /// Has another thread call ``ChunkSource/next()``. Answered by ``Frontend/take(_:)``.
+    /// Has another thread call ``ChunkSource/next()``. The frontend gets the result as a chunk.
     func makeNext(
         of source: any ChunkSource, for receiver: BackgroundChunk.Receiver, on queue: BackgroundQueue)
     /// Has that thread call ``ChunkSource/cancel()``, and drop the source.
@@ -95,7 +95,7 @@ public enum BackgroundQueue {
 /// A chunk that another thread has made.
 public struct BackgroundChunk: Sendable {
     public enum Receiver: Sendable {
-        case connection(SlotToken)
+        case call(SlotToken)
         /// All watchers of the large event with this number.
         case watchers(ofEvent: UInt64)
     }

@@ -69,7 +69,8 @@ public struct RequestHead: Sendable {
     /// The requested host, from an absolute target or the Host field. It can be nil only in HTTP/1.0.
     @inlinable public var host: Range<Int>? { packedHost.optionalRange }
 
-    @usableFromInline init() {}
+    /// A placeholder where there is no head.
+    public init() {}
 
     /// The value of the field's first line, or nil.
     @inlinable @inline(__always) public subscript(field: Field) -> Range<Int>? { fields[field] }

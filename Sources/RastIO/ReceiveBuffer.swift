@@ -3,12 +3,15 @@
 /// A pool of receive buffers. Idle connections hold no buffer, and busy ones do not allocate.
 public struct BufferPool: Sendable {
     /// The size of a pooled buffer. One read gets the head and small body of a request.
-    public static let bufferBytes = 16 << 10
+    @inlinable public static var bufferBytes: Int { 16 << 10 }
     private let buffersMax: Int
     private var free: [[UInt8]] = []
 
     /// Creates one of `count` pools, which together keep at most 16 MiB.
     public init(oneOf count: Int = 1) { buffersMax = 1_024 / count }
+
+    /// The memory that counts against the connection limit: the size of a buffer if it exceeds a pooled one.
+    @inlinable public static func excess(_ bytes: Int) -> Int { bytes > bufferBytes ? bytes : 0 }
 
     mutating func take() -> [UInt8] {
         free.popLast() ?? [UInt8](repeating: 0, count: Self.bufferBytes)
@@ -40,17 +43,9 @@ public struct ReceiveBuffer: Sendable {
 
     public init() {}
 
-    /// Creates a buffer with these unread bytes.
-    public init(holding bytes: [UInt8]) {
-        self.bytes = bytes
-        unread = 0..<bytes.count
-    }
-
     public var count: Int { unread.count }
     public var isEmpty: Bool { unread.isEmpty }
-    /// The memory that counts against the connection limit: the size of the buffer if it exceeds a pooled
-    /// one.
-    public var bytesHeld: Int { bytes.count > BufferPool.bufferBytes ? bytes.count : 0 }
+    public var bytesHeld: Int { BufferPool.excess(bytes.count) }
 
     /// Calls `read` once with the free space, and appends the bytes that it has received there.
     @inline(__always)
@@ -78,9 +73,12 @@ public struct ReceiveBuffer: Sendable {
         return result
     }
 
-    /// Marks the first `count` unread bytes as read.
-    public mutating func consume(_ count: Int) {
-        unread = unread.lowerBound + count..<unread.upperBound
+    /// Marks the first `count` unread bytes as read. Returns their range in ``bytes``.
+    @discardableResult
+    public mutating func consume(_ count: Int) -> Range<Int> {
+        let start = unread.lowerBound
+        unread = start + count..<unread.upperBound
+        return start..<start + count
     }
 
     /// The size of a buffer that has received `count` of `total` bytes.
@@ -105,20 +103,6 @@ public struct ReceiveBuffer: Sendable {
         swap(&bytes, &larger)
         pool.give(larger)
         unread = 0..<unread.count
-    }
-
-    /// As ``reserve(_:pool:)``, but with `whenFull` only if the buffer has no free space at all.
-    public mutating func reserve(_ count: Int, whenFull: Bool, pool: inout BufferPool) {
-        if whenFull && (unread.lowerBound > 0 || unread.upperBound < bytes.count) { return }
-        reserve(count, pool: &pool)
-    }
-
-    /// Removes `count` unread bytes, starting `offset` bytes after the first.
-    public mutating func remove(from offset: Int, count: Int) {
-        precondition(offset >= 0 && count >= 0 && offset + count <= unread.count)
-        let start = unread.lowerBound + offset
-        move(start + count..<unread.upperBound, to: start)
-        unread = unread.lowerBound..<unread.upperBound - count
     }
 
     /// Returns the buffer to the pool, and drops its unread bytes.
@@ -152,14 +136,11 @@ public struct ReceiveBuffer: Sendable {
     private static let smallBytesMax = 2 << 10
 
     private mutating func compact() {
-        move(unread, to: 0)
-        unread = 0..<unread.count
-    }
-
-    private mutating func move(_ range: Range<Int>, to start: Int) {
+        let range = unread
         unsafe bytes.withUnsafeMutableBytes {
             guard let base = $0.baseAddress else { return }
-            unsafe (base + start).copyMemory(from: base + range.lowerBound, byteCount: range.count)
+            unsafe base.copyMemory(from: base + range.lowerBound, byteCount: range.count)
         }
+        unread = 0..<range.count
     }
 }

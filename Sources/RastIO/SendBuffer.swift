@@ -127,9 +127,9 @@ public struct SendBuffer: Sendable {
 
     /// The unsent bytes in contiguous parts, from number 0 on; nil after the last.
     public func part(_ number: Int) -> (bytes: [UInt8], range: Range<Int>)? {
-        let (place, skipped) = (slicesSent + number, number == 0 ? sent : 0)
-        if place < slices.count { return (slices[place].bytes, slices[place].range.dropFirst(skipped)) }
-        return place == slices.count && skipped < bytes.count ? (bytes, skipped..<bytes.count) : nil
+        let (index, skipped) = (slicesSent + number, number == 0 ? sent : 0)
+        if index < slices.count { return (slices[index].bytes, slices[index].range.dropFirst(skipped)) }
+        return index == slices.count && skipped < bytes.count ? (bytes, skipped..<bytes.count) : nil
     }
 
     /// Whether the unsent bytes are one part.

@@ -26,81 +26,96 @@ public struct SlotToken: Hashable, Sendable, CustomStringConvertible {
 ///
 /// A slot has an odd generation while it is occupied, and an even one while it is free.
 @safe public struct SlotMap<Element: ~Copyable>: ~Copyable {
-    @usableFromInline static var chunkSize: Int { 64 }
-    @usableFromInline var chunks: [UnsafeMutablePointer<Element>] = unsafe []
-    @usableFromInline var generations: [UInt32] = []
-    @usableFromInline var free: [UInt32] = []
+    @safe @usableFromInline struct Slot {
+        @usableFromInline let address: UnsafeMutablePointer<Element>
+        @usableFromInline var generation: UInt32 = 0
+    }
+
+    /// The elements of this many slots share an allocation.
+    private static var chunkSize: Int { 64 }
+    @usableFromInline var slots: [Slot] = []
+    private var free: [UInt32] = []
     /// The number of elements.
     public private(set) var count = 0
 
     public init() {}
 
     deinit {
-        for slot in generations.indices where generations[slot] & 1 == 1 {
-            unsafe (chunks[slot / Self.chunkSize] + slot % Self.chunkSize).deinitialize(count: 1)
+        for slot in slots where slot.generation & 1 == 1 { unsafe slot.address.deinitialize(count: 1) }
+        for first in stride(from: 0, to: slots.count, by: Self.chunkSize) {
+            unsafe slots[first].address.deallocate()
         }
-        for number in unsafe chunks.indices { unsafe chunks[number].deallocate() }
     }
 
     /// The number of slots, occupied or free: all slots are in `0..<limit`.
-    @inlinable public var limit: Int { generations.count }
+    @inlinable public var limit: Int { slots.count }
 
-    @inlinable
-    func address(_ slot: Int) -> UnsafeMutablePointer<Element> {
-        unsafe chunks[slot >> 6] + (slot & 63)
-    }
+    /// The tokens of all elements. Complexity: O(n).
+    public var tokens: [SlotToken] { slots.indices.filter { isTaken($0) }.map { token(at: $0) } }
 
     /// Inserts an element. Complexity: amortised O(1).
     public mutating func insert(_ element: consuming Element) -> SlotToken {
         if free.isEmpty { grow() }
-        let slot = free.removeLast()
-        generations[Int(slot)] &+= 1
-        unsafe address(Int(slot)).initialize(to: element)
+        let slot = Int(free.removeLast())
+        slots[slot].generation &+= 1
+        unsafe slots[slot].address.initialize(to: element)
         count += 1
-        return SlotToken(slot: slot, generation: generations[Int(slot)])
+        return token(at: slot)
     }
 
     /// Removes and returns the element; nil if it was removed before.
     public mutating func remove(_ token: SlotToken) -> Element? {
         guard contains(token) else { return nil }
-        generations[Int(token.slot)] &+= 1
+        slots[Int(token.slot)].generation &+= 1
         free.append(token.slot)
         count -= 1
-        return unsafe address(Int(token.slot)).move()
+        return unsafe slots[Int(token.slot)].address.move()
     }
 
     /// Whether the element is still in the table.
     @inlinable
     public func contains(_ token: SlotToken) -> Bool {
-        Int(token.slot) < generations.count && token.generation & 1 == 1
-            && generations[Int(token.slot)] == token.generation
+        Int(token.slot) < slots.count && token.generation & 1 == 1
+            && slots[Int(token.slot)].generation == token.generation
     }
 
-    @inlinable public func isTaken(_ slot: Int) -> Bool { generations[slot] & 1 == 1 }
+    @inlinable public func isTaken(_ slot: Int) -> Bool { slots[slot].generation & 1 == 1 }
 
     /// The token of the element in a slot. Precondition: the slot is occupied.
     @inlinable
     public func token(at slot: Int) -> SlotToken {
-        SlotToken(slot: UInt32(truncatingIfNeeded: slot), generation: generations[slot])
+        SlotToken(slot: UInt32(truncatingIfNeeded: slot), generation: slots[slot].generation)
     }
 
     /// The element in an occupied slot.
     @inlinable
     public subscript(slot: Int) -> Element {
         unsafeAddress {
-            precondition(generations[slot] & 1 == 1)
-            return unsafe UnsafePointer(address(slot))
+            precondition(isTaken(slot))
+            return unsafe UnsafePointer(slots[slot].address)
         }
         unsafeMutableAddress {
-            precondition(generations[slot] & 1 == 1)
-            return unsafe address(slot)
+            precondition(isTaken(slot))
+            return unsafe slots[slot].address
+        }
+    }
+
+    /// The element of a token. Precondition: it is still in the table.
+    @inlinable
+    public subscript(token: SlotToken) -> Element {
+        unsafeAddress {
+            precondition(slots[Int(token.slot)].generation == token.generation)
+            return unsafe UnsafePointer(slots[Int(token.slot)].address)
+        }
+        unsafeMutableAddress {
+            precondition(slots[Int(token.slot)].generation == token.generation)
+            return unsafe slots[Int(token.slot)].address
         }
     }
 
     private mutating func grow() {
-        unsafe chunks.append(.allocate(capacity: Self.chunkSize))
-        let first = generations.count
-        for slot in (first..<first + Self.chunkSize).reversed() { free.append(UInt32(slot)) }
-        generations.append(contentsOf: repeatElement(0, count: Self.chunkSize))
+        let first = unsafe Slot(address: .allocate(capacity: Self.chunkSize))
+        for slot in (slots.count..<slots.count + Self.chunkSize).reversed() { free.append(UInt32(slot)) }
+        for index in 0..<Self.chunkSize { slots.append(unsafe Slot(address: first.address + index)) }
     }
 }

@@ -25,6 +25,35 @@ struct FrontendTests {
         #expect(idle.pipe.hasNodeEnded)
     }
 
+    @Test("pipelined requests have the same responses however their bytes are split", arguments: [1, 7, 999])
+    func splits(size: Int) throws {
+        let client = LocalClient(try LocalNode.leader())
+        let text = Array(
+            "PUT /kv/a HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\none"
+                + "PUT /none HTTP/1.1\r\nHost: a\r\nContent-Length: 7\r\n\r\nrefused"
+                + "PUT /kv/b%21 HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
+                + "1\r\nt\r\n2\r\nwo\r\n0\r\n\r\n"
+                + "GET /kv/a HTTP/1.1\r\nHost: a\r\n\r\nGET /kv/b! HTTP/1.1\r\nHost: a\r\n\r\n")
+        for start in stride(from: 0, to: text.count, by: size) {
+            client.send(text: String(text[start...].prefix(size)))
+        }
+        let responses = try (0..<5).map { _ in try #require(try client.response()) }
+        #expect(responses.map(\.status) == [201, 404, 201, 200, 200])
+        #expect(responses.suffix(2).map(\.text) == ["one", "two"])
+    }
+
+    @Test("the memory of an incomplete body is counted until its request times out")
+    func abandonedBody() throws {
+        let node = try LocalNode.leader()
+        let client = LocalClient(node)
+        let start = String(repeating: "v", count: 40_000)
+        client.send(text: "PUT /kv/a HTTP/1.1\r\nHost: a\r\nContent-Length: 100000\r\n\r\n" + start)
+        #expect(try node.metric("rast_http_connection_bytes") ?? 0 >= 40_000)
+        node.wait(for: .milliseconds(13_000))
+        #expect(try client.response()?.status == 408)
+        #expect(try node.metric("rast_http_connection_bytes") == 0)
+    }
+
     @Test("a quiet watch gets progress every 15 s, and is forgotten soon after its client has left")
     func progress() throws {
         let node = try LocalNode.leader()

@@ -136,10 +136,7 @@ struct PackageTests {
 
     @Test("no assignment leaks its old value")
     func leaks() {
-        let harmless: Set = [
-            "watcher?.cursor", "watcher?.position", "pin?.pastRevision", "pin?.bytesMax", "security?.token",
-            "key?.key",
-        ]
+        let harmless: Set = ["security?.token", "key?.key"]
         expectNone(Rules.leakingAssignments(sources, except: harmless))
     }
 

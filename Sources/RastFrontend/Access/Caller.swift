@@ -1,4 +1,5 @@
 // The proofs that the other end of an accepted connection has given.
+internal import RastAPI
 internal import RastAccess
 public import RastHTTP
 public import RastService
@@ -42,10 +43,13 @@ public final class Caller {
         self.isAtPeerPort = isAtPeerPort
     }
 
-    /// For a request that a peer has checked and forwarded.
-    convenience init(forwardedWith token: AccessToken) {
-        self.init(address: "", isLoopback: false, isAtPeerPort: false)
-        self.token = token
+    /// The name and grants that a forwarded request was checked with where it arrived.
+    static func forwarded(in message: RequestMessage) throws(Refusal) -> Caller? {
+        guard let field = message.field(named: "rast-token") else { return nil }
+        let caller = Caller(address: "", isLoopback: false, isAtPeerPort: false)
+        caller.token = AccessToken.forwarded(in: field.span)
+        guard caller.token != nil else { throw .badRequest("Rast-Token is malformed.") }
+        return caller
     }
 }
 
@@ -63,5 +67,5 @@ public protocol PeerProofs: AnyObject {
         responseWith status: Int, _ fields: Fields, in head: Span<UInt8>, body: ArraySlice<UInt8>
     ) -> Bool
     /// Adds the proof to the complete response to the request with this number.
-    func sign(response: inout [UInt8], to number: UInt8)
+    func sign(response: inout [UInt8], status: Int, to number: UInt8)
 }

@@ -1,15 +1,69 @@
-// A request in progress, and the interface through which an API sees it.
+// One request and its response, independent of the connection that carries them (decision 27).
 internal import RaftCore
 internal import RastAPI
+internal import RastHTTP
+internal import RastIO
+internal import RastJSON
 internal import RastKeyValue
 internal import RastService
 internal import RastWire
 
-/// The number of a call in its ``CallTable``.
-typealias CallID = Int
+/// The key of a call in its ``CallTable``, and its ticket at the service.
+typealias CallID = SlotToken
 
-/// The progress of one request, from its checked head to the end of its response. It has no bytes.
+/// A request in progress, from its head to the last byte of its response.
+///
+/// An HTTP/1.1 connection uses one call for all its requests. A forwarded request has a call of its own.
 struct Call: ~Copyable {
+    enum CallPhase {
+        /// There is no request. Earlier responses may still be unsent.
+        case idle
+        /// The head is checked. The request is dispatched once its body is complete.
+        case receiving
+        /// The service or an owner has the call, and continues it.
+        case waiting
+        /// The service is about to take a peer's request.
+        case submitting
+        /// The leader has the request.
+        case forwarded(to: NodeID)
+        /// A long poll: the read waits for its key to change.
+        case polling
+        /// Events are sent as they come.
+        case watching
+        /// A request of etcd's API reads the store again, once the kernel has its last messages.
+        case following
+        /// A list is sent in chunks.
+        case streaming(ListStream)
+        /// Another thread makes the response.
+        case encoding(BackgroundResponse)
+    }
+
+    /// The state of the other end, which outlasts a request.
+    struct Sender {
+        /// It has sent a request of a peer, so it may be idle for longer.
+        var isPeer = false
+        /// It is beyond the limit of connections: only peers and probes are served.
+        var isReserved = false
+        /// It sends no more; its earlier bytes may still be unread.
+        var isEnding = false
+    }
+
+    /// Nil for a request that a peer has forwarded.
+    var connection: SlotToken?
+    /// The peer's request that has forwarded this one, and gets its response.
+    var origin: PeerRequestID?
+    var sender = Sender()
+    var caller: Caller?
+    var phase = CallPhase.idle
+    var message = RequestMessage()
+    var sink: ResponseSink
+    var memory = CallMemory()
+    /// When it times out, and the soonest moment for which a timer is set.
+    var timer = (deadline: UInt64.max, firesAt: UInt64.max)
+    /// It is in ``Schedule/runnable``, or ``ResponseScheduler`` has paused it.
+    var isRunnable = false
+
+    /// Valid while `hasRequest`. Resetting it for each request would cost more than the flag.
     var request = Request.nothing
     var hasRequest = false
     /// When the head was complete.
@@ -18,139 +72,83 @@ struct Call: ~Copyable {
     var heldAt: UInt64 = 0
     /// The long poll is over, and the key is read now.
     var hasPolled = false
-    /// Its response is one of those that ``LongResponses`` counts.
+    /// ``ResponseScheduler`` counts its response among the long ones.
     var isLong = false
     var etcd: EtcdExchange?
-    /// The memory of its parsed form, unless that is small.
-    var parsedBytes = 0
     /// Its response is made from an old state of the store.
     var pin: StorePin?
+    var watcher: Watcher?
 
+    /// Forgets the request.
     mutating func clear() {
-        request = .nothing
-        hasRequest = false
-        heldAt = 0
-        hasPolled = false
+        phase = .idle
+        message.clear()
+        (hasRequest, heldAt, hasPolled) = (false, 0, false)
+        (memory.inputBytes, memory.parsedBytes) = (0, 0)
         etcd = nil
-        parsedBytes = 0
         pin = nil
     }
 
-    /// The client's timeout begins again.
-    mutating func restart(at now: UInt64) { (startedAt, heldAt) = (now, 0) }
+    // State -----------------------------------------------------------------------------------------------
 
-    /// The rest of the client's timeout. The time until a first refusal hardly counts.
+    /// Whether a peer has checked and forwarded it.
+    var isFromPeer: Bool { origin != nil }
+    var isIdle: Bool { if case .idle = phase { true } else { false } }
+    var isReceiving: Bool { if case .receiving = phase { true } else { false } }
+    var isWaiting: Bool { if case .waiting = phase { true } else { false } }
+    var isForwarded: Bool { if case .forwarded = phase { true } else { false } }
+    var isPolling: Bool { if case .polling = phase { true } else { false } }
+    var background: BackgroundResponse? { if case .encoding(let response) = phase { response } else { nil } }
+
+    /// Whether chunks of a response are still to be made.
+    var isStreaming: Bool { if case .streaming = phase { true } else { background != nil } }
+
+    /// Whether a response is owed, or not sent completely. Incomplete requests do not count.
+    var isInFlight: Bool {
+        switch phase {
+        case .waiting, .submitting, .forwarded, .following: true
+        // The kernel does not take everything, or there are further requests. Peers always have further ones,
+        // and repeat them.
+        case .idle, .receiving, .polling, .watching, .streaming, .encoding:
+            sink.blockedSince != nil || sink.isSending || isRunnable && !sender.isPeer
+        }
+    }
+
+    /// The memory that it holds: a large request, and responses that the client does not read.
+    var bytesHeld: Int {
+        let unsent = sink.buffer.bytesHeld
+        return memory.requestBytes + sink.peerRequests.bytesHeld + BufferPool.excess(unsent)
+            + (background?.bytesHeld(besideUnsent: unsent) ?? 0)
+    }
+
+    // The request -----------------------------------------------------------------------------------------
+
+    var route: Route? { hasRequest ? request.route : message.route }
+
+    /// The key that the path names: without a copy, unless it has escapes.
+    var key: ByteSlice {
+        guard request.isKeyEscaped else { return message.slice(request.rawKey) }
+        var key: [UInt8] = []
+        // The escapes were checked with the head.
+        message.bytes.withSpan {
+            _ = try? appendDecoded(request.rawKey, in: $0, plusIsSpace: false, to: &key)
+        }
+        return ByteSlice(key)
+    }
+
+    // The client's timeout --------------------------------------------------------------------------------
+
+    mutating func restartTimeout(at now: UInt64) { (startedAt, heldAt) = (now, 0) }
+
+    /// The rest of the timeout. The time until a first refusal hardly counts.
     func remainingMilliseconds(at now: UInt64) -> UInt64 {
         let timeout = request.timeoutMilliseconds
         let waited = heldAt == 0 ? 0 : (now - min(now, heldAt)) / 1_000_000
         return max(timeout - min(timeout, waited), 1)
     }
-}
 
-/// All that an API can see and do. It has no connections or timers, so the APIs work for any framing.
-typealias CallTable = CallSource & ServiceClient & ResponseSink
-
-/// The calls, their requests, and the node that they have reached.
-protocol CallSource: ~Copyable {
-    subscript(id: CallID) -> Call { get set }
-    var settings: FrontendSettings { get }
-    var access: AccessControl { get }
-    var host: any FrontendHost { get }
-    var phase: ServicePhase { get }
-    var now: UInt64 { get }
-
-    func key(_ id: CallID) -> ByteSlice
-    func body(_ id: CallID) -> ByteSlice
-    /// A part of the head that ``Request`` names.
-    func slice(_ range: Range<Int>, _ id: CallID) -> ByteSlice
-    /// The client's idempotency key with the fingerprint of this request; nil if it has none.
-    func idempotencyKey(_ body: ByteSlice, _ id: CallID) -> IdempotencyKey?
-    func caller(_ id: CallID) -> Caller?
-    /// Whether a peer has checked and forwarded it.
-    func isFromPeer(_ id: CallID) -> Bool
-    func isHead(_ id: CallID) -> Bool
-    func isAtEtcdPort(_ id: CallID) -> Bool
-    func arrival(_ id: CallID) -> Instant
-}
-
-/// The ways in which a call waits. Each ends with a further step of its API.
-protocol ServiceClient: ~Copyable {
-    var service: ServiceState { get }
-
-    /// Passes a request to the service, and waits for its result.
-    mutating func ask(_ operation: ServiceOperation, for id: CallID)
-    /// Passes a request to the service without waiting.
-    mutating func notify(_ operation: ServiceOperation, for id: CallID)
-    func forwardingTarget(_ id: CallID) -> NodeID?
-    mutating func forward(_ id: CallID, to leader: NodeID, _ body: ByteSlice)
-    /// Begins the call again.
-    mutating func redispatch(_ id: CallID)
-    mutating func awaitChange(
-        of keys: WatchedKeys, after since: Revision, unchangedUpTo known: Revision, for time: Interval,
-        _ id: CallID)
-    /// Reads the store again, once the client has the last messages.
-    mutating func follow(_ id: CallID)
-}
-
-/// Takes the responses of calls, and reports backpressure.
-protocol ResponseSink: ~Copyable {
-    var budget: TimeBudget { get set }
-    var shares: MemoryBudget { get }
-    func writer(_ id: CallID, closing: Bool) -> ResponseWriter
-
-    // Each of these ends the call.
-    /// Without memory for a large response, the client gets `429` instead.
-    mutating func respond(_ id: CallID, _ write: (ResponseWriter, inout [UInt8]) -> Void)
-    /// The response to an applied write is never replaced.
-    mutating func acknowledge(_ id: CallID, _ write: (ResponseWriter, inout [UInt8]) -> Void)
-    mutating func refuse(_ id: CallID, _ refusal: Refusal, closing: Bool)
-    mutating func fail(_ id: CallID, _ failure: ServiceFailure)
-    /// Ends the call without a response if its client sends no more. Returns whether it does.
-    mutating func dropsIfLeft(_ id: CallID) -> Bool
-
-    // Backpressure. A call that is postponed, or awaits others, gets the result of its read again later.
-    mutating func hasMemory(for count: Int, _ id: CallID) -> Bool
-    mutating func holdRequest(parsedBytes: Int, isLasting: Bool, _ id: CallID) -> Bool
-    mutating func responseBytesMax(_ id: CallID) -> Int
-    mutating func postpones(_ id: CallID) -> Bool
-    mutating func awaitsOthers(_ id: CallID) -> Bool
-    mutating func beginBackup() -> Bool
-    mutating func addCounts(to metrics: inout Metrics)
-    mutating func watcherCount() -> UInt64
-
-    // Streams, and responses of another thread.
-    /// Writes the head of a stream. Returns whether chunks follow: a HEAD has none.
-    mutating func beginStream(_ id: CallID, _ write: (ResponseWriter, inout [UInt8]) -> Void) -> Bool
-    mutating func send(_ list: ListStream, _ id: CallID)
-    mutating func send(_ response: BackgroundResponse, _ id: CallID)
-    mutating func respondInParts(
-        _ id: CallID, _ purpose: PartedResponse.ResponsePurpose, bytes: Int,
-        _ make: @escaping @Sendable (ResponseWriter) -> PartedText)
-    /// Whether there is memory for the next messages of a stream. If not, the call follows when there is.
-    mutating func reservesMessages(bytes: Int, _ id: CallID) -> Bool
-    mutating func send(messages: [[UInt8]], _ id: CallID)
-    /// Whether a stream has chunks. Otherwise the end of its transport ends it.
-    func hasChunks(_ id: CallID) -> Bool
-    mutating func endMessages(_ id: CallID)
-    mutating func beginWatch(_ id: CallID, after cursor: EventID, _ revision: Revision)
-    mutating func beginWatch(_ id: CallID, withKeysOf store: Store)
-}
-
-extension CallSource where Self: ~Copyable {
-    func keyBytes(_ id: CallID) -> [UInt8] {
-        let key = key(id)
-        return Array(key.bytes[key.range])
-    }
-}
-
-extension ResponseSink where Self: ~Copyable {
-    mutating func refuse(_ id: CallID, _ refusal: Refusal) { refuse(id, refusal, closing: false) }
-    func writer(_ id: CallID) -> ResponseWriter { writer(id, closing: false) }
-}
-
-extension ServiceClient where Self: ~Copyable {
-    /// Reads what only the leader knows.
-    mutating func readFromLeader(_ query: ReadQuery, _ id: CallID) {
-        ask(.read(query, .linearizable(atLeast: Revision(0), requestsReadIndex: false)), for: id)
+    /// The timeout of a transaction does not cover its response, whether it writes or not.
+    func isTimedOut(at now: UInt64) -> Bool {
+        request.action != .transaction && startedAt + request.timeoutMilliseconds * 1_000_000 <= now
     }
 }

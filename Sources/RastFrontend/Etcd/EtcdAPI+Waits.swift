@@ -9,26 +9,29 @@ internal import RastKeyValue
 internal import RastService
 internal import RastWire
 
-extension EtcdAPI where Calls: ~Copyable {
+extension EtcdAPI {
     /// After this time, watches get their progress, and a candidate notices that its own key is gone.
     private static var pollTime: Interval { .milliseconds(5_000) }
 
     // Waiting ---------------------------------------------------------------------------------------------
 
     private static func awaitChange(
-        of keys: WatchedKeys, after revision: Revision, _ id: CallID, _ calls: inout Calls
+        of keys: WatchedKeys, after revision: Revision, _ id: CallID, _ calls: inout CallTable
     ) {
-        if calls.dropsIfLeft(id) { return }
-        calls.awaitChange(of: keys, after: revision, unchangedUpTo: revision, for: pollTime, id)
+        // A client that sends no more has left.
+        if calls[id].sender.isEnding { return calls.close(id) }
+        calls.watches.awaitChange(
+            of: keys, after: revision, unchangedUpTo: revision, for: pollTime, id, &calls)
     }
 
     /// One of the keys has changed after `cursor`, or the time is over.
-    static func endPoll(of exchange: EtcdExchange, at cursor: EventID?, _ id: CallID, _ calls: inout Calls) {
-        if case .streaming(var stream) = exchange.progress, let cursor {
+    static func endPoll(of exchange: EtcdExchange, at cursor: EventID, _ id: CallID, _ calls: inout CallTable)
+    {
+        if case .streaming(var stream) = exchange.progress {
             // Patroni overlooks the cancellation of a watch, and would keep a stale cache. It notices the
             // end of the response. That comes after one poll, so that a client which repeats its request does
             // not spin.
-            if stream.isExhausted { return calls.endMessages(id) }
+            if stream.isExhausted { return calls.endStream(id) }
             let isIdle = calls.now >= exchange.notifiedAt + pollTime.nanoseconds
             if isIdle { exchange.notifiedAt = calls.now }
             stream.skip(through: cursor.completeRevision, isIdle: isIdle)
@@ -40,11 +43,13 @@ extension EtcdAPI where Calls: ~Copyable {
     // Streams ---------------------------------------------------------------------------------------------
 
     /// Sends the next messages, each in a chunk of its own.
-    static func advanceStream(to store: Store, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls) {
-        let caller = calls.caller(id)
+    static func advanceStream(
+        to store: Store, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
+    ) {
+        let caller = calls[id].caller
         if let refusal = caller.flatMap({ calls.access.lapse(of: $0) }) { return calls.refuse(id, refusal) }
         if calls.phase.isStopping, !exchange.isStreaming { return calls.refuse(id, .shuttingDown) }
-        if calls.isFromPeer(id) {
+        if calls[id].isFromPeer {
             return calls.refuse(id, .badRequest("A stream cannot be forwarded."))
         }
         if exchange.isStreaming, calls.budget.isSpent { return calls.follow(id) }
@@ -58,14 +63,15 @@ extension EtcdAPI where Calls: ~Copyable {
         guard calls.reservesMessages(bytes: bytes, id) else { return }
         exchange.progress = .streaming(stream)
         if isLarge { return encodeLater(messages, bytes: bytes, id, &calls) }
-        calls.send(messages: messages.map { $0.encoded() }, id)
+        calls.send(chunks: messages.map { $0.encoded() }, id)
         guard let keys = stream.awaitedKeys else { return calls.follow(id) }
         awaitChange(of: keys, after: store.revision, id, &calls)
     }
 
-    private static func encodeLater(_ messages: [EtcdMessage], bytes: Int, _ id: CallID, _ calls: inout Calls)
-    {
-        let hasChunks = calls.hasChunks(id)
+    private static func encodeLater(
+        _ messages: [EtcdMessage], bytes: Int, _ id: CallID, _ calls: inout CallTable
+    ) {
+        let hasChunks = calls[id].sink.hasChunks
         let oldest = messages.map(\.revision.rawValue).min() ?? 0
         calls[id].pin?.pastRevision = Revision(max(oldest, 1) - 1)
         calls[id].pin?.bytesMax = bytes
@@ -85,7 +91,7 @@ extension EtcdAPI where Calls: ~Copyable {
 
     /// The request's stream. For a new one, this writes the head.
     private static func openStream(
-        _ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls
+        _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
     ) -> (any EtcdStream)? {
         if case .streaming(let stream) = exchange.progress { return stream }
         _ = calls.beginStream(id) { $0.appendEtcdStreamHead(to: &$1) }
@@ -99,7 +105,7 @@ extension EtcdAPI where Calls: ~Copyable {
 
     /// The leader grants a lease if need be, and creates the key. The client's own node then waits.
     static func submit(
-        _ candidate: EtcdCandidate, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls
+        _ candidate: EtcdCandidate, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
     ) {
         guard exchange.needsLeader else { return calls.ask(.read(.store, .current), for: id) }
         guard candidate.lease == 0 else { return calls.ask(.transact(candidate.entry, nil), for: id) }
@@ -107,15 +113,15 @@ extension EtcdAPI where Calls: ~Copyable {
         calls.ask(.grant(lease, nil), for: id)
     }
 
-    static func take(
+    static func receive(
         _ reply: Reply, of candidate: consuming EtcdCandidate, _ exchange: EtcdExchange, _ id: CallID,
-        _ calls: inout Calls
+        _ calls: inout CallTable
     ) throws(EtcdError) {
         switch reply {
         case .granted(let lease, _): candidate.lease = lease
         case .transacted(let transaction):
             candidate.entered(transaction)
-            if calls.isFromPeer(id) { return respond(id, etcd: candidate.receipt, &calls) }
+            if calls[id].isFromPeer { return respond(id, etcd: candidate.receipt, &calls) }
             exchange.progress = .entered
         default: throw EtcdError(reply)
         }
@@ -124,22 +130,22 @@ extension EtcdAPI where Calls: ~Copyable {
     }
 
     /// The leader has created the key of a forwarded request.
-    static func take(
-        receipt response: ForwardedResponse, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls
+    static func receive(
+        receipt response: ForwardedResponse, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
     ) throws(EtcdError) {
         guard case .enqueue(var candidate) = exchange.request else { return }
-        let body = Array(response.body.bytes[response.body.range])
+        let body = response.body.copied
         try candidate.received(receipt: body.span)
         exchange.request = .enqueue(candidate)
         exchange.progress = .entered
         try submit(exchange, id, &calls)
     }
 
-    static func checkPlace(
+    static func checkPosition(
         of candidate: EtcdCandidate, in store: Store, _ exchange: EtcdExchange, _ id: CallID,
-        _ calls: inout Calls
+        _ calls: inout CallTable
     ) throws(EtcdError) {
-        if calls.postpones(id) { return }
+        if calls.scheduler.postpones(id, &calls) { return }
         defer { calls.budget.noteLargeResponse() }
         guard let (own, before) = try candidate.position(in: store, known: exchange.standing) else {
             // An earlier request with this lease was withdrawn, or the lease is gone. The leader knows which.
@@ -160,7 +166,7 @@ extension EtcdAPI where Calls: ~Copyable {
 
     /// A client that waited has left, or gets an error. Its key is deleted, so that it does not win. If that
     /// fails, the key ends with its lease.
-    static func withdraw(_ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls) {
+    static func withdraw(_ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable) {
         guard case .enqueue(let candidate) = exchange.request, let own = exchange.standing?.own else {
             return
         }

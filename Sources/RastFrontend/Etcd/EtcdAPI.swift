@@ -9,15 +9,11 @@ internal import RastService
 internal import RastWire
 
 /// The steps of calls of etcd's API. Each step leaves its call answered or waiting.
-enum EtcdAPI<Calls: CallTable & ~Copyable> {
+enum EtcdAPI {
     // Requests --------------------------------------------------------------------------------------------
 
     /// Begins a complete request, or repeats its current step after a change of the leader.
-    static func begin(_ id: CallID, _ body: ByteSlice, _ calls: inout Calls) {
-        guard calls.settings.servesEtcdEverywhere || calls.isFromPeer(id) || calls.isAtEtcdPort(id) else {
-            return calls.refuse(
-                id, Refusal(404, .noRoute, "This port does not serve etcd's API: see --etcd-api."))
-        }
+    static func begin(_ id: CallID, _ body: ByteSlice, _ calls: inout CallTable) {
         guard let call = calls[id].request.etcdCall else {
             if calls[id].request.route == .health { return calls.ask(.readiness, for: id) }
             return respond(id, etcd: EtcdResponses.version, &calls)
@@ -31,7 +27,9 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
             if calls.service.format < .pastRevisions {
                 return calls.ask(.requireFormat(.pastRevisions), for: id)
             }
-            if let leader = calls.forwardingTarget(id) { return calls.forward(id, to: leader, body) }
+            if let leader = calls.forwarder.target(id, calls) {
+                return calls.forwarder.forward(id, to: leader, body, &calls)
+            }
             try submit(exchange, id, &calls)
         } catch {
             calls.respond(id) { $0.append(etcd: error.reported(by: call), to: &$1) }
@@ -41,14 +39,14 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
     /// The exchange under way. For a new one, this parses the body, and checks its keys against the grants.
     /// Nil if there is no memory for it.
     private static func etcdExchange(
-        _ call: EtcdCall, _ body: ByteSlice, _ id: CallID, _ calls: inout Calls
+        _ call: EtcdCall, _ body: ByteSlice, _ id: CallID, _ calls: inout CallTable
     ) throws(EtcdError) -> EtcdExchange? {
         if let exchange = calls[id].etcd { return exchange }
         let bytes = body.bytes
         let request = try EtcdRequest(
             call, body: bytes.span.extracting(body.range),
             limits: EtcdLimits(valueBytesMax: calls.settings.valueBytesMax))
-        if !calls.isFromPeer(id), let caller = calls.caller(id) {
+        if !calls[id].isFromPeer, let caller = calls[id].caller {
             let permissions = request.permissions
             // A stream checks each of its watches itself.
             let isSingle = permissions.count == 1 && call != .watch
@@ -68,7 +66,7 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
     }
 
     /// Hands the next step to the service.
-    static func submit(_ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls) throws(EtcdError) {
+    static func submit(_ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable) throws(EtcdError) {
         switch exchange.request {
         case .get(let key, let isSerializable):
             calls.ask(
@@ -84,7 +82,7 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
         case .grant(let lease, let ttl):
             calls.ask(.grant(LeaseRequest(id: lease, ttlMilliseconds: ttl), nil), for: id)
         case .revoke(let lease):
-            let prefixes = calls.caller(id)?.token?.writablePrefixes
+            let prefixes = calls[id].caller?.token?.writablePrefixes
             calls.ask(.revoke(lease: lease, within: prefixes, nil), for: id)
         case .timeToLive(let lease, _): calls.readFromLeader(.lease(lease), id)
         case .keepAlive(let leases):
@@ -95,7 +93,7 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
         case .authenticate(let name, let password):
             guard calls.access.credentials.tokens != nil else { throw .noAuthentication }
             guard let token = calls.access.token(named: name, secret: password) else { throw .wrongPassword }
-            if let caller = calls.caller(id) { caller.token = token }
+            if let caller = calls[id].caller { caller.token = token }
             // The secret itself is the token, so that every node knows it.
             respond(id, etcd: Self.header(calls.service.revision, calls).token(password), &calls)
         }
@@ -103,18 +101,20 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
 
     // Replies ---------------------------------------------------------------------------------------------
 
-    static func header(_ revision: Revision, _ calls: borrowing Calls) -> EtcdResponses {
+    static func header(_ revision: Revision, _ calls: borrowing CallTable) -> EtcdResponses {
         EtcdResponses(
             cluster: calls.service.cluster, member: calls.settings.node.rawValue, term: calls.service.term,
             revision: revision)
     }
 
-    static func respond(_ id: CallID, etcd message: [UInt8], _ calls: inout Calls) {
+    static func respond(_ id: CallID, etcd message: [UInt8], _ calls: inout CallTable) {
         calls.respond(id) { $0.append(etcd: message, to: &$1) }
     }
 
     /// Takes the result that a request of this API waits for.
-    static func take(_ result: ServiceResult, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls) {
+    static func receive(
+        _ result: ServiceResult, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
+    ) {
         do throws(EtcdError) {
             switch result {
             case .record(let record, let revision, _):
@@ -127,11 +127,12 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
                 calls.respondLater(id, bytes: bytes) {
                     $0.append(etcd: header.range(record), to: &$1)
                 }
-            case .written(let reply, let revision): try take(reply, revision, exchange, id, &calls)
-            case .store(let store, _): try take(store, exchange, id, &calls)
-            case .leases(let store, let times): try take(store, times, store.revision, exchange, id, &calls)
-            case .leaseNotFound(let revision): try take(nil, nil, revision, exchange, id, &calls)
-            case .leaderResponse(let response): try take(receipt: response, exchange, id, &calls)
+            case .written(let reply, let revision): try receive(reply, revision, exchange, id, &calls)
+            case .store(let store, _): try receive(store, exchange, id, &calls)
+            case .leases(let store, let times):
+                try receive(store, times, store.revision, exchange, id, &calls)
+            case .leaseNotFound(let revision): try receive(nil, nil, revision, exchange, id, &calls)
+            case .leaderResponse(let response): try receive(receipt: response, exchange, id, &calls)
             case .status(let status):
                 let header = Self.header(Revision(status.revision), calls)
                 guard exchange.call == .members else {
@@ -148,11 +149,11 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
         }
     }
 
-    private static func take(
-        _ reply: Reply, _ revision: Revision, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls
+    private static func receive(
+        _ reply: Reply, _ revision: Revision, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
     ) throws(EtcdError) {
         if case .enqueue(let candidate) = exchange.request {
-            return try take(reply, of: candidate, exchange, id, &calls)
+            return try receive(reply, of: candidate, exchange, id, &calls)
         }
         let (header, call) = (Self.header(revision, calls), exchange.call)
         if case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes {
@@ -166,8 +167,8 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
         calls.acknowledge(id) { $0.append(reply, to: call, header, written: revision, to: &$1) }
     }
 
-    private static func take(
-        _ store: Store, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout Calls
+    private static func receive(
+        _ store: Store, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
     ) throws(EtcdError) {
         let header = Self.header(store.revision, calls)
         switch exchange.request {
@@ -176,11 +177,11 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
             try EtcdCandidate.checkCount(below: prefix, in: store)
             fallthrough
         case .watch, .observe: advanceStream(to: store, exchange, id, &calls)
-        case .enqueue(let candidate): try checkPlace(of: candidate, in: store, exchange, id, &calls)
+        case .enqueue(let candidate): try checkPosition(of: candidate, in: store, exchange, id, &calls)
         case .hash: respond(id, etcd: header.hash(of: store), &calls)
         case .nodeStatus: calls.ask(.status, for: id)
         case .leases:
-            if calls.awaitsOthers(id) { return }
+            if calls.scheduler.awaitsOthers(id, &calls) { return }
             calls.respondInParts(id, .read, bytes: 0) {
                 $0.parts(object: header.leases(of: store), revision: nil)
             }
@@ -189,9 +190,9 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
     }
 
     private static func evaluate(
-        _ query: Transaction, _ call: EtcdCall, in store: Store, _ id: CallID, _ calls: inout Calls
+        _ query: Transaction, _ call: EtcdCall, in store: Store, _ id: CallID, _ calls: inout CallTable
     ) {
-        if calls.postpones(id) { return }
+        if calls.scheduler.postpones(id, &calls) { return }
         let (header, past) = (Self.header(store.revision, calls), query.pastRevision)
         calls[id].pin?.pastRevision = past
         // Parts take little memory, but finding the length occupies a thread that others wait for.
@@ -204,9 +205,9 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
     }
 
     /// Takes the state of leases. Without a store, the lease of a keepalive is gone.
-    private static func take(
+    private static func receive(
         _ store: Store?, _ times: LeaseTimes?, _ revision: Revision, _ exchange: EtcdExchange, _ id: CallID,
-        _ calls: inout Calls
+        _ calls: inout CallTable
     ) throws(EtcdError) {
         let header = Self.header(revision, calls)
         if case .keepAlive(let leases) = exchange.request {
@@ -219,7 +220,7 @@ enum EtcdAPI<Calls: CallTable & ~Copyable> {
         guard case .timeToLive(let number, let listsKeys) = exchange.request, let store, let times else {
             return
         }
-        let (lease, token) = (store.lease(number), calls.caller(id)?.token)
+        let (lease, token) = (store.lease(number), calls[id].caller?.token)
         let (state, left) = (store.forNewCluster(), times.milliseconds(number))
         calls.respond(id, withKeys: listsKeys ? lease?.keyCount ?? 0 : 0, isRead: true) { writer in
             let keys = listsKeys ? state.keys(of: number).filter { token?.maySee($0) ?? true } : []

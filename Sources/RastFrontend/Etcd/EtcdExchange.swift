@@ -9,7 +9,7 @@ final class EtcdExchange {
         case none
         /// The responses to the first keepalives of a body.
         case keptAlive(count: Int, lines: [UInt8])
-        /// A candidate's key exists, and its place is read next.
+        /// A candidate's key exists, and its position is read next.
         case entered
         /// Another candidate is before this one.
         case queued(EtcdCandidate.QueuePosition)

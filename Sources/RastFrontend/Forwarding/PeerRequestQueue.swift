@@ -1,9 +1,9 @@
 // Responses to a peer's pipelined requests, in the order of the requests (RFC 9112 §9.3.2).
 internal import RastIO
 
-/// A request of a peer: its connection, and its number there.
+/// A request of a peer: the call of its connection, and its number there.
 struct PeerRequestID {
-    let connection: SlotToken
+    let call: CallID
     let number: UInt8
 }
 
@@ -25,19 +25,19 @@ struct PeerRequestQueue {
     /// Whether no later request waits for this one.
     func isLast(_ number: UInt8) -> Bool { Int(number &- first) == responses.count - 1 }
 
-    /// Adds a request, and answers its number.
+    /// Adds a request, and returns its number.
     mutating func add() -> UInt8 {
         responses.append(nil)
         return first &+ UInt8(truncatingIfNeeded: responses.count - 1)
     }
 
     /// Takes a complete response, and appends to `out` those that have no unanswered request before them.
-    /// Answers false if there is no such request.
+    /// Returns false if there is no such request.
     mutating func answer(_ number: UInt8, _ response: consuming [UInt8], to out: inout SendBuffer) -> Bool {
-        let place = Int(number &- first)
-        guard place < responses.count, responses[place] == nil else { return false }
+        let index = Int(number &- first)
+        guard index < responses.count, responses[index] == nil else { return false }
         if response.count > BufferPool.bufferBytes { bytesHeld += response.count }
-        responses[place] = response
+        responses[index] = response
         while let next = responses.first, let response = next {
             if response.count > BufferPool.bufferBytes {
                 bytesHeld -= response.count

@@ -36,7 +36,7 @@ extension PeerExchanges {
         links[link].releaseBuffer(to: &pool)
     }
 
-    /// Takes every complete response. Answers false if the connection is of no further use.
+    /// Takes every complete response. Returns false if the connection is of no further use.
     private mutating func parseResponses(_ link: Int, _ service: inout Service) -> Bool {
         while !links[link].inbound.isEmpty {
             do throws(MessageError) {

@@ -172,7 +172,7 @@ struct PeerLink: ~Copyable {
         }
     }
 
-    /// The client waits no more. Answers whether the request may have left this node; nil if it is not in
+    /// The client waits no more. Returns whether the request may have left this node; nil if it is not in
     /// flight.
     ///
     /// A request that is written goes out completely, or the peer would not understand the next one. Its
@@ -239,7 +239,7 @@ struct PeerLink: ~Copyable {
     /// Makes the next back-off the longest: connections succeed, but to no purpose.
     mutating func backOffLong() { timing.backOff = Self.backOffMax }
 
-    /// The connection is lost, or could not be made. Answers whether requests were in flight or waiting.
+    /// The connection is lost, or could not be made. Returns whether requests were in flight or waiting.
     mutating func disconnect(at now: UInt64, jitter: UInt64) -> Bool {
         let hadRequests = !flights.isEmpty
         transport = nil

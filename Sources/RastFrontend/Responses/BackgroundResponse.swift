@@ -1,160 +1,191 @@
-// Responses that another thread makes: backups and lists in chunks, large or compressed ones at once
-// (http-api.md §2, §5, §7, §8).
+// Responses that another thread makes: streams and parts as the client takes them, large or compressed ones
+// at once (http-api.md §2, §5, §7, §8, §10).
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
-internal import RastSnapshot
-internal import RastWire
+internal import RastService
 
 /// A response that another thread writes or compresses, one chunk at a time.
 final class BackgroundResponse {
     enum ResponseKind {
         case backup
         case list
-        /// A complete body. The head follows it, because it has the length.
-        case complete(CompressibleResponse)
-        /// A ``LargeResponse`` to a read. It can be refused for lack of memory or time.
+        /// A compressed body. The head follows it, because it has the length.
+        case compressed(CompressibleResponse)
+        /// Head and body of the response to a read. It can be refused for lack of memory or time.
         case large
         /// No bytes yet: the response is made from this store afterwards.
         case past(RewoundStore)
         case parts(PartedResponse)
     }
-    let source: any ChunkSource
-    let kind: ResponseKind
+
+    private let source: any ChunkSource
+    private let kind: ResponseKind
+    /// The queue that makes all chunks, and releases the source.
+    private var queue = BackgroundQueue.responses
     /// The memory that it takes until it ends.
-    var bytesHeld: Int
+    private var bytesHeld: Int
     /// The memory that must be free for a chunk to be made, and the part of it that is taken for that now.
-    let chunkBytes: Int
-    var reservedBytes = 0
+    private let chunkBytes: Int
+    private var reservedBytes = 0
     /// When it began to wait for its first chunk.
-    var beganAt: UInt64 = 0
+    private var beganAt: UInt64 = 0
+    /// Whether a first part is in the sink.
+    private var hasBegun = false
     /// It ends when the chunk arrives that is being made.
-    var isAbandoned = false
+    private var isAbandoned = false
     /// Whether a chunk is being made.
-    var isBusy = false
-    /// It is one of the ``LongResponses``. Set before the first chunk, because it selects the thread.
-    var isLong = false
+    private(set) var isBusy = false
 
     /// The memory of a zlib stream.
     static let deflaterBytes = 256 << 10
+    private static let peerDelayMax: UInt64 = 1_000_000_000
 
-    init(_ source: any ChunkSource, _ kind: ResponseKind, bytesHeld: Int, chunkBytes: Int = 0) {
+    init(_ source: any ChunkSource, _ kind: ResponseKind, bytesHeld: Int = 0, chunkBytes: Int = 0) {
         self.chunkBytes = chunkBytes
         self.source = source
         self.kind = kind
         self.bytesHeld = bytesHeld
     }
 
-    /// The queue that makes all chunks, and releases the source.
-    var queue: BackgroundQueue {
-        if case .backup = kind { return .backups }
-        return isLong ? .longResponses : .responses
-    }
-}
+    func bytesHeld(besideUnsent unsent: Int) -> Int { bytesHeld + max(0, reservedBytes - unsent) }
 
-/// Where chunks come from. After its creation, only the thread of its queue uses it.
-public protocol ChunkSource: AnyObject, Sendable {
-    /// The next chunk; nil after the last.
-    func next() -> [UInt8]?
-    /// Releases what the chunks are made of: no further one is needed.
-    func cancel()
-}
-
-final class BackupSource: ChunkSource, @unchecked Sendable {
-    private var encoder: BackupEncoder?
-
-    /// The size of a chunk that cannot be compressed.
-    static let chunkBytes = 3 << 19
-
-    init(_ metadata: SnapshotMetadata, _ store: Store) {
-        encoder = BackupEncoder(metadata, of: store)
+    /// Makes this the response of a call.
+    func begin(_ id: CallID, _ calls: inout CallTable) {
+        if case .backup = kind { queue = .backups } else if calls[id].isLong { queue = .longResponses }
+        beganAt = calls.now
+        calls[id].phase = .encoding(self)
+        calls.updateMemory(id)
+        requestChunk(id, &calls)
     }
 
-    func next() -> [UInt8]? { encoder?.next() }
-    func cancel() { encoder = nil }
-}
-
-/// A list of lines as one gzip member, since browsers stop at the end of the first. Each chunk can be
-/// inflated when it arrives.
-final class CompressedList: ChunkSource, @unchecked Sendable {
-    private var walk: ListWalk
-    /// Nil after the last chunk.
-    private var store: Store?
-    /// Cluster time at its beginning.
-    private let now: ClusterTime
-    private var deflater = Deflater()
-    /// The uncompressed size of a chunk: zlib takes about 2 ms for it.
-    static let chunkBytes = 192 << 10
-
-    init(_ listing: ListRequest, of store: Store, now: ClusterTime) {
-        walk = ListWalk(listing)
-        self.store = store
-        self.now = now
+    /// Has the next chunk made, once the kernel has the last one.
+    func requestChunk(_ id: CallID, _ calls: inout CallTable) {
+        if isBusy { return }
+        switch kind {
+        case .compressed, .large, .past: break
+        case .backup, .list, .parts:
+            guard calls[id].sink.isEmpty else { return }
+            if reservedBytes > 0 { break }
+            if calls.hasLostPeer(id) { return abandon(id, &calls) }
+            guard calls.hasStreamMemory(for: chunkBytes, id) else {
+                if delaysPeer(id, calls) { abandon(id, &calls) }
+                return
+            }
+            reservedBytes = chunkBytes
+            calls.updateMemory(id)
+        }
+        calls.host.makeNext(of: source, for: .call(id), on: queue)
+        isBusy = true
     }
 
-    func next() -> [UInt8]? {
-        guard let store else { return nil }
-        // Not kept for the next chunk, which a slow client may request much later.
-        var lines: [UInt8] = []
-        walk.appendLines(from: store, now: now, bytesMax: Self.chunkBytes, to: &lines)
-        if walk.isOver { self.store = nil }
-        return deflater.part(lines, isLast: walk.isOver)
+    /// Whether the response to a forwarded request has waited for memory so long that it is dropped, for the
+    /// sake of the peer's later requests. The time behind the peer's earlier requests does not count.
+    func delaysPeer(_ id: CallID, _ calls: borrowing CallTable) -> Bool {
+        guard let origin = calls[id].origin, calls.contains(origin.call) else { return false }
+        let peer = calls[origin.call].sink.peerRequests
+        if !peer.isFirst(origin.number) { beganAt = calls.now }
+        return calls.now >= beganAt + Self.peerDelayMax && !peer.isLast(origin.number)
     }
 
-    func cancel() { store = nil }
-}
+    // Chunks ----------------------------------------------------------------------------------------------
 
-/// A body that is complete.
-final class CompressedBody: ChunkSource, @unchecked Sendable {
-    private var body: [UInt8]?
-
-    init(_ body: [UInt8]) { self.body = body }
-
-    func next() -> [UInt8]? {
-        guard let body = body.take() else { return nil }
-        var deflater = Deflater()
-        return deflater.member(body)
+    /// The other thread has made a chunk; nil after the last.
+    func receive(_ chunk: [UInt8]?, _ id: CallID, _ calls: inout CallTable) {
+        isBusy = false
+        calls.setDeadline(id, after: calls.settings.idleTime)
+        calls.flushLater(id)
+        if isAbandoned { return abandon(id, &calls) }
+        switch (kind, chunk) {
+        case (.parts(let parts), _): send(chunk, of: parts, id, &calls)
+        case (.backup, let chunk?), (.list, let chunk?):
+            reservedBytes = 0
+            calls.send(chunks: [chunk], id)
+            calls.updateMemory(id)
+        case (.backup, nil), (.list, nil):
+            end(id, &calls)
+            calls.endStream(id)
+        case (.compressed(let large), _):
+            end(id, &calls)
+            let body = chunk ?? []
+            calls.respond(id) { $0.append(large, body.span, isGzip: true, to: &$1) }
+        case (.large, _):
+            end(id, &calls)
+            let response = chunk ?? []
+            if calls[id].isTimedOut(at: calls.now) { return calls.fail(id, .timedOut(.notApplied)) }
+            if calls.lacksMemory(forLarge: response.count, id) { return calls.refuse(id, .bodyMemoryFull) }
+            calls.count(id, status: ResponseSink.status(of: response))
+            calls[id].sink.append(response)
+            calls.finish(id)
+            calls.sendIfLarge(id)
+        case (.past(let rewound), _):
+            let kept = rewound.copy()
+            // Freeing the copied nodes takes long too, so the other thread gets the last reference.
+            defer { calls.host.release(kept, on: queue) }
+            guard let store = kept.store else { return calls.close(id) }
+            end(id, &calls)
+            RestAPI.respond(past: store, kept.staleness, id, &calls)
+        }
     }
 
-    func cancel() { body = nil }
-}
-
-/// A response that takes long to write: its head and its body.
-final class LargeResponse: ChunkSource, @unchecked Sendable {
-    private var write: (@Sendable (inout [UInt8]) -> Void)?
-
-    init(_ write: @escaping @Sendable (inout [UInt8]) -> Void) { self.write = write }
-
-    func next() -> [UInt8]? {
-        // Releases what the response is made of on this thread, too.
-        guard let write = write.take() else { return nil }
-        var response: [UInt8] = []
-        write(&response)
-        return response
+    private func send(_ part: [UInt8]?, of parts: PartedResponse, _ id: CallID, _ calls: inout CallTable) {
+        guard let part, hasBegun || admits(part, of: parts, id, &calls) else { return abandon(id, &calls) }
+        if !hasBegun, parts.purpose != .messages {
+            if parts.purpose == .read, calls[id].isTimedOut(at: calls.now) {
+                end(id, &calls)
+                return calls.fail(id, .timedOut(.notApplied))
+            }
+            calls.count(id, status: ResponseSink.status(of: part))
+            calls.scheduler.endLong(&calls[id])
+        }
+        hasBegun = true
+        calls[id].sink.append(part)
+        if parts.text.isOver {
+            end(id, &calls)
+            if parts.purpose == .messages { calls.follow(id) } else { calls.finish(id) }
+        }
+        calls.sendIfLarge(id)
+        calls.updateMemory(id)
     }
 
-    func cancel() { write = nil }
-}
-
-/// Finds many past keys on another thread. The loop reads ``store`` only after the chunk has arrived.
-final class RewoundStore: ChunkSource, @unchecked Sendable {
-    private(set) var store: Store?
-    let staleness: Staleness?
-    private let revision: Revision
-    private let keys: PastKeys
-
-    init(_ store: Store?, to revision: Revision, for keys: PastKeys, _ staleness: Staleness?) {
-        self.store = store
-        self.revision = revision
-        self.keys = keys
-        self.staleness = staleness
+    /// Replaces the estimate of a response's memory by its real needs, which it keeps until its end.
+    /// Returns false for a read that needs more than there is.
+    private func admits(
+        _ first: [UInt8], of parts: PartedResponse, _ id: CallID, _ calls: inout CallTable
+    ) -> Bool {
+        let partBytes = max(first.count, parts.text.partBytesMax)
+        let more = calls.shares.required(for: parts.text.bytesHeld + partBytes) - reservedBytes
+        if parts.purpose == .read, calls.lacksMemory(forLarge: more, id) { return false }
+        (bytesHeld, reservedBytes) = (parts.text.bytesHeld, partBytes)
+        calls[id].pin?.bytesMax = parts.text.sharedBytes
+        return true
     }
 
-    func next() -> [UInt8]? {
-        store = try? store?.rewound(to: revision, for: keys)
-        return []
+    // Ending ----------------------------------------------------------------------------------------------
+
+    /// Ends a response for which there is no memory. A write is never reported as not applied.
+    func abandon(_ id: CallID, _ calls: inout CallTable) {
+        var isRead = true
+        switch kind {
+        case .backup, .list: return calls.close(id)
+        case .compressed, .large, .past: break
+        case .parts(let parts):
+            if hasBegun || parts.purpose == .messages { return calls.close(id) }
+            isRead = parts.purpose == .read
+        }
+        // A chunk that is still being made would be taken for one of the next request.
+        isAbandoned = true
+        if isBusy { return }
+        end(id, &calls)
+        if isRead { calls.refuse(id, .bodyMemoryFull) } else { calls.fail(id, .timedOut(.unknown)) }
     }
 
-    func copy() -> RewoundStore { RewoundStore(store, to: revision, for: keys, staleness) }
-
-    func cancel() { store = nil }
+    /// No further chunk is needed. The call continues in the next iteration.
+    func end(_ id: CallID, _ calls: inout CallTable) {
+        if case .backup = kind { calls.identity.group.endBackup() }
+        calls.host.release(source, on: queue)
+        calls[id].phase = .waiting
+        calls.updateMemory(id)
+        calls.makeRunnable(id)
+    }
 }

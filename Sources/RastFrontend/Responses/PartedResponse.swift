@@ -21,21 +21,11 @@ final class PartedResponse: ChunkSource, @unchecked Sendable {
     private let wholeBytesMax: Int?
     private var make: (@Sendable () -> PartedText)?
     private(set) var text = PartedText()
-    /// Whether a part has been appended to the connection's output. Only the loop uses it.
-    var hasBegun = false
 
     init(_ purpose: ResponsePurpose, wholeBytesMax: Int?, _ make: @escaping @Sendable () -> PartedText) {
         self.purpose = purpose
         self.wholeBytesMax = wholeBytesMax
         self.make = make
-    }
-
-    /// The memory for a response of about this size until its first part is made.
-    ///
-    /// A part ends with a whole value, whose bytes may each take six. The references to records take up to an
-    /// eighth of their encoded size.
-    static func reservedBytes(for bytes: Int, valueBytesMax: Int, isWhole: Bool) -> Int {
-        bytes / 8 + (isWhole ? 2 * bytes : min(bytes, PartedText.partBytes + 6 * valueBytesMax))
     }
 
     /// The next part; nil if a response that must be one part is too large.

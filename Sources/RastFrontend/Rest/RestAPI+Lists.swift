@@ -5,34 +5,35 @@ internal import RastKeyValue
 internal import RastService
 internal import RastWire
 
-extension RestAPI where Calls: ~Copyable {
+extension RestAPI {
     /// Answers a list, or a read that names a revision.
-    static func read(from store: Store, _ staleness: Staleness?, _ id: CallID, _ calls: inout Calls) {
+    static func read(from store: Store, _ staleness: Staleness?, _ id: CallID, _ calls: inout CallTable) {
         guard let past = calls[id].request.pastRevision else { return list(id, store, staleness, &calls) }
         defer { calls.budget.noteLargeResponse() }
         calls[id].pin?.pastRevision = past
-        let keys = calls[id].request.listing?.pastKeys ?? PastKeys(KeyRange(key: calls.keyBytes(id)))
+        let keys = calls[id].request.listing?.pastKeys ?? PastKeys(KeyRange(key: calls[id].key.copied))
         do throws(OperationFailure) {
             let rewound = try store.rewound(to: past, for: keys, scansMax: TimeBudget.loopScansMax)
             respond(past: rewound, staleness, id, &calls)
         } catch .tooManyScans {
-            if calls.awaitsOthers(id) { return }
+            if calls.scheduler.awaitsOthers(id, &calls) { return }
             let source = RewoundStore(store, to: past, for: keys, staleness)
-            calls.send(BackgroundResponse(source, .past(source), bytesHeld: 0), id)
+            BackgroundResponse(source, .past(source)).begin(id, &calls)
         } catch {
             calls.respond(id) { $0.appendUnreadable(error, of: store, to: &$1) }
         }
     }
 
-    static func respond(past store: Store, _ staleness: Staleness?, _ id: CallID, _ calls: inout Calls) {
+    static func respond(past store: Store, _ staleness: Staleness?, _ id: CallID, _ calls: inout CallTable) {
         calls[id].pin?.bytesMax = store.memoryBytes
         guard calls[id].request.listing == nil else { return list(id, store, staleness, &calls) }
-        let key = calls.keyBytes(id)
+        let key = calls[id].key.copied
         respond(id, store.record(key.span), store.revision, staleness, &calls)
     }
 
     /// Answers a list: as a page, or as a stream of lines.
-    private static func list(_ id: CallID, _ store: Store, _ staleness: Staleness?, _ calls: inout Calls) {
+    private static func list(_ id: CallID, _ store: Store, _ staleness: Staleness?, _ calls: inout CallTable)
+    {
         defer { calls.budget.noteLargeResponse() }
         guard let listing = calls[id].request.listing else { return }
         let (tag, now) = (listing.tag(at: store.revision), calls.service.clusterTime)
@@ -46,29 +47,34 @@ extension RestAPI where Calls: ~Copyable {
         let isGzip = compresses(listing, store, calls[id].request.coding, now: now)
         let chunkBytes = reservedBytes(forChunks: CompressedList.chunkBytes, of: store, calls)
         let bytes = isGzip ? BackgroundResponse.deflaterBytes + chunkBytes : ListStream.chunkBytes
-        if !calls.isHead(id), !calls.hasMemory(for: bytes, id) { return calls.refuse(id, .bodyMemoryFull) }
+        if !calls[id].message.isHead, !calls.hasMemory(for: bytes, id) {
+            return calls.refuse(id, .bodyMemoryFull)
+        }
         let hasChunks = calls.beginStream(id) {
             $0.appendStreamHead(tag, staleness: staleness, isGzip: isGzip, to: &$1)
         }
         guard hasChunks else { return }
         // The history would keep replaced records alive.
         let keys = store.forNewCluster()
-        guard isGzip else { return calls.send(ListStream(listing, of: keys, now: now), id) }
-        calls.send(
-            BackgroundResponse(
-                CompressedList(listing, of: keys, now: now), .list,
-                bytesHeld: BackgroundResponse.deflaterBytes,
-                chunkBytes: chunkBytes), id)
+        guard isGzip else {
+            calls[id].phase = .streaming(ListStream(listing, of: keys, now: now))
+            return
+        }
+        let source = CompressedList(listing, of: keys, now: now)
+        BackgroundResponse(source, .list, bytesHeld: BackgroundResponse.deflaterBytes, chunkBytes: chunkBytes)
+            .begin(id, &calls)
     }
 
     /// The memory for a chunk that another thread makes. It ends with a whole value, which may be Base64.
-    private static func reservedBytes(forChunks bytes: Int, of store: Store, _ calls: borrowing Calls) -> Int
-    {
+    private static func reservedBytes(
+        forChunks bytes: Int, of store: Store, _ calls: borrowing CallTable
+    ) -> Int {
         calls.shares.required(for: bytes + min(calls.settings.valueBytesMax, store.bytes) / 3 * 4)
     }
 
     private static func respondPage(
-        _ id: CallID, _ listing: ListRequest, _ store: Store, _ staleness: Staleness?, _ calls: inout Calls
+        _ id: CallID, _ listing: ListRequest, _ store: Store, _ staleness: Staleness?,
+        _ calls: inout CallTable
     ) {
         let bytesMax = calls.responseBytesMax(id)
         let page = CompressibleResponse.page(listing.tag(at: store.revision), staleness)
@@ -79,7 +85,7 @@ extension RestAPI where Calls: ~Copyable {
                 $0.appendPage(listing, of: store, staleness: staleness, bytesMax: bytesMax, to: &$1)
             }
         } else if let body = calls.writer(id).pageBody(listing, of: store, bytesMax: bytesMax) {
-            if body.count >= LongResponses.bodyBytesMin, calls.awaitsOthers(id) { return }
+            if body.count >= TimeBudget.longBodyBytes, calls.scheduler.awaitsOthers(id, &calls) { return }
             calls.respond(id, page, body)
         } else {
             calls.refuse(id, .bodyMemoryFull)
@@ -98,9 +104,11 @@ extension RestAPI where Calls: ~Copyable {
 
     static func backUp(
         _ id: CallID, _ metadata: SnapshotMetadata, _ store: Store, _ staleness: Staleness?,
-        _ calls: inout Calls
+        _ calls: inout CallTable
     ) {
-        if !calls.isHead(id), !calls.beginBackup() { return calls.refuse(id, .tooManyBackups) }
+        if !calls[id].message.isHead, !calls.identity.group.beginBackup() {
+            return calls.refuse(id, .tooManyBackups)
+        }
         let hasChunks = calls.beginStream(id) {
             $0.appendBackupHead(storeRevision: store.revision, staleness: staleness, to: &$1)
         }
@@ -108,6 +116,6 @@ extension RestAPI where Calls: ~Copyable {
         let response = BackgroundResponse(
             BackupSource(metadata, store), .backup, bytesHeld: BackgroundResponse.deflaterBytes,
             chunkBytes: reservedBytes(forChunks: BackupSource.chunkBytes, of: store, calls))
-        calls.send(response, id)
+        response.begin(id, &calls)
     }
 }

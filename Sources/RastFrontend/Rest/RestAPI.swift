@@ -8,17 +8,18 @@ internal import RastService
 internal import RastWire
 
 /// The steps of calls of rast's own API. Each step leaves its call answered or waiting.
-enum RestAPI<Calls: CallTable & ~Copyable> {
+enum RestAPI {
     /// Begins a complete request, or repeats it after a change of the leader.
-    static func begin(_ id: CallID, _ body: ByteSlice, _ calls: inout Calls) {
+    static func begin(_ id: CallID, _ body: ByteSlice, _ calls: inout CallTable) {
         let action = calls[id].request.action
         if calls.service.format < .pastRevisions, let format = requiredFormat(id, body, calls) {
             return calls.ask(.requireFormat(format), for: id)
         }
         do throws(Refusal) {
             // The leader knows more about the members, so such a request is always forwarded.
-            if action == .members || !calls[id].request.mayRedirect && action.traits.contains(.forLeader),
-                let leader = calls.forwardingTarget(id),
+            let isMembers = if case .members = action { true } else { false }
+            if isMembers || !calls[id].request.mayRedirect && action.traits.contains(.forLeader),
+                let leader = calls.forwarder.target(id, calls),
                 action != .changeMembers || !calls.service.followsFirstRelease
             {
                 return try forward(id, to: leader, body, &calls)
@@ -31,7 +32,7 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
 
     /// An older leader would not understand such a request, and could not say what it lacks.
     private static func requiredFormat(
-        _ id: CallID, _ body: ByteSlice, _ calls: borrowing Calls
+        _ id: CallID, _ body: ByteSlice, _ calls: borrowing CallTable
     ) -> FormatVersion? {
         if calls[id].request.action == .transaction, !calls.service.isLeader {
             return (try? transaction(id, body, calls))?.requiredFormat.map { FormatVersion($0) }
@@ -40,7 +41,7 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
     }
 
     private static func forward(
-        _ id: CallID, to leader: NodeID, _ body: ByteSlice, _ calls: inout Calls
+        _ id: CallID, to leader: NodeID, _ body: ByteSlice, _ calls: inout CallTable
     ) throws(Refusal) {
         if calls[id].request.action == .transaction {
             do throws(Refusal) {
@@ -52,11 +53,11 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
                 if inspector(id, calls) != nil { throw error }
             }
         }
-        calls.forward(id, to: leader, body)
+        calls.forwarder.forward(id, to: leader, body, &calls)
     }
 
     private static func execute(
-        _ action: RequestAction, _ id: CallID, _ body: ByteSlice, _ calls: inout Calls
+        _ action: RequestAction, _ id: CallID, _ body: ByteSlice, _ calls: inout CallTable
     ) throws(Refusal) {
         switch action {
         case .read, .list, .backup: read(id, &calls)
@@ -71,11 +72,11 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
             let lease = try LeaseRequest(reading: bytes.span.extracting(body.range))
             calls.ask(.grant(lease, calls.idempotencyKey(body, id)), for: id)
         case .revoke:
-            let (lease, prefixes) = (calls[id].request.lease, calls.caller(id)?.token?.writablePrefixes)
+            let (lease, prefixes) = (calls[id].request.lease, calls[id].caller?.token?.writablePrefixes)
             if lease == 0 { return respondLeaseNotFound(id, calls.service.revision, &calls) }
             calls.ask(
                 .revoke(lease: lease, within: prefixes, calls.idempotencyKey(ByteSlice([]), id)), for: id)
-        case .leases, .lease: calls.readFromLeader(query(id, calls), id)
+        case .leases, .lease: calls.readFromLeader(query(calls[id]), id)
         case .keepAlive:
             calls.readFromLeader(.keepAlive(lease: calls[id].request.lease, since: calls.arrival(id)), id)
         case .transfer:
@@ -93,7 +94,7 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
         case .live: calls.respond(id) { $0.appendLive(to: &$1) }
         case .token:
             var object: [UInt8] = []
-            calls.caller(id)?.token?.encode(withHash: false, into: &object)
+            calls[id].caller?.token?.encode(withHash: false, into: &object)
             calls.respond(id) { $0.append(token: object.isEmpty ? nil : object, to: &$1) }
         case .options(let route): calls.respond(id) { $0.appendOptions(route, to: &$1) }
         case .openapi: calls.respond(id, .openapi, calls.host.document(.openapi))
@@ -106,38 +107,40 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
 
     // Writes ----------------------------------------------------------------------------------------------
 
-    private static func write(_ action: RequestAction, _ id: CallID, _ body: ByteSlice, _ calls: inout Calls)
-    {
-        let contentType = calls[id].request.contentType.map { calls.slice($0, id) } ?? ByteSlice([])
+    private static func write(
+        _ action: RequestAction, _ id: CallID, _ body: ByteSlice, _ calls: inout CallTable
+    ) {
+        let contentType = calls[id].request.contentType.map { calls[id].message.slice($0) } ?? ByteSlice([])
         if calls[id].request.isReadingWrite {
             let transaction = calls[id].request.transaction(
-                key: calls.keyBytes(id), value: Array(body.bytes[body.range]),
-                contentType: Array(contentType.bytes[contentType.range]))
+                key: calls[id].key.copied, value: body.copied,
+                contentType: contentType.copied)
             return calls.ask(.transact(transaction, calls.idempotencyKey(body, id)), for: id)
         }
         let precondition = calls[id].request.precondition
-        let idempotencyKey = calls.idempotencyKey(action == .put ? body : ByteSlice([]), id)
-        if action == .put {
+        let isPut = if case .put = action { true } else { false }
+        let idempotencyKey = calls.idempotencyKey(isPut ? body : ByteSlice([]), id)
+        if isPut {
             let put = PutOperation(
-                key: calls.key(id), value: body, contentType: contentType, precondition: precondition,
+                key: calls[id].key, value: body, contentType: contentType, precondition: precondition,
                 lifetime: calls[id].request.lifetime, idempotencyKey: idempotencyKey)
             calls.ask(.put(put), for: id)
         } else if let listing = calls[id].request.listing {
             calls.ask(.deleteRange(listing.range, idempotencyKey), for: id)
         } else {
-            calls.ask(.delete(key: calls.key(id), precondition, idempotencyKey), for: id)
+            calls.ask(.delete(key: calls[id].key, precondition, idempotencyKey), for: id)
         }
     }
 
     /// The caller, if the keys in its transaction are to be checked or recorded on this node.
-    private static func inspector(_ id: CallID, _ calls: borrowing Calls) -> Caller? {
-        guard !calls.isFromPeer(id), let caller = calls.caller(id) else { return nil }
+    private static func inspector(_ id: CallID, _ calls: borrowing CallTable) -> Caller? {
+        guard !calls[id].isFromPeer, let caller = calls[id].caller else { return nil }
         return caller.token?.isAdmin == false || calls.settings.access.isAudited ? caller : nil
     }
 
     /// Parses a transaction, and checks all its keys against the grants.
     static func transaction(
-        _ id: CallID, _ body: ByteSlice, _ calls: borrowing Calls
+        _ id: CallID, _ body: ByteSlice, _ calls: borrowing CallTable
     ) throws(Refusal) -> Transaction {
         let bytes = body.bytes
         let transaction = try Transaction(
@@ -170,7 +173,7 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
     // Reads -----------------------------------------------------------------------------------------------
 
     /// Reads with the guarantee that the client has requested.
-    private static func read(_ id: CallID, _ calls: inout Calls) {
+    private static func read(_ id: CallID, _ calls: inout CallTable) {
         if let wait = calls[id].request.wait, wait.milliseconds > 0, !calls[id].hasPolled {
             return beginPoll(after: wait.after, id, &calls)
         }
@@ -183,26 +186,26 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
             } else {
                 .local(atLeast: revision)
             }
-        calls.ask(.read(query(id, calls), guarantee), for: id)
+        calls.ask(.read(query(calls[id]), guarantee), for: id)
     }
 
     /// The part of the state that a call needs.
-    static func query(_ id: CallID, _ calls: borrowing Calls) -> ReadQuery {
-        switch calls[id].request.action {
-        case .read where calls[id].request.keyOptions == nil: .record(key: calls.key(id))
+    static func query(_ call: borrowing Call) -> ReadQuery {
+        switch call.request.action {
+        case .read where call.request.keyOptions == nil: .record(key: call.key)
         case .backup: .backup
         case .leases: .leases
-        case .lease: .lease(calls[id].request.lease)
+        case .lease: .lease(call.request.lease)
         default: .store
         }
     }
 
     /// Begins a transaction that cannot write. Its idempotency key has no effect.
-    private static func query(_ transaction: Transaction, _ id: CallID, _ calls: inout Calls) {
+    private static func query(_ transaction: Transaction, _ id: CallID, _ calls: inout CallTable) {
         calls.ask(.query(transaction, requestsReadIndex: !calls[id].request.mayRedirect), for: id)
     }
 
-    private static func beginPoll(after known: Revision?, _ id: CallID, _ calls: inout Calls) {
+    private static func beginPoll(after known: Revision?, _ id: CallID, _ calls: inout CallTable) {
         if calls.phase.isStopping { return calls.refuse(id, .shuttingDown) }
         guard calls.holdRequest(parsedBytes: 0, isLasting: true, id) else {
             return calls.refuse(id, .bodyMemoryFull)
@@ -219,29 +222,29 @@ enum RestAPI<Calls: CallTable & ~Copyable> {
             : .linearizable(atLeast: Revision(0), requestsReadIndex: !mayRedirect)
         let query: ReadQuery =
             calls[id].request.listing == nil
-            ? .change(key: calls.key(id), after: known) : .events(after: known)
+            ? .change(key: calls[id].key, after: known) : .events(after: known)
         calls.ask(.read(query, guarantee), for: id)
     }
 
     /// The key has not changed after `since`, and the service knows that up to revision `known`. Of a list,
     /// the history tells the rest.
-    static func poll(_ id: CallID, since: Revision, unchangedUpTo known: Revision, _ calls: inout Calls) {
+    static func poll(_ id: CallID, since: Revision, unchangedUpTo known: Revision, _ calls: inout CallTable) {
         // A request that a peer has forwarded does not wait.
-        guard let wait = calls[id].request.wait, !calls.isFromPeer(id) else { return endPoll(id, &calls) }
-        let keys = calls[id].request.listing?.watchedKeys ?? .key(calls.keyBytes(id))
-        calls.awaitChange(
-            of: keys, after: since, unchangedUpTo: known, for: .milliseconds(wait.milliseconds), id)
+        guard let wait = calls[id].request.wait, !calls[id].isFromPeer else { return endPoll(id, &calls) }
+        let keys = calls[id].request.listing?.watchedKeys ?? .key(calls[id].key.copied)
+        calls.watches.awaitChange(
+            of: keys, after: since, unchangedUpTo: known, for: .milliseconds(wait.milliseconds), id, &calls)
     }
 
     /// Reads the key for the response to a long poll. The client's timeout begins here.
-    static func endPoll(_ id: CallID, _ calls: inout Calls) {
+    static func endPoll(_ id: CallID, _ calls: inout CallTable) {
         calls[id].hasPolled = true
-        calls[id].restart(at: calls.now)
+        calls[id].restartTimeout(at: calls.now)
         read(id, &calls)
     }
 
     /// Every node serves watches from its own history.
-    private static func watch(_ id: CallID, _ calls: inout Calls) throws(Refusal) {
+    private static func watch(_ id: CallID, _ calls: inout CallTable) throws(Refusal) {
         if calls.phase.isStopping { throw .shuttingDown }
         guard let start = calls[id].request.watch?.start else { return }
         let local = ReadGuarantee.local(atLeast: Revision(0))

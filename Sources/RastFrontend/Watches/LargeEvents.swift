@@ -1,7 +1,6 @@
 // Large events: another thread encodes them once, and all watchers send the same bytes (http-api.md §3).
 internal import RastAPI
 internal import RastHTTP
-internal import RastIO
 internal import RastJSON
 internal import RastKeyValue
 
@@ -23,19 +22,11 @@ final class LargeEvent {
     /// The memory that it takes. Until it is encoded, an estimate.
     fileprivate var bytes: Int
     /// The feeds that continue once it is encoded.
-    fileprivate(set) var feeds: [WatchFeed] = []
-    /// The watchers behind the live ones that get it once it is encoded.
-    private var watchers: [WaitingWatcher] = []
+    var feeds: [WatchFeed] = []
+    /// The watchers behind the live ones that get it once it is encoded, each with its position before it.
+    var watchers: [(watcher: Watcher, cursor: EventID)] = []
     /// When it was last needed.
     fileprivate var neededAt: UInt64
-
-    /// A watcher that lacks this event next.
-    struct WaitingWatcher {
-        let token: SlotToken
-        /// Its position before the event, and after it.
-        let before: EventID
-        let after: EventID
-    }
 
     /// Events with smaller values are encoded by the loop.
     static let valueBytesMin = 64 << 10
@@ -55,18 +46,8 @@ final class LargeEvent {
         neededAt = now
     }
 
-    /// Has a feed continue once the event is encoded.
-    func resume(_ feed: WatchFeed) { if chunk == nil { feeds.append(feed) } }
-
-    /// Has a watcher get the event once it is encoded.
-    func add(_ watcher: WaitingWatcher) { watchers.append(watcher) }
-
-    /// Forgets everything that waited for it. Answers the watchers.
-    func takeWaiting() -> [WaitingWatcher] {
-        defer { watchers = [] }
-        feeds = []
-        return watchers
-    }
+    /// The position after it.
+    var cursor: EventID { isLast ? .end(of: id.revision) : id }
 }
 
 extension Event {
@@ -93,21 +74,34 @@ struct LargeEvents {
     private var events: [LargeEvent] = []
     private var last: UInt64 = 0
     /// Events that the thread does not have yet. Only it keeps their records, which may leave the history.
-    private var unencoded: [(number: UInt64, source: EncodedEvent)] = []
+    private var unencoded: [(number: UInt64, source: SingleChunk)] = []
     /// The memory of all events. Each counts once, however many connections send it.
     private(set) var bytes = 0
 
     /// Watchers that catch up need the same event within this time. (In nanoseconds.)
     private static let keptTime: UInt64 = 200_000_000
 
-    var isEmpty: Bool { events.isEmpty }
-
     /// The event in this format. If it is new, ``takeUnencoded()`` returns it next.
     mutating func event(
-        _ event: Event, isLast: Bool, _ form: WatchFormat, at now: UInt64, _ time: ClusterTime
+        _ event: Event, isLast: Bool, _ form: WatchFormat, bytesMax: Int? = nil, at now: UInt64,
+        _ time: ClusterTime
     ) -> LargeEvent {
-        known(event, isLast: isLast, form, at: now, time)
-            ?? add(event, isLast: isLast, form, bytes: event.encodedBytesMax(in: form), at: now, time)
+        if let known = known(event, isLast: isLast, form, at: now, time) { return known }
+        last += 1
+        let bytesMax = bytesMax ?? event.encodedBytesMax(in: form)
+        let large = LargeEvent(event, isLast: isLast, form, bytes: bytesMax, number: last, at: now, time)
+        events.append(large)
+        bytes += large.bytes
+        let source = SingleChunk {
+            var (text, chunk) = ([UInt8](), [UInt8]())
+            text.reserveCapacity(bytesMax)
+            form.append(event, isLast: isLast, now: time, to: &text)
+            chunk.reserveCapacity(text.count + 24)
+            MessageWriter.appendChunk(text.span, to: &chunk)
+            return chunk
+        }
+        unencoded.append((last, source))
+        return large
     }
 
     /// The event in this format, if it was needed before.
@@ -126,25 +120,13 @@ struct LargeEvents {
         return nil
     }
 
-    /// Adds an event that is not known, and is going to take this many bytes.
-    mutating func add(
-        _ event: Event, isLast: Bool, _ form: WatchFormat, bytes: Int, at now: UInt64, _ time: ClusterTime
-    ) -> LargeEvent {
-        last += 1
-        let large = LargeEvent(event, isLast: isLast, form, bytes: bytes, number: last, at: now, time)
-        events.append(large)
-        self.bytes += bytes
-        unencoded.append((last, EncodedEvent(event, isLast: isLast, form, time)))
-        return large
-    }
-
     /// The events that are to be encoded now.
-    mutating func takeUnencoded() -> [(number: UInt64, source: EncodedEvent)] {
+    mutating func takeUnencoded() -> [(number: UInt64, source: SingleChunk)] {
         exchange(&unencoded, with: [])
     }
 
     /// Takes the bytes of an event. Returns it, with everything that waits for it.
-    mutating func take(_ chunk: [UInt8], of number: UInt64, at now: UInt64) -> LargeEvent? {
+    mutating func receive(_ chunk: [UInt8], of number: UInt64, at now: UInt64) -> LargeEvent? {
         guard let large = events.first(where: { $0.number == number }) else { return nil }
         large.chunk = chunk
         large.neededAt = now
@@ -158,46 +140,18 @@ struct LargeEvents {
     /// - Parameters:
     ///   - now: the time.
     ///   - isMemoryShort: whether to release those, too, that further watchers may need soon.
-    mutating func releaseUnused(at now: UInt64, isMemoryShort: Bool = false) {
-        var place = 0
-        while place < events.count {
-            if events[place].chunk != nil,
-                isMemoryShort || events[place].neededAt + Self.keptTime <= now,
-                isKnownUniquelyReferenced(&events[place])
+    mutating func releaseUnused(at now: UInt64, isMemoryShort: Bool) {
+        var index = 0
+        while index < events.count {
+            if events[index].chunk != nil,
+                isMemoryShort || events[index].neededAt + Self.keptTime <= now,
+                isKnownUniquelyReferenced(&events[index])
             {
-                bytes -= events[place].bytes
-                events.remove(at: place)
+                bytes -= events[index].bytes
+                events.remove(at: index)
             } else {
-                place += 1
+                index += 1
             }
         }
     }
-}
-
-/// Encodes a large event.
-final class EncodedEvent: ChunkSource, @unchecked Sendable {
-    private let event: Event
-    private let isLast: Bool
-    private let form: WatchFormat
-    private let now: ClusterTime
-
-    init(_ event: Event, isLast: Bool, _ form: WatchFormat, _ now: ClusterTime) {
-        self.event = event
-        self.isLast = isLast
-        self.form = form
-        self.now = now
-    }
-
-    func next() -> [UInt8]? {
-        var text: [UInt8] = []
-        text.reserveCapacity(event.encodedBytesMax(in: form))
-        form.append(event, isLast: isLast, now: now, to: &text)
-        var chunk: [UInt8] = []
-        chunk.reserveCapacity(text.count + 24)
-        MessageWriter.appendChunk(text.span, to: &chunk)
-        return chunk
-    }
-
-    /// (Never called: further watchers may need the event soon.)
-    func cancel() {}
 }

@@ -1,7 +1,6 @@
 // The events for the live watchers of a topic: encoded once, and taken by each in its turn (http-api.md §3).
 internal import DequeModule
 internal import RastHTTP
-internal import RastIO
 internal import RastKeyValue
 
 /// The live watchers of one topic in one format, and the events that not all of them have.
@@ -9,7 +8,7 @@ internal import RastKeyValue
 /// A new member has everything that was written before. From then on, each takes everything new since its
 /// last turn at once, but a large event on its own. A chunk is released when all members have taken it.
 final class WatchFeed {
-    private(set) var members: [SlotToken] = []
+    var members = WatcherSet()
     /// The member whose turn comes next.
     private var next = 0
     private var chunks: Deque<FeedChunk> = []
@@ -25,7 +24,7 @@ final class WatchFeed {
     private var outStart = EventID.end(of: .empty)
     /// The last event that was written.
     private(set) var last = EventID.end(of: .empty)
-    /// It is in ``Watches/active``.
+    /// It is in the active list of ``WatchFeeds``.
     var isActive = false
 
     private struct FeedChunk {
@@ -59,19 +58,6 @@ final class WatchFeed {
     /// The number of the chunk that is written next.
     var end: Int { first + chunks.count }
 
-    /// Adds a member, which has everything up to ``end``. Answers its place.
-    func join(_ token: SlotToken) -> Int {
-        members.append(token)
-        return members.count - 1
-    }
-
-    /// Removes a member. Answers the one that has its place now.
-    func leave(_ place: Int) -> SlotToken? {
-        members.swapAt(place, members.count - 1)
-        members.removeLast()
-        return place < members.count ? members[place] : nil
-    }
-
     // Writing ---------------------------------------------------------------------------------------------
 
     /// Adds an event to the next chunk.
@@ -81,15 +67,15 @@ final class WatchFeed {
         last = isLast ? .end(of: event.revision) : event.id
     }
 
-    /// Adds a large event as a chunk of its own. Answers the size of all new chunks.
+    /// Adds a large event as a chunk of its own. Returns the size of all new chunks.
     func write(_ large: LargeEvent) -> Int {
         let before = closeChunk()
-        large.resume(self)
-        last = large.isLast ? .end(of: large.id.revision) : large.id
+        if large.chunk == nil { large.feeds.append(self) }
+        last = large.cursor
         return before + append(.large(large), after: large.id.previous)
     }
 
-    /// Makes a chunk for all present members of what was written. Answers its size.
+    /// Makes a chunk for all present members of what was written. Returns its size.
     func closeChunk() -> Int {
         if out.isEmpty { return 0 }
         var chunk: [UInt8] = []
@@ -102,8 +88,8 @@ final class WatchFeed {
 
     private func append(_ content: FeedChunk.ChunkContent, after before: EventID) -> Int {
         // All members may have left since the events were written.
-        if members.isEmpty { return 0 }
-        let chunk = FeedChunk(content: content, before: before, left: members.count)
+        if members.all.isEmpty { return 0 }
+        let chunk = FeedChunk(content: content, before: before, left: members.all.count)
         chunks.append(chunk)
         noteEncoded()
         return chunk.bytes
@@ -121,11 +107,11 @@ final class WatchFeed {
     var hasUntaken: Bool { chunks.first?.isEncoded ?? false }
 
     /// The member whose turn it is; nil if all have everything that can be sent.
-    func takeTurn() -> SlotToken? {
+    func takeTurn() -> Watcher? {
         if !hasUntaken { return nil }
-        if next >= members.count { next = 0 }
+        if next >= members.all.count { next = 0 }
         next += 1
-        return members[next - 1]
+        return members.all[next - 1]
     }
 
     /// The position up to which a member has everything whose next chunk is `position`. `served`: everything
@@ -157,11 +143,11 @@ final class WatchFeed {
     ///
     /// Members that had their turns together mostly have them together again, and need the same bytes.
     /// Therefore small chunks are joined for the first of them.
-    func append(_ range: Range<Int>, count: Int, to outbound: inout SendBuffer) {
-        if let joined, joined.range == range { return outbound.append(whole: joined.bytes) }
-        guard range.count > 1, count <= Self.joinedBytesMax, outbound.isEmpty else {
+    func append(_ range: Range<Int>, count: Int, to sink: inout ResponseSink) {
+        if sink.hasChunks, let joined, joined.range == range { return sink.append(framed: joined.bytes) }
+        guard sink.hasChunks, range.count > 1, count <= Self.joinedBytesMax, sink.isEmpty else {
             for index in range {
-                if case .events(let bytes) = chunks[index - first].content { outbound.append(whole: bytes) }
+                if case .events(let bytes) = chunks[index - first].content { sink.append(framed: bytes) }
             }
             return
         }
@@ -169,18 +155,10 @@ final class WatchFeed {
         bytes.reserveCapacity(count)
         for index in range { if case .events(let chunk) = chunks[index - first].content { bytes += chunk } }
         joined = (range, bytes)
-        outbound.append(whole: bytes)
+        sink.append(framed: bytes)
     }
 
-    /// As ``append(_:count:to:)``, without the framing of the chunks.
-    func appendContent(_ range: Range<Int>, to outbound: inout SendBuffer) {
-        for index in range {
-            guard case .events(let chunk) = chunks[index - first].content else { continue }
-            outbound.append(chunk, MessageWriter.data(ofChunk: chunk))
-        }
-    }
-
-    /// A member has these chunks, or does not need them any more. Answers the size of those that are
+    /// A member has these chunks, or does not need them any more. Returns the size of those that are
     /// released.
     func releaseChunks(_ range: Range<Int>) -> Int {
         for index in range { chunks[index - first].left -= 1 }

@@ -1,6 +1,5 @@
 // The watched keys and prefixes, so that an event finds its watchers by binary search (http-api.md §3).
 internal import RastAPI
-internal import RastIO
 internal import RastKeyValue
 
 /// The watchers of one key, one prefix or one range.
@@ -17,13 +16,13 @@ final class WatchTopic {
     /// The live watchers, by the format of their streams.
     let feeds = WatchFormat.allCases.map { _ in WatchFeed() }
     /// Long polls that wait for the next change.
-    var polls: [SlotToken] = []
+    var polls = WatcherSet()
 
     // While events are written:
 
     /// The last event. Whether it is the last of its revision for this topic is not known yet.
     var held: Event?
-    /// It is in ``Watches/touched``.
+    /// The batch that is being written has an event for it.
     var isTouched = false
 
     // So that of thousands of long polls that begin together, not each has to look at the history:
@@ -87,18 +86,18 @@ struct WatchTable {
 
     var isEmpty: Bool { count == 0 }
 
-    /// Adds a watcher. Answers its topic. `written` is the last revision of which events were written.
+    /// Adds a watcher. Returns its topic. `written` is the last revision of which events were written.
     mutating func join(_ watched: WatchedKeys, written: Revision) -> WatchTopic {
         count += 1
         let topic: WatchTopic
         switch watched {
         case .key(let key):
-            let place = Self.place(after: key.span, in: keys)
-            if place > 0, keys[place - 1].bytes == key {
-                topic = keys[place - 1]
+            let index = Self.index(after: key.span, in: keys)
+            if index > 0, keys[index - 1].bytes == key {
+                topic = keys[index - 1]
             } else {
                 topic = WatchTopic(watched, written: written)
-                keys.insert(topic, at: place)
+                keys.insert(topic, at: index)
             }
         case .prefix(let prefix): topic = self.topic(prefix, written)
         case .range: topic = self.topic(ofRange: watched, written)
@@ -118,14 +117,14 @@ struct WatchTable {
     }
 
     private mutating func topic(_ prefix: [UInt8], _ written: Revision) -> WatchTopic {
-        let place = Self.place(after: prefix.span, in: prefixes)
-        if place > 0, prefixes[place - 1].bytes == prefix { return prefixes[place - 1] }
+        let index = Self.index(after: prefix.span, in: prefixes)
+        if index > 0, prefixes[index - 1].bytes == prefix { return prefixes[index - 1] }
         let topic = WatchTopic(.prefix(prefix), written: written)
-        var parent = place > 0 ? prefixes[place - 1] : nil
+        var parent = index > 0 ? prefixes[index - 1] : nil
         while let above = parent, !prefix.starts(with: above.bytes) { parent = above.parent }
         topic.parent = parent
-        prefixes.insert(topic, at: place)
-        forEachBelow(place) { if $0.parent === parent { $0.parent = topic } }
+        prefixes.insert(topic, at: index)
+        forEachBelow(index) { if $0.parent === parent { $0.parent = topic } }
         return topic
     }
 
@@ -143,19 +142,19 @@ struct WatchTable {
         }
         guard topic.count == 0 else { return }
         switch topic.keys {
-        case .key(let key): keys.remove(at: Self.place(after: key.span, in: keys) - 1)
+        case .key(let key): keys.remove(at: Self.index(after: key.span, in: keys) - 1)
         case .prefix(let prefix):
-            let place = Self.place(after: prefix.span, in: prefixes) - 1
-            forEachBelow(place) { if $0.parent === topic { $0.parent = topic.parent } }
-            prefixes.remove(at: place)
+            let index = Self.index(after: prefix.span, in: prefixes) - 1
+            forEachBelow(index) { if $0.parent === topic { $0.parent = topic.parent } }
+            prefixes.remove(at: index)
         case .range: return
         }
     }
 
-    /// The prefixes that begin with the one at `place`: they follow it.
-    private func forEachBelow(_ place: Int, _ body: (WatchTopic) -> Void) {
-        let prefix = prefixes[place].bytes
-        var next = place + 1
+    /// The prefixes that begin with the one at `index`: they follow it.
+    private func forEachBelow(_ index: Int, _ body: (WatchTopic) -> Void) {
+        let prefix = prefixes[index].bytes
+        var next = index + 1
         while next < prefixes.count, prefixes[next].bytes.starts(with: prefix) {
             body(prefixes[next])
             next += 1
@@ -164,12 +163,12 @@ struct WatchTable {
 
     func forEachTopic(of key: Span<UInt8>, _ body: (WatchTopic) -> Void) {
         if !keys.isEmpty {
-            let place = Self.place(after: key, in: keys)
-            if place > 0, Self.compare(keys[place - 1].bytes, key) == 0 { body(keys[place - 1]) }
+            let index = Self.index(after: key, in: keys)
+            if index > 0, Self.compare(keys[index - 1].bytes, key) == 0 { body(keys[index - 1]) }
         }
         if prefixes.isEmpty { return }
-        let place = Self.place(after: key, in: prefixes)
-        var next = place > 0 ? prefixes[place - 1] : nil
+        let index = Self.index(after: key, in: prefixes)
+        var next = index > 0 ? prefixes[index - 1] : nil
         while let topic = next {
             if Self.compare(topic.bytes, key.extracting(first: topic.bytes.count)) == 0 {
                 body(topic)
@@ -188,7 +187,7 @@ struct WatchTable {
     }
 
     /// The number of topics that are not greater than these bytes.
-    private static func place(after bytes: Span<UInt8>, in topics: [WatchTopic]) -> Int {
+    private static func index(after bytes: Span<UInt8>, in topics: [WatchTopic]) -> Int {
         var (low, high) = (0, topics.count)
         while low < high {
             let middle = (low + high) / 2

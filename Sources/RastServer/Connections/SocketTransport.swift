@@ -7,10 +7,11 @@ internal import RastTLS
 
 extension Certificate: VerifiedCertificate {}
 
-/// One thread at a time owns it.
+/// One thread at a time owns it. No access to its fields overlaps another, and checks would cost each request
+/// 200 instructions.
 final class SocketTransport: Transport, @unchecked Sendable {
-    private(set) var socket: Descriptor
-    var tls: TLSSession?
+    @exclusivity(unchecked) private(set) var socket: Descriptor
+    @exclusivity(unchecked) var tls: TLSSession?
     /// Nil for this node's own connections, and on a node without security flags.
     let caller: Caller?
 

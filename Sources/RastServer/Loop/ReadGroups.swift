@@ -28,10 +28,10 @@ struct ReadGroups {
 
     /// Groups the reads that are like the first one, unless writes are frequent.
     mutating func combine(_ requests: inout [ServiceRequest], storeRevision: Revision) {
-        guard requests.count > 1, let place = requests.firstIndex(where: { $0.keyRead != nil }),
-            let guarantee = requests[place].keyRead?.guarantee
+        guard requests.count > 1, let index = requests.firstIndex(where: { $0.keyRead != nil }),
+            let guarantee = requests[index].keyRead?.guarantee
         else { return }
-        let (ticket, deadline) = (requests[place].ticket, requests[place].deadline)
+        let (ticket, deadline) = (requests[index].ticket, requests[index].deadline)
         func key(ofMember request: ServiceRequest) -> ByteSlice? {
             guard request.deadline == deadline, let read = request.keyRead else { return nil }
             return read.guarantee == guarantee ? read.key : nil
@@ -55,16 +55,16 @@ struct ReadGroups {
         requests += others
         requests.insert(
             ServiceRequest(ticket: ticket, deadline: deadline, operation: .read(.records, guarantee)),
-            at: place)
+            at: index)
     }
 
     /// Replaces the reply to each group by replies to its reads. This releases the records.
     mutating func expand(_ replies: inout [ServiceReply]) {
         if waiting.isEmpty { return }
-        for place in replies.indices {
-            guard let reads = waiting.removeValue(forKey: replies[place].ticket) else { continue }
-            let result = replies[place].result
-            replies[place] = Self.reply(to: reads[0], from: result)
+        for index in replies.indices {
+            guard let reads = waiting.removeValue(forKey: replies[index].ticket) else { continue }
+            let result = replies[index].result
+            replies[index] = Self.reply(to: reads[0], from: result)
             for read in reads.dropFirst() { replies.append(Self.reply(to: read, from: result)) }
         }
     }

@@ -1,71 +1,17 @@
-// All watchers: their positions, and the events that are written for the live ones (http-api.md §3, rule 24).
-internal import DequeModule
+// Writes events to the feeds of the live watchers, and decides whose turn it is (http-api.md §3, rule 24).
 internal import RastAPI
-internal import RastIO
 internal import RastKeyValue
 
-/// The position of one watcher or long poll.
-struct WatchPosition {
-    enum Mode {
-        /// It has everything that was written, and takes new events in its turn. This is its place in its
-        /// feed, or among the polls of its topic.
-        case live(Int)
-        /// It gets the current keys, as fast as it takes them. The events after its cursor follow.
-        case currentKeys(CurrentKeysStream)
-        /// It gets the events after its cursor from the history, as fast as it takes them.
-        case behind
-        /// It is in ``Watches/scanning``.
-        case scanning
-        /// Its cursor is ahead of everything that was written.
-        case ahead
-        /// The key of a long poll has changed. It ends when the loop has time for it.
-        case changed
-    }
-
-    let topic: WatchTopic
-    /// Nil: a long poll.
-    let form: WatchFormat?
-    /// The position at which it began.
-    let start: EventID
-    /// It has everything up to here. Not updated while it is live.
-    var cursor: EventID
-    private(set) var mode = Mode.behind
-    /// Of a live watcher: the number of the next chunk that it takes.
-    var position = 0
-
-    init(_ topic: WatchTopic, _ form: WatchFormat?, after cursor: EventID) {
-        self.topic = topic
-        self.form = form
-        start = cursor
-        self.cursor = cursor
-    }
-
-    /// Swift 6.3 does not release the old mode in `connection.watcher?.mode = …`; see `Rules+Leaks.swift`.
-    mutating func enter(_ mode: Mode) { self.mode = mode }
-
-    /// Nil: a long poll.
-    var feed: WatchFeed? { form.map { topic.feeds[$0.rawValue] } }
-    var isPoll: Bool { form == nil }
-    /// Whether it gets more as soon as the kernel has taken the last part.
-    var isBehind: Bool {
-        switch mode {
-        case .currentKeys, .behind: true
-        case .live, .scanning, .ahead, .changed: false
-        }
-    }
-    var isScanning: Bool { if case .scanning = mode { true } else { false } }
-}
-
-/// All watchers, and how far they are served.
-struct Watches {
+/// The topics of all watchers, and how far their feeds are written and served.
+struct WatchFeeds {
     var table = WatchTable()
     /// Events up to here were written to the feeds, or are held by their topics.
     private(set) var written = EventID.end(of: .empty)
     /// Feeds with members that lack something, and the one whose turn comes next.
-    private(set) var active: [WatchFeed] = []
+    private var active: [WatchFeed] = []
     private var next = 0
     /// The size of all chunks that the feeds hold.
-    var bytesHeld = 0
+    private var bytesHeld = 0
     var large = LargeEvents()
     /// When the time is made up for that serving took so far.
     private var repaidAt: UInt64 = 0
@@ -73,13 +19,8 @@ struct Watches {
     private var writesUntil: UInt64 = 0
     /// Writing continues in the next iteration, because this one has no more time for it.
     private(set) var hasMoreToWrite = false
-    /// Watchers whose cursor is ahead of `served`, or that wait for its next revision to be complete. Some
-    /// may have ended.
-    var ahead: [SlotToken] = []
-    /// Watchers whose next events are to be found in the history, oldest first. Some may have ended.
-    var scanning: Deque<SlotToken> = []
-    /// Topics that got events since ``clearTouched()``, and those among them with a held event.
-    private(set) var touched: [WatchTopic] = []
+    /// The topics that the current batch has events for, and those with a held event.
+    private var touched: [WatchTopic] = []
     private var holding: [WatchTopic] = []
     /// The last events that were encoded, by format and by whether they were the last of their revision.
     private var encoded: [(id: EventID, bytes: [UInt8])?] =
@@ -87,11 +28,13 @@ struct Watches {
 
     /// No further events are written while the feeds hold this many bytes.
     private static let heldBytesMax = 256 << 10
+    /// A batch ends with the event that reaches this size.
+    private static let batchBytes = 32 << 10
 
     /// The memory of the feeds beyond their limit: one batch of events is written for all its topics.
     var excessBytes: Int { max(0, bytesHeld - Self.heldBytesMax) }
 
-    /// Adds a watcher. Answers its topic.
+    /// Adds a watcher. Returns its topic.
     mutating func join(_ keys: WatchedKeys) -> WatchTopic { table.join(keys, written: written.revision) }
 
     // Writing ---------------------------------------------------------------------------------------------
@@ -99,35 +42,48 @@ struct Watches {
     /// All events up to this revision were written.
     var served: Revision { written.completeRevision }
 
-    /// The position after which events are written next; nil: none are in this iteration. `revision` is the
-    /// store's.
-    mutating func nextBatch(through revision: Revision, _ clocks: any Clocks) -> EventID? {
+    /// Whether a further batch is written in this iteration. `revision` is the store's.
+    mutating func mayWrite(through revision: Revision, _ clocks: any Clocks) -> Bool {
         hasMoreToWrite = false
-        guard served < revision, bytesHeld < Self.heldBytesMax else { return nil }
+        guard served < revision, bytesHeld < Self.heldBytesMax else { return false }
         let now = clocks.monotonicNanoseconds
         if writesUntil == 0 { writesUntil = now + Self.writingTime }
         hasMoreToWrite = now >= writesUntil
-        return hasMoreToWrite ? nil : written
+        return !hasMoreToWrite
     }
 
-    /// Writes a batch of events for their topics.
-    mutating func write(_ batch: EventBatch, at now: UInt64, _ time: ClusterTime) {
+    /// Writes the next events for their topics. Returns the long polls whose keys have changed.
+    mutating func writeBatch(
+        from history: EventHistory, through revision: Revision, at now: UInt64, _ time: ClusterTime
+    ) -> [Watcher] {
         let table = table
-        for event in batch.events {
+        var (bytes, end) = (0, EventID.end(of: revision))
+        history.forEach(after: written) { event in
+            if bytes >= Self.batchBytes {
+                end = event.revision == written.revision ? written : .end(of: written.revision)
+                return false
+            }
+            bytes += event.limitedBytes
             if event.revision != written.revision { closeRevision(at: now, time) }
             written = event.id
             event.record.withKey { key in
                 table.forEachTopic(of: key) { hold(event, for: $0, at: now, time) }
             }
+            return true
         }
-        if batch.through.isEnd { closeRevision(at: now, time) }
-        written = batch.through
+        if end.isEnd { closeRevision(at: now, time) }
+        written = end
+        var polls: [Watcher] = []
         for topic in touched {
+            topic.isTouched = false
+            polls += topic.polls.all
             for feed in topic.feeds {
                 bytesHeld += feed.closeChunk()
                 activate(feed)
             }
         }
+        touched.removeAll(keepingCapacity: true)
+        return polls
     }
 
     /// Events are missing: everything up to this revision counts as served.
@@ -142,27 +98,25 @@ struct Watches {
         hasMoreToWrite = false
     }
 
-    mutating func clearTouched() {
-        for topic in touched { topic.isTouched = false }
-        touched.removeAll(keepingCapacity: true)
+    /// There are no watchers.
+    mutating func idle(at revision: Revision) {
+        while let feed = active.popLast() { feed.isActive = false }
+        skip(to: revision)
     }
 
     /// Watchers were served, so the feeds may take further events.
-    mutating func resumeWriting(through revision: Revision) {
+    mutating func endIteration(at revision: Revision) {
         hasMoreToWrite = served < revision && bytesHeld < Self.heldBytesMax
+        writesUntil = 0
+        for index in encoded.indices { encoded[index] = nil }
     }
 
-    /// Releases what was kept to encode each event once.
-    mutating func finishWriting() {
-        writesUntil = 0
-        for place in encoded.indices { encoded[place] = nil }
+    private mutating func touch(_ topic: WatchTopic) {
+        if !exchange(&topic.isTouched, with: true) { touched.append(topic) }
     }
 
     private mutating func hold(_ event: Event, for topic: WatchTopic, at now: UInt64, _ time: ClusterTime) {
-        if !topic.isTouched {
-            topic.isTouched = true
-            touched.append(topic)
-        }
+        touch(topic)
         if let held = topic.held {
             // Only this event shows that the one before is not the last of its revision.
             write(held, isLast: false, for: topic, at: now, time)
@@ -179,10 +133,7 @@ struct Watches {
             if let held = topic.held { write(held, isLast: true, for: topic, at: now, time) }
             topic.held = nil
             // An earlier batch may have touched it.
-            if !topic.isTouched {
-                topic.isTouched = true
-                touched.append(topic)
-            }
+            touch(topic)
         }
         holding.removeAll(keepingCapacity: true)
     }
@@ -192,27 +143,27 @@ struct Watches {
     ) {
         for form in WatchFormat.allCases {
             let feed = topic.feeds[form.rawValue]
-            if feed.members.isEmpty { continue }
+            if feed.members.all.isEmpty { continue }
             if event.isLarge(in: form) {
                 bytesHeld += feed.write(large.event(event, isLast: isLast, form, at: now, time))
                 continue
             }
-            let place = 2 * form.rawValue + (isLast ? 1 : 0)
-            if let encoded = encoded[place], encoded.id == event.id {
+            let index = 2 * form.rawValue + (isLast ? 1 : 0)
+            if let encoded = encoded[index], encoded.id == event.id {
                 feed.write(encoded.bytes, of: event, isLast: isLast)
             } else {
                 var bytes: [UInt8] = []
                 form.append(event, isLast: isLast, now: time, to: &bytes)
                 feed.write(bytes, of: event, isLast: isLast)
-                encoded[place] = (event.id, bytes)
+                encoded[index] = (event.id, bytes)
             }
         }
     }
 
     /// A large event is encoded, and live watchers can take it.
-    mutating func take(_ chunk: [UInt8], of number: UInt64, at now: UInt64) -> LargeEvent? {
-        guard let event = large.take(chunk, of: number, at: now) else { return nil }
-        for feed in event.feeds {
+    mutating func receive(_ chunk: [UInt8], ofEvent number: UInt64, at now: UInt64) -> LargeEvent? {
+        guard let event = large.receive(chunk, of: number, at: now) else { return nil }
+        for feed in exchange(&event.feeds, with: []) {
             feed.noteEncoded()
             activate(feed)
         }
@@ -228,45 +179,64 @@ struct Watches {
     // Positions -------------------------------------------------------------------------------------------
 
     /// The position up to which a watcher has everything.
-    func cursor(of watcher: WatchPosition) -> EventID {
-        guard case .live = watcher.mode else { return watcher.cursor }
+    func cursor(of watcher: Watcher) -> EventID {
+        guard watcher.isLive else { return watcher.cursor }
         return watcher.feed?.cursor(before: watcher.position, served: served) ?? .end(of: served)
     }
 
-    /// Removes a live watcher from its place. Answers the one that has the place now.
-    mutating func removeLive(_ watcher: WatchPosition, at place: Int) -> SlotToken? {
-        if let feed = watcher.feed {
-            bytesHeld -= feed.releaseChunks(watcher.position..<feed.end)
-            return feed.leave(place)
-        }
-        let topic = watcher.topic
-        topic.polls.swapAt(place, topic.polls.count - 1)
-        topic.polls.removeLast()
-        return place < topic.polls.count ? topic.polls[place] : nil
+    var liveWatchers: [Watcher] {
+        var watchers: [Watcher] = []
+        table.forEachTopic { watchers += $0.feeds.flatMap(\.members.all) + $0.polls.all }
+        return watchers
+    }
+
+    /// Adds a watcher that has everything that was written.
+    func beginLive(_ watcher: Watcher) {
+        watcher.mode = .live
+        guard let feed = watcher.feed else { return watcher.topic.polls.insert(watcher) }
+        watcher.position = feed.end
+        feed.members.insert(watcher)
+    }
+
+    /// A live watcher has the chunks before this one.
+    mutating func advance(_ watcher: Watcher, in feed: WatchFeed, to position: Int) {
+        bytesHeld -= feed.releaseChunks(watcher.position..<position)
+        watcher.position = position
+    }
+
+    /// A live watcher falls behind, and continues at its cursor.
+    mutating func endLive(_ watcher: Watcher) {
+        guard watcher.isLive else { return }
+        (watcher.cursor, watcher.mode) = (cursor(of: watcher), .behind)
+        guard let feed = watcher.feed else { return watcher.topic.polls.remove(watcher) }
+        advance(watcher, in: feed, to: feed.end)
+        feed.members.remove(watcher)
     }
 
     // Turns -----------------------------------------------------------------------------------------------
 
+    var isActive: Bool { !active.isEmpty }
+
     /// The number of live watchers of all active feeds.
-    var activeMembers: UInt64 { active.reduce(0) { $0 + UInt64($1.members.count) } }
+    var activeMembers: UInt64 { active.reduce(0) { $0 + UInt64($1.members.all.count) } }
 
     /// The next live watcher that lacks something, with its feed; nil if the feed whose turn it was has
     /// nothing more.
-    mutating func takeTurn() -> (watcher: SlotToken, feed: WatchFeed)? {
+    mutating func takeTurn() -> (watcher: Watcher, feed: WatchFeed)? {
         if next >= active.count { next = 0 }
         let feed = active[next]
-        guard let token = feed.takeTurn() else {
+        guard let watcher = feed.takeTurn() else {
             feed.isActive = false
             active.swapAt(next, active.count - 1)
             active.removeLast()
             return nil
         }
         next += 1
-        return (token, feed)
+        return (watcher, feed)
     }
 
     /// When live watchers are served next though nothing else happens.
-    var serveAt: UInt64? { active.isEmpty ? nil : repaidAt - min(repaidAt, Self.aheadTime) }
+    var serveAt: UInt64 { active.isEmpty ? .max : repaidAt - min(repaidAt, Self.aheadTime) }
 
     /// A slice took this much processor time: serving pauses until that is made up for.
     ///
@@ -293,9 +263,4 @@ struct Watches {
     /// Serving may begin this long before the last slice is made up for, so that a single event is not
     /// delayed.
     private static let aheadTime: UInt64 = 10_000_000
-
-    mutating func deactivateFeeds() {
-        for feed in active { feed.isActive = false }
-        active.removeAll(keepingCapacity: true)
-    }
 }

@@ -1,71 +1,28 @@
-// Work of connections that waits for a later moment, and the time that an iteration has for it.
+// Work of calls that waits for a later moment, and the time that an iteration has for it.
 internal import DequeModule
 internal import RastIO
 internal import RastService
 
-/// Connections with deferred work, by the moment at which it is continued.
+/// Calls with deferred work, by the moment at which the frontend continues it.
 struct Schedule {
     /// Their output is flushed at the end of the iteration.
-    var unflushed: [UInt32] = []
+    var unflushed: [CallID] = []
     /// Their output is large, and is sent in parts: each iteration continues the oldest ones.
-    var sending: Deque<SlotToken> = []
+    var sending: Deque<CallID> = []
     /// They are continued in the next iteration, before new events.
-    var runnable: [SlotToken] = []
-    var postponed = PostponedResponses()
-    var held = HeldRequests()
+    var runnable: [CallID] = []
+    /// Peers have forwarded them, and get their responses at the end of the iteration.
+    var forwardedResponses: [CallID] = []
+    /// The connections of closed calls.
+    var closed: [SlotToken] = []
     var timers = Timers()
-    /// Responses that another thread is still to write.
-    var long = LongResponses()
-    /// They got a response, and have a further request in their buffer. They are continued in the same
-    /// iteration, if the service is still to take requests in it.
-    var answered: [SlotToken] = []
-    /// Peers' connections whose requests the service is taking. They are continued as soon as it has them.
-    var submitting: [SlotToken] = []
-    /// Responses to requests that peers have forwarded. They are delivered at the end of the iteration.
-    var forwardedResponses: [SlotToken] = []
 
-    /// Peers' connections that are not registered with the urgent poller yet.
-    var newPeers: [SlotToken] = []
-    /// Peers' connections that an I/O thread passes to the main thread in this iteration.
-    var departing: [SlotToken] = []
-    /// The most connections that an iteration continues, and the most whose time is over: as many as the
-    /// poller reports at once.
+    /// The most calls that an iteration continues, and the most whose time is over: as many as the poller
+    /// reports at once.
     static let continuedMax = 512
 
-    /// The list that is being worked off, kept for its memory.
-    var running: [SlotToken] = []
-
     var isEmpty: Bool {
-        unflushed.isEmpty && sending.isEmpty && runnable.isEmpty && !postponed.isDue && submitting.isEmpty
-            && forwardedResponses.isEmpty && !long.isDue
-    }
-}
-
-/// Large responses that an earlier iteration had no time for.
-struct PostponedResponses {
-    /// Oldest first.
-    private var waiting: Deque<SlotToken> = []
-    /// The service reads their state again.
-    var resumed: [SlotToken] = []
-    /// The number of resumed ones that were postponed once more. They keep their places.
-    private var returned = 0
-
-    var isDue: Bool { !waiting.isEmpty && resumed.isEmpty }
-
-    mutating func append(_ token: SlotToken) {
-        guard resumed.contains(token) else { return waiting.append(token) }
-        waiting.insert(token, at: returned)
-        returned += 1
-    }
-
-    mutating func popFirst() -> SlotToken? {
-        returned = 0
-        return waiting.popFirst()
-    }
-
-    mutating func noteAnswered(_ replies: [ServiceReply]) {
-        if resumed.isEmpty { return }
-        resumed.removeAll { token in replies.contains { $0.ticket == token } }
+        unflushed.isEmpty && sending.isEmpty && runnable.isEmpty && forwardedResponses.isEmpty
     }
 }
 
@@ -93,6 +50,11 @@ struct TimeBudget {
     static let largeBytes = ServiceResult.largeBytes
     /// Another thread copies larger values into their responses.
     static let copiedBytesMax = 1 << 20
+    /// A query that visits more records, or has a larger response, runs on another thread.
+    static let loopScansMax = 4_000
+    static let loopAnswerBytesMax = 1 << 20
+    /// A body of this many bytes takes long to compress.
+    static let longBodyBytes = 256 << 10
     /// Another thread writes pages of this many entries.
     static let largePageEntries = ServiceResult.largeEntries
 

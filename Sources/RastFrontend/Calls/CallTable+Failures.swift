@@ -1,0 +1,142 @@
+// Refusals and failures as responses, and the count of all responses.
+internal import RaftCore
+internal import RastAPI
+internal import RastHTTP
+internal import RastIO
+internal import RastKeyValue
+internal import RastService
+internal import RastWire
+internal import Synchronization
+
+/// The part that all responses have in common, and the number of responses.
+struct ResponseContext {
+    /// The date and the node's id.
+    private(set) var commonFields: CommonFields
+    private var updatedAt: UInt64 = 0
+    /// Responses that are not in ``FrontendGroup/requestCounts`` yet.
+    fileprivate var uncounted: [(route: Route?, method: Method, status: Int, nanoseconds: UInt64)] = []
+
+    init(node: NodeID) { commonFields = CommonFields(node: node.rawValue) }
+
+    mutating func updateDate(at now: UInt64, _ clocks: any Clocks) {
+        guard now >= updatedAt + 1_000_000_000 else { return }
+        updatedAt = now
+        commonFields.setTime(secondsSince1970: Int(clocks.wallClockMilliseconds / 1_000))
+    }
+}
+
+extension CallTable {
+    /// Answers that there is no result: where else to ask, or what is known of the outcome.
+    mutating func fail(_ id: CallID, _ failure: ServiceFailure) {
+        if calls[id].etcd?.isStreaming == true { return stopReading(id) }
+        guard calls[id].hasRequest, !forwarder.holds(id, failure, &self) else { return }
+        let (message, request) = (calls[id].message, calls[id].request)
+        let mayRedirect = request.mayRedirect && !calls[id].isFromPeer
+        respondEarly(id, closing: false, continuing: true) { writer, out in
+            switch failure {
+            case .notLeader(let leader, let url?, _) where mayRedirect:
+                message.bytes.withSpan {
+                    writer.appendRedirect(
+                        leader: leader.rawValue, url: Array(url.utf8).span, head: message.head, in: $0,
+                        to: &out)
+                }
+            case .notLeader(_, _, let noLeader), .noLeader(let noLeader): writer.append(noLeader, to: &out)
+            case .timedOut(let outcome):
+                writer.appendTimeout(request.action.traits.contains(.read) ? nil : outcome, to: &out)
+            case .storeFull(let bytes, let bytesMax):
+                writer.appendStoreFull(bytes: UInt64(bytes), bytesMax: UInt64(bytesMax), to: &out)
+            case .refused(let refusal): writer.append(refusal, to: &out)
+            }
+        }
+    }
+
+    /// Answers with a refusal. `closing`: nothing more can be read on the connection.
+    mutating func refuse(_ id: CallID, _ refusal: Refusal, closing: Bool = false) {
+        // A stream that has begun can only be cut off.
+        if calls[id].etcd?.isStreaming == true { return stopReading(id) }
+        // A peer would take the refusal for the response to an earlier request, which may be applied.
+        guard calls[id].sink.peerRequests.isEmpty else {
+            count(id, status: refusal.status)
+            return stopReading(id)
+        }
+        // A caller without access is not invited to send its body, unless it would hang otherwise.
+        let isInvited =
+            !refusal.deniesAccess
+            || calls[id].message.field(named: "user-agent")?.starts(with: "Java".utf8) == true
+        let isUnauthorized = refusal.code == .unauthorized
+        let offersBasic = isUnauthorized && calls[id].message.field(named: "x-requested-with") == nil
+        respondEarly(id, closing: closing, continuing: isInvited) {
+            guard isUnauthorized else { return $0.append(refusal, to: &$1) }
+            $0.appendUnauthorized(refusal, offersBasic: offersBasic, to: &$1)
+        }
+    }
+
+    /// Writes a response that may precede the end of its request.
+    ///
+    /// Without `100 Continue` before it, Java 17's HttpClient never returns. Other clients see the response
+    /// at the same moment, and stop sending. For a very large body it is left out, so that none is sent.
+    private mutating func respondEarly(_ id: CallID, closing: Bool, continuing: Bool, _ write: Writing) {
+        let isLast = closing || calls[id].message.isUnreadable
+        if continuing, calls[id].message.awaitsContinue {
+            var bodyBytes = 0
+            if case .length(let length) = calls[id].message.head.framing { bodyBytes = length }
+            if bodyBytes <= 8 << 20 { MessageWriter.appendContinue(to: &calls[id].sink.buffer.bytes) }
+        }
+        append(id, closing: isLast, write)
+        if let exchange = calls[id].etcd, exchange.standing != nil {
+            // A further request of this connection would get the reply to the withdrawal.
+            EtcdAPI.withdraw(exchange, id, &self)
+            return stopReading(id)
+        }
+        if isLast { stopReading(id) } else { finish(id) }
+    }
+
+    /// Drops the request, and ends the connection after the responses that are written.
+    private mutating func stopReading(_ id: CallID) {
+        endRequest(id)
+        calls[id].sink.closesWhenSent = true
+        flushLater(id)
+    }
+
+    // Counting --------------------------------------------------------------------------------------------
+
+    /// Counts and audits a response, and logs a slow request.
+    mutating func count(_ id: CallID, status: Int) {
+        if calls[id].isFromPeer { return }
+        guard calls[id].message.hasHead else { return responses.uncounted.append((nil, .other, status, 0)) }
+        let duration = now - calls[id].startedAt
+        responses.uncounted.append((calls[id].route, calls[id].message.head.method, status, duration))
+        if access.settings.isAudited { audit(id, status: status) }
+        if duration >= settings.slowRequest.nanoseconds { logSlow(id, status, duration) }
+    }
+
+    @inline(never)
+    private func logSlow(_ id: CallID, _ status: Int, _ duration: UInt64) {
+        let head = calls[id].message.head
+        let line = calls[id].message.slice((head.methodName.lowerBound..<head.target.upperBound).prefix(200))
+        let text = "\(String(decoding: line.copied, as: UTF8.self)) took \(duration / 1_000_000) ms"
+        host.log(
+            LogMessage(
+                .warning, "slow request: \(text) and was answered with \(status)", limitedAs: .slowRequests))
+    }
+
+    @inline(never)
+    mutating func audit(_ id: CallID, status: Int?) {
+        let (message, route) = (calls[id].message, calls[id].route)
+        guard let caller = calls[id].caller, message.hasHead else { return }
+        access.audit(message, route, of: caller, status: status)
+    }
+
+    /// Adds this frontend's counts to the node's. It precedes the sending, so that a client with a response
+    /// finds it in the metrics of any thread.
+    mutating func shareCounts() {
+        identity.share.watchers.store(watches.count, ordering: .relaxed)
+        if responses.uncounted.isEmpty { return }
+        identity.group.requestCounts.withLock { counts in
+            for one in responses.uncounted {
+                counts.observe(one.route, one.method, status: one.status, nanoseconds: one.nanoseconds)
+            }
+        }
+        responses.uncounted.removeAll(keepingCapacity: true)
+    }
+}

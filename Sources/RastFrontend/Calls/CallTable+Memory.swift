@@ -1,0 +1,288 @@
+// The memory that all calls hold, and which ones are closed when it is short (http-api.md §10).
+internal import RastAPI
+internal import RastIO
+internal import RastKeyValue
+internal import RastService
+internal import Synchronization
+
+/// A call's share of the memory of all connections.
+struct CallMemory {
+    /// The memory of a large request as it has arrived, and as it is parsed.
+    var inputBytes = 0
+    var parsedBytes = 0
+    /// The bytes that are in the frontend's sum.
+    var bytesCounted = 0
+    /// The part of them that belongs to a request which waits for changes.
+    var lastingBytes = 0
+    /// It is in ``ConnectionMemory/starved``, and waits for this much memory; nil: it does not.
+    var bytesAwaited: Int?
+
+    var requestBytes: Int { inputBytes + parsedBytes }
+}
+
+/// The memory that connections hold beyond small buffers.
+struct ConnectionMemory {
+    private let identity: FrontendIdentity
+    var pool: BufferPool
+    /// Streams that wait for memory for their next chunk.
+    fileprivate var starved: [CallID] = []
+    /// The part of ``bytesHeld`` that is taken by events which watchers share.
+    fileprivate var eventBytes = 0
+    /// ``FrontendGroup/revocations`` when revoked pins were last looked for.
+    private var revocations = 0
+    /// When slow connections were last looked for.
+    fileprivate var checkedAt: UInt64 = 0
+    /// When this frontend may next wait for others to release memory.
+    private var waitsAgainAt: UInt64 = 0
+
+    /// Connections without progress for this time are closed when others need their memory.
+    fileprivate static let slowNanoseconds: UInt64 = 2_000_000_000
+    /// Watchers are closed before others, and after this time: they can continue at their cursor.
+    fileprivate static let slowWatcherNanoseconds: UInt64 = 100_000_000
+    fileprivate static let checkInterval: UInt64 = 10_000_000
+    private static let reclaimTimeMax: UInt64 = 100_000_000
+
+    init(_ identity: FrontendIdentity) {
+        self.identity = identity
+        pool = BufferPool(oneOf: max(1, identity.group.shares.count - 1))
+    }
+
+    /// The sum of all frontends.
+    var bytesHeld: Int { identity.group.bytesHeld.load(ordering: .relaxed) }
+
+    func add(_ bytes: Int) {
+        if bytes == 0 { return }
+        identity.share.bytesHeld.add(bytes, ordering: .relaxed)
+        identity.group.bytesHeld.add(bytes, ordering: .relaxed)
+    }
+
+    /// The part of the sum that requests hold while they wait for changes.
+    fileprivate var lastingBytes: Int { identity.group.lastingBytes.load(ordering: .relaxed) }
+
+    fileprivate func add(lasting bytes: Int) { identity.group.lastingBytes.add(bytes, ordering: .relaxed) }
+
+    /// A call leaves this frontend.
+    func remove(_ share: inout CallMemory) {
+        add(-exchange(&share.bytesCounted, with: 0))
+        if share.lastingBytes > 0 { add(lasting: -exchange(&share.lastingBytes, with: 0)) }
+    }
+
+    /// Whether the service has revoked pins since the last call.
+    mutating func takeRevocations() -> Bool {
+        let count = identity.group.revocations.load(ordering: .acquiring)
+        return exchange(&revocations, with: count) != count
+    }
+
+    /// Has other frontends close their slow connections, so that no request is refused for their sake.
+    ///
+    /// An I/O thread waits for that. Waiting in vain takes a tenth of its time at most. The main thread
+    /// never waits: peers have a reserve.
+    fileprivate mutating func reclaimFromOthers(downTo bytesMax: Int, _ host: any FrontendHost) {
+        if bytesHeld <= bytesMax { return }
+        let clocks = host.clocks
+        let began = clocks.monotonicNanoseconds
+        let waits = !identity.isOnMainThread && began >= waitsAgainAt
+        identity.group.reclaimMemory(
+            downTo: bytesMax, for: identity.share, until: waits ? began + Self.reclaimTimeMax : 0, host)
+        if waits, bytesHeld > bytesMax { waitsAgainAt = began + 10 * (clocks.monotonicNanoseconds - began) }
+    }
+
+    /// When the next iteration is due though nothing happens: by then, other watchers may count as slow, or
+    /// another thread may have released memory.
+    func wakeAt(_ now: UInt64) -> UInt64 {
+        if starved.isEmpty { return .max }
+        return now + (identity.isOnMainThread ? Self.slowWatcherNanoseconds : Self.checkInterval)
+    }
+}
+
+extension CallTable {
+    var shares: MemoryBudget { MemoryBudget(bytesMax: settings.connectionBytesMax) }
+
+    /// Updates the sum after a call has come to hold more or less.
+    mutating func updateMemory(_ id: CallID) {
+        let held = calls[id].bytesHeld
+        memory.add(held - exchange(&calls[id].memory.bytesCounted, with: held))
+        if calls[id].memory.lastingBytes > 0, !calls[id].hasRequest {
+            memory.add(lasting: -exchange(&calls[id].memory.lastingBytes, with: 0))
+        }
+    }
+
+    /// Counts the parsed form of a request. Returns false if there is no memory for it.
+    ///
+    /// A request that `isLasting` is never slow, so it must not hold the memory that others wait for.
+    mutating func holdRequest(parsedBytes bytes: Int, isLasting: Bool, _ id: CallID) -> Bool {
+        if bytes > (isLasting ? MemoryBudget.smallLastingBytesMax : BufferPool.bufferBytes) {
+            guard hasMemory(for: shares.required(for: bytes), id) else { return false }
+            calls[id].memory.parsedBytes = bytes
+            updateMemory(id)
+        }
+        let held = calls[id].memory.requestBytes
+        guard isLasting, held > 0, calls[id].memory.lastingBytes == 0 else { return true }
+        guard memory.lastingBytes + held <= shares.lastingBytesMax else { return false }
+        calls[id].memory.lastingBytes = held
+        memory.add(lasting: held)
+        return true
+    }
+
+    /// Whether so many responses are unread or owed that the next request must wait.
+    func hasTooMuchUnsent(_ id: CallID) -> Bool {
+        let count = calls[id].sink.buffer.count
+        if calls[id].sink.peerRequests.isFull || count >= ResponseSink.unsentBytesMax { return true }
+        // One more large value may be too much.
+        return count > BufferPool.bufferBytes && !calls[id].sender.isPeer
+            && memory.bytesHeld + settings.valueBytesMax > settings.connectionBytesMax
+    }
+
+    /// Whether a blocked call must end at once, because all together are far beyond the limit.
+    func mustBeCutOff(_ id: CallID) -> Bool {
+        memory.bytesHeld > shares.cutOffBytes && calls[id].memory.bytesCounted > 0 && !calls[id].sender.isPeer
+    }
+
+    /// Whether a call may hold `count` further bytes. Slow calls are closed for it if need be.
+    mutating func hasMemory(for count: Int, _ id: CallID) -> Bool {
+        let limit = bytesMax(id)
+        if memory.bytesHeld + count <= limit { return true }
+        releaseLargeEvents(isMemoryShort: true)
+        if now >= memory.checkedAt + ConnectionMemory.checkInterval {
+            memory.checkedAt = now
+            closeSlow(except: id, downTo: limit - count)
+            memory.reclaimFromOthers(downTo: limit - count, host)
+        }
+        return memory.bytesHeld + count <= limit
+    }
+
+    /// The opposite of ``hasMemory(for:_:)``, except that small buffers and responses are always granted.
+    mutating func lacksMemory(forLarge count: Int, _ id: CallID) -> Bool {
+        count > BufferPool.bufferBytes && !hasMemory(for: count, id)
+    }
+
+    /// How large a response may become whose size is not known in advance.
+    mutating func responseBytesMax(_ id: CallID) -> Int {
+        // Has slow calls closed where memory is short.
+        _ = hasMemory(for: ListRequest.pageBytesMax, id)
+        return max(bytesMax(id) - memory.bytesHeld, BufferPool.bufferBytes)
+    }
+
+    private func bytesMax(_ id: CallID) -> Int {
+        // Peers and probes have a reserve. Other requests of a peer wait behind a forwarded one.
+        let hasReserve =
+            calls[id].isFromPeer
+            || calls[id].hasRequest && calls[id].request.action.traits.contains(.servedBeyondLimit)
+        return settings.connectionBytesMax
+            + (hasReserve ? max(64 << 20, 4 * limits.requests.peerBytesMax) : 0)
+    }
+
+    // Large events and copies of the store ----------------------------------------------------------------
+
+    /// Releases large events that no watcher needs, and updates the sum.
+    mutating func releaseLargeEvents(isMemoryShort: Bool = false) {
+        watches.releaseLargeEvents(at: now, isMemoryShort: isMemoryShort)
+        updateEventMemory()
+    }
+
+    mutating func updateEventMemory() {
+        let bytes = watches.bytesHeld
+        memory.add(bytes - exchange(&memory.eventBytes, with: bytes))
+    }
+
+    /// Ends a response for which there is no memory.
+    mutating func abandon(_ id: CallID) {
+        if let response = calls[id].background { response.abandon(id, &self) } else { close(id) }
+    }
+
+    /// Ends the responses whose copies of the store hold too much.
+    mutating func abandonRevoked() {
+        guard memory.takeRevocations() else { return }
+        for id in ids where calls.contains(id) && calls[id].pin?.isRevoked == true { abandon(id) }
+    }
+
+    // Streams without memory ------------------------------------------------------------------------------
+
+    /// Whether there is memory for the next part of a stream. If not, the stream continues when there is.
+    mutating func hasStreamMemory(for count: Int, _ id: CallID) -> Bool {
+        let count = shares.required(for: count)
+        if isNextForPeer(id), hasMemory(for: count, id) { return true }
+        if exchange(&calls[id].memory.bytesAwaited, with: count) == nil { memory.starved.append(id) }
+        return false
+    }
+
+    /// Whether the large response to a forwarded request may be made now; true for other requests.
+    ///
+    /// Responses go to a peer in order. One that is made early would hold memory that an earlier one awaits.
+    private func isNextForPeer(_ id: CallID) -> Bool {
+        guard let origin = calls[id].origin, calls.contains(origin.call) else { return true }
+        return calls[origin.call].sink.peerRequests.isFirst(origin.number)
+            && calls[origin.call].sink.buffer.count < ResponseSink.unsentBytesMax
+    }
+
+    /// Whether the connection of a forwarded request has ended.
+    func hasLostPeer(_ id: CallID) -> Bool { calls[id].origin.map { !calls.contains($0.call) } ?? false }
+
+    /// Continues streams for which there is memory now.
+    mutating func resumeStarved() {
+        guard let first = memory.starved.first(where: { calls.contains($0) }) else {
+            memory.starved = []
+            return
+        }
+        // Has slow calls closed for the one that has waited for the longest time.
+        _ = hasMemory(for: calls[first].memory.bytesAwaited ?? 0, first)
+        var free = settings.connectionBytesMax - memory.bytesHeld
+        for id in exchange(&memory.starved, with: []) where calls.contains(id) {
+            // A stream that needs more than there is waits on. It would keep the loop busy otherwise.
+            let bytes = calls[id].memory.bytesAwaited ?? 0
+            let mustWait = bytes > free + bytesMax(id) - settings.connectionBytesMax || !isNextForPeer(id)
+            if mustWait, !hasLostPeer(id), calls[id].background?.delaysPeer(id, self) != true {
+                memory.starved.append(id)
+            } else {
+                if !mustWait { free -= bytes }
+                calls[id].memory.bytesAwaited = nil
+                makeRunnable(id)
+            }
+        }
+    }
+
+    // Slow calls ------------------------------------------------------------------------------------------
+
+    /// Closes slow connections if another frontend needs their memory.
+    mutating func releaseMemoryForOthers() {
+        let bytesMax = identity.share.wantedBytesMax.load(ordering: .relaxed)
+        if bytesMax == .max { return }
+        releaseLargeEvents(isMemoryShort: true)
+        if memory.bytesHeld > bytesMax { closeSlow(except: nil, downTo: bytesMax) }
+        // A lower size has rung the doorbell again.
+        _ = identity.share.wantedBytesMax.compareExchange(
+            expected: bytesMax, desired: .max, ordering: .releasing)
+    }
+
+    /// Closes slow calls, the slowest first, until all together hold at most `bytesMax`.
+    private mutating func closeSlow(except one: CallID?, downTo bytesMax: Int) {
+        var slow: [(isWatcher: Bool, since: UInt64, id: CallID)] = []
+        for id in ids
+        where id != one && (calls[id].memory.bytesCounted > 0 || !calls[id].sink.largeEvents.isEmpty) {
+            // A call makes no progress while its client does not read, or its body does not arrive.
+            let isUploading = calls[id].isReceiving && !calls[id].isFromPeer
+            guard let since = calls[id].sink.blockedSince ?? (isUploading ? calls[id].startedAt : nil) else {
+                continue
+            }
+            let lastProgress = calls[id].sink.progress.at
+            if calls[id].watcher?.form != nil, lastProgress + ConnectionMemory.slowWatcherNanoseconds <= now {
+                slow.append((true, lastProgress, id))
+            } else if since + ConnectionMemory.slowNanoseconds <= now {
+                slow.append((false, since, id))
+            }
+        }
+        slow.sort { $0.isWatcher == $1.isWatcher ? $0.since < $1.since : $0.isWatcher }
+        // A little more than needed, or the next request would look for slow calls again.
+        let goal = bytesMax - settings.connectionBytesMax / 8
+        var count = 0
+        for (isWatcher, _, id) in slow where memory.bytesHeld > goal && calls.contains(id) {
+            if calls[id].isReceiving { refuse(id, .bodyMemoryFull, closing: true) } else { close(id) }
+            if isWatcher { releaseLargeEvents(isMemoryShort: true) }
+            count += 1
+        }
+        if count > 0 {
+            host.log(
+                LogMessage(.warning, "closed \(count) slow connections, because others needed their memory"))
+        }
+    }
+}

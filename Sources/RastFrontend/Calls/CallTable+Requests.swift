@@ -1,0 +1,119 @@
+// Checks a request before its body is read, and while it lasts (http-api.md §5, §10, §11).
+internal import RaftCore
+internal import RastAPI
+internal import RastAccess
+internal import RastHTTP
+internal import RastIO
+internal import RastKeyValue
+internal import RastService
+internal import RastWire
+
+extension CallTable {
+    /// The call's message has a complete head. Afterwards the call is receiving, waiting or refused.
+    mutating func begin(_ id: CallID) {
+        calls[id].phase = .receiving
+        calls[id].startedAt = now
+        calls[id].sink.hasChunks = !calls[id].message.head.isVersion10
+        var isParsed = false
+        do throws(Refusal) {
+            let isFromPeer = calls[id].isFromPeer
+            let caller = calls[id].caller
+            if let caller { try access.authenticate(caller, calls[id].message) }
+            if isFromPeer { calls[id].caller = try Caller.forwarded(in: calls[id].message) }
+            let (bytes, range) = (calls[id].message.bytes.bytes, calls[id].message.bytes.range)
+            calls[id].request = try Request(
+                calls[id].message.head, in: bytes.span.extracting(range),
+                limits: isFromPeer ? limits.forwardedRequests : limits.requests, scratch: &scratch)
+            isParsed = true
+            if let caller { try access.authorize(caller, calls[id]) }
+            if calls[id].sender.isReserved { try admitBeyondLimit(id) }
+            calls[id].hasRequest = true
+            if calls[id].message.awaitsContinue { checkExpectation(id) }
+        } catch {
+            if !isParsed { calls[id].request = .nothing }
+            refuse(id, error, closing: calls[id].sender.isReserved || error.code == .tlsRequired)
+        }
+    }
+
+    private mutating func admitBeyondLimit(_ id: CallID) throws(Refusal) {
+        // A client's next connection can be accepted before an I/O thread has closed its last one.
+        if identity.group.connections <= settings.connectionsMax {
+            calls[id].sender.isReserved = false
+        } else if !calls[id].request.action.traits.contains(.servedBeyondLimit) {
+            throw .tooManyConnections
+        }
+    }
+
+    /// The client waits for `100 Continue` before it sends its body (RFC 9110 §10.1.1). It may be refused
+    /// first, so that it need not send all of it.
+    private mutating func checkExpectation(_ id: CallID) {
+        let request = calls[id].request
+        let isPut = request.action == .put && service.isLeader
+        if request.action.traits.contains(.forLeader), !service.isLeader, forwarder.target(id, self) == nil {
+            // There is no leader to forward the request to, and the service explains why.
+            ask(.offer(key: calls[id].key, valueBytes: 0), for: id)
+        } else if isPut, service.lacksDiskSpace {
+            refuse(id, .diskFull)
+        } else if isPut, request.idempotencyKey == nil,
+            case .length(let count) = calls[id].message.head.framing
+        {
+            ask(.offer(key: calls[id].key, valueBytes: count), for: id)
+        } else {
+            inviteBody(id)
+        }
+    }
+
+    /// Sends `100 Continue`, if there is memory for the body.
+    mutating func inviteBody(_ id: CallID) {
+        if case .length(let count) = calls[id].message.head.framing, lacksMemory(forLarge: count, id) {
+            return refuse(id, .bodyMemoryFull)
+        }
+        calls[id].phase = .receiving
+        calls[id].message.awaitsContinue = false
+        MessageWriter.appendContinue(to: &calls[id].sink.buffer.bytes)
+        flushLater(id)
+    }
+
+    /// The client's idempotency key with the fingerprint of this request; nil if it has none.
+    func idempotencyKey(_ body: ByteSlice, _ id: CallID) -> IdempotencyKey? {
+        guard calls[id].request.idempotencyKey != nil else { return nil }
+        let (request, message) = (calls[id].request, calls[id].message)
+        let found = message.bytes.withSpan { bytes in
+            body.withSpan { request.idempotencyKey(message.head, in: bytes, body: $0) }
+        }
+        guard var key = found, let name = calls[id].caller?.token?.name else { return found }
+        // One token must neither replay nor block the writes of another.
+        key.key = Hexadecimal.digits(of: host.sha256(Array(name.utf8) + [0] + key.key))
+        key.setOwner(Array(name.utf8))
+        return key
+    }
+
+    /// When a keepalive has arrived. Its lease may have been granted since an I/O thread read the clock.
+    func arrival(_ id: CallID) -> Instant {
+        let isExact = identity.isOnMainThread || calls[id].heldAt != 0
+        return Instant(nanoseconds: isExact ? calls[id].startedAt : clocks.monotonicNanoseconds)
+    }
+
+    /// Ends streams, long polls and uploads whose token has expired, was removed, or has lost the grant.
+    /// Closes connections of peers whose secret was removed.
+    mutating func reviewAccess() {
+        guard access.beginsReview(at: now) else { return }
+        for id in ids where calls.contains(id) && !calls[id].isFromPeer {
+            guard let caller = calls[id].caller else { continue }
+            if let secret = caller.session?.secret, access.credentials.secrets?.all.contains(secret) != true {
+                close(id)
+                continue
+            }
+            switch calls[id].phase {
+            case .watching, .following, .streaming, .encoding:
+                if access.lapse(of: caller) != nil { close(id) }
+            case .polling, .receiving:
+                guard let refusal = access.lapse(of: caller) else { continue }
+                watches.leave(&calls[id])
+                refuse(id, refusal, closing: true)
+            // The service answers a waiting request soon. If a stream follows, the next review finds it.
+            case .idle, .waiting, .submitting, .forwarded: continue
+            }
+        }
+    }
+}

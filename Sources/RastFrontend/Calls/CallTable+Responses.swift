@@ -1,0 +1,193 @@
+// Writes responses and streams to the sinks of calls, and sends them (http-api.md §2, §5, §10).
+internal import DequeModule
+internal import RaftCore
+internal import RastAPI
+internal import RastHTTP
+internal import RastIO
+internal import RastService
+internal import RastWire
+
+extension CallTable {
+    typealias Writing = (ResponseWriter, inout [UInt8]) -> Void
+
+    /// The writer of a call's response.
+    func writer(_ id: CallID, closing: Bool = false) -> ResponseWriter {
+        let route = calls[id].route
+        var options = ResponseOptions(isHead: calls[id].message.isHead)
+        options.isForEtcd = route?.isEtcd == true
+        // The node that the client has asked adds the rest.
+        if calls[id].isFromPeer { return ResponseWriter(.bare, options, now: service.clusterTime) }
+        // After a response that announces the end of the connection, no request that has arrived may be
+        // carried out (RFC 9112 §9.6).
+        let isLast = closing || phase.isStopping || phase.isLeaving && calls[id].message.surplus <= 0
+        options.keepAlive = !isLast && calls[id].message.hasHead && calls[id].message.head.keepAlive
+        options.isVersion10 = !calls[id].sink.hasChunks
+        if case .watch = calls[id].request.route { return writer(forBrowser: id, options) }
+        if limits.requests.originPolicy != nil { return writer(forBrowser: id, options) }
+        return ResponseWriter(responses.commonFields, options, now: service.clusterTime)
+    }
+
+    /// Adapts a writer to an `EventSource`, and to a web page that --allow-origin accepts.
+    @inline(never)
+    private func writer(forBrowser id: CallID, _ options: ResponseOptions) -> ResponseWriter {
+        let message = calls[id].message
+        var (options, fields) = (options, responses.commonFields)
+        message.bytes.withSpan {
+            if message.hasHead, case .watch = calls[id].request.route {
+                options.isForEventSource = ResponseOptions.isEventSource(message.head, in: $0)
+            }
+            guard let policy = limits.requests.originPolicy else { return }
+            fields =
+                message.hasHead
+                ? policy.fields(fields, for: message.head, in: $0) : policy.fields(fields, forIncomplete: $0)
+        }
+        return ResponseWriter(fields, options, now: service.clusterTime)
+    }
+
+    // Complete responses ----------------------------------------------------------------------------------
+
+    /// Writes a complete response. Without memory for a large one, the client gets `429` instead.
+    mutating func respond(_ id: CallID, _ write: Writing) {
+        let start = calls[id].sink.buffer.bytes.count
+        write(writer(id), &calls[id].sink.buffer.bytes)
+        if lacksMemory(forLarge: calls[id].sink.buffer.bytes.count - start, id) {
+            calls[id].sink.buffer.truncate(from: start)
+            writer(id).append(Refusal.bodyMemoryFull, to: &calls[id].sink.buffer.bytes)
+        }
+        noteResponse(id, from: start)
+        finish(id)
+        sendIfLarge(id)
+    }
+
+    /// Writes the response to an applied write, which is never replaced.
+    mutating func acknowledge(_ id: CallID, _ write: Writing) {
+        append(id, write)
+        finish(id)
+    }
+
+    /// Writes a response or its head, and counts it.
+    mutating func append(_ id: CallID, closing: Bool = false, _ write: Writing) {
+        let start = calls[id].sink.buffer.bytes.count
+        write(writer(id, closing: closing), &calls[id].sink.buffer.bytes)
+        noteResponse(id, from: start)
+    }
+
+    private mutating func noteResponse(_ id: CallID, from start: Int) {
+        count(id, status: ResponseSink.status(of: calls[id].sink.buffer.bytes, at: start))
+        flushLater(id)
+    }
+
+    /// The request is answered, or the service has all of it. The next one may follow.
+    mutating func finish(_ id: CallID) {
+        guard calls[id].message.hasHead else { return }
+        let (sender, surplus) = (calls[id].sender, calls[id].message.surplus)
+        if !calls[id].message.head.keepAlive || phase.isLeaving && !sender.isPeer && surplus <= 0 {
+            calls[id].sink.closesWhenSent = true
+        }
+        endRequest(id)
+        let idleTime = sender.isReserved ? headTime(isReserved: true) : settings.idleTime
+        // The rest of a refused body is discarded, and has the time of a head.
+        setDeadline(id, after: surplus < 0 ? settings.headTime : sender.isPeer ? Self.peerIdleTime : idleTime)
+    }
+    private static let peerIdleTime = Interval.milliseconds(600_000)
+
+    /// Drops the request, with the memory that it holds.
+    mutating func endRequest(_ id: CallID) {
+        if calls[id].isLong { scheduler.endLong(&calls[id]) }
+        calls[id].clear()
+        if calls[id].memory.bytesCounted > 0 { updateMemory(id) }
+    }
+
+    // Streams ---------------------------------------------------------------------------------------------
+
+    /// Writes the head of a stream. Returns whether chunks follow: a HEAD has none.
+    mutating func beginStream(_ id: CallID, _ write: Writing) -> Bool {
+        append(id, write)
+        if calls[id].message.isHead {
+            finishStream(id)
+            return false
+        }
+        // Watches and the streams of etcd's API are never complete.
+        if calls[id].etcd == nil, calls[id].request.action != .watch { calls[id].sink.resetWhenClosed(true) }
+        return true
+    }
+
+    /// Sends parts of a stream, each in a chunk of its own.
+    mutating func send(chunks: [[UInt8]], _ id: CallID) {
+        for chunk in chunks { calls[id].sink.appendChunk(chunk) }
+        flushLater(id)
+        sendIfLarge(id)
+    }
+
+    /// Sends the last chunk.
+    mutating func endStream(_ id: CallID) {
+        calls[id].sink.appendLastChunk()
+        flushLater(id)
+        finishStream(id)
+        makeRunnable(id)
+    }
+
+    /// A stream is complete. In HTTP/1.0, the end of the connection says so.
+    mutating func finishStream(_ id: CallID) {
+        finish(id)
+        if !calls[id].sink.hasChunks { calls[id].sink.closesWhenSent = true }
+    }
+
+    // Sending ---------------------------------------------------------------------------------------------
+
+    /// Has the output sent at the end of the iteration.
+    mutating func flushLater(_ id: CallID) {
+        if exchange(&calls[id].sink.isUnflushed, with: true) { return }
+        if calls[id].isFromPeer {
+            schedule.forwardedResponses.append(id)
+        } else {
+            schedule.unflushed.append(id)
+        }
+    }
+
+    /// Has a large output sent in parts, in turn with those of others.
+    mutating func sendLater(_ id: CallID) {
+        if !exchange(&calls[id].sink.isSending, with: true) { schedule.sending.append(id) }
+    }
+
+    /// Sends a large response at once, so that only the part counts that the kernel does not take.
+    mutating func sendIfLarge(_ id: CallID) {
+        guard calls[id].sink.buffer.count > BufferPool.bufferBytes else { return }
+        // Any other result is handled when the iteration's flush tries again.
+        if calls[id].sink.send() == .blocked { noteBlocked(id) } else { updateMemory(id) }
+    }
+
+    /// Sends the output, and continues a call that has waited for that. Returns whether everything is sent.
+    @discardableResult
+    mutating func flush(_ id: CallID) -> Bool {
+        switch calls[id].sink.send() {
+        case .blocked:
+            extendDeadline(id)
+            noteBlocked(id)
+            if mustBeCutOff(id) { close(id) }
+        case .paused:
+            extendDeadline(id)
+            sendLater(id)
+        case .broken: close(id)
+        case .sent:
+            if calls[id].sink.noteSent() { calls[id].pin?.noteSent(at: now) }
+            if calls[id].memory.bytesCounted > 0 { updateMemory(id) }
+            if let watcher = calls[id].watcher { watcher.noteSent(&self) }
+            return true
+        }
+        return false
+    }
+
+    private mutating func noteBlocked(_ id: CallID) {
+        calls[id].sink.noteBlocked(at: now)
+        calls[id].pin?.noteBlocked(at: now)
+        updateMemory(id)
+    }
+
+    /// The kernel is still to take a part of the output: the client has as much time as an idle one.
+    private mutating func extendDeadline(_ id: CallID) {
+        // The deadline is that of the next request, whose client has chosen it.
+        if calls[id].isPolling || calls[id].isForwarded { return }
+        setDeadline(id, at: max(calls[id].timer.deadline, now + settings.idleTime.nanoseconds))
+    }
+}

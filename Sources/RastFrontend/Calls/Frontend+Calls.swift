@@ -1,0 +1,111 @@
+// Passes requests, replies and chunks to the API or owner that continues their call (decision 27).
+internal import RaftCore
+internal import RastAPI
+internal import RastIO
+internal import RastKeyValue
+public import RastService
+internal import RastWire
+
+extension Frontend {
+    /// Runs the next step of a call that needs no input. Returns whether another step may follow.
+    mutating func advance(_ id: CallID) -> Bool {
+        switch calls[id].phase {
+        case .idle, .waiting, .submitting, .forwarded: break
+        case .receiving: if let body = calls[id].message.body { return dispatch(id, body) }
+        case .polling, .watching: calls.watches.resume(id, &calls)
+        case .following:
+            guard calls[id].sink.isEmpty, calls.hasStreamMemory(for: ListStream.chunkBytes, id) else { break }
+            calls[id].restartTimeout(at: now)
+            calls.ask(.read(.store, .confirmed(isLocal: false)), for: id)
+        case .streaming(let list): return list.sendChunk(id, &calls)
+        case .encoding(let response): response.requestChunk(id, &calls)
+        }
+        return false
+    }
+
+    private mutating func dispatch(_ id: CallID, _ body: ByteSlice) -> Bool {
+        switch calls[id].request.action {
+        case .peer(let call):
+            submit(call, body, id)
+            return false
+        // Responses go out in the order of the requests.
+        case _ where !calls[id].sink.peerRequests.isEmpty: return false
+        case .etcd where !servesEtcd(id):
+            calls.refuse(id, Refusal(404, .noRoute, "This port does not serve etcd's API: see --etcd-api."))
+        case .etcd: EtcdAPI.begin(id, body, &calls)
+        case .options(.peer(let call)): respondToChallenge(id, .peer(call))
+        default: RestAPI.begin(id, body, &calls)
+        }
+        return true
+    }
+
+    private func servesEtcd(_ id: CallID) -> Bool {
+        guard !calls.settings.servesEtcdEverywhere, let token = calls[id].connection else { return true }
+        return calls.settings.etcdPort != nil
+            && connections[token].transport.localPort == calls.settings.etcdPort
+    }
+
+    // Replies ---------------------------------------------------------------------------------------------
+
+    /// Takes a batch of replies, and empties it.
+    public mutating func take(_ replies: inout [ServiceReply], _ service: ServiceState) {
+        calls.service = service
+        for index in replies.indices { deliver(replies.span[index]) }
+        calls.scheduler.noteAnswered(replies)
+        replies.removeAll(keepingCapacity: true)
+    }
+
+    private mutating func deliver(_ reply: ServiceReply) {
+        let id = reply.ticket
+        // The client may have left meanwhile.
+        guard calls.contains(id) else { return }
+        switch reply.result {
+        case .peerResponse(let body, let number):
+            respond(to: PeerRequestID(call: id, number: number), body, contentType: "application/json")
+        case .peerRefusal(let refusal, let number): refuse(PeerRequestID(call: id, number: number), refusal)
+        case .forwardedRequest(let request, let number):
+            execute(request, for: PeerRequestID(call: id, number: number))
+        case .leaderResponse(let response): calls.forwarder.leaderResponded(response, id, &calls)
+        case .notForwarded(let wasSent, let noLeader):
+            calls.forwarder.lostResponse(id, wasSent: wasSent, noLeader, &calls)
+        case .failed(let failure) where calls[id].isForwarded: calls.fail(id, failure)
+        default: if calls[id].isWaiting { deliver(reply.result, to: id) }
+        }
+        guard calls.contains(id), let token = calls[id].connection else { return }
+        if calls[id].isIdle ? connections[token].hasUnread : calls[id].isReceiving {
+            answered.append(id)
+        } else if calls[id].isPolling {
+            connections[token].releaseInput(&calls)
+        }
+    }
+
+    /// Passes on the result that a call waits for.
+    private mutating func deliver(_ result: ServiceResult, to id: CallID) {
+        switch result {
+        case .pinned(let result, let pin):
+            calls[id].pin = pin
+            deliver(result, to: id)
+            guard calls.contains(id) else { return }
+            // The call keeps the pin if its response goes on.
+            let isNeeded = calls[id].isStreaming || calls[id].watcher?.hasCurrentKeys == true
+            calls[id].pin = isNeeded ? pin : nil
+            if isNeeded, pin.isRevoked { calls.abandon(id) }
+        case .failed(let failure): calls.fail(id, failure)
+        case .accepted: calls.inviteBody(id)
+        default:
+            guard let exchange = calls[id].etcd else { return RestAPI.receive(result, id, &calls) }
+            EtcdAPI.receive(result, exchange, id, &calls)
+        }
+    }
+
+    /// Takes the chunks that other threads have made.
+    public mutating func take(_ chunks: [BackgroundChunk]) {
+        for chunk in chunks {
+            switch chunk.receiver {
+            case .call(let id):
+                if calls.contains(id) { calls[id].background?.receive(chunk.bytes, id, &calls) }
+            case .watchers(let number): calls.watches.receive(chunk.bytes ?? [], ofEvent: number, &calls)
+            }
+        }
+    }
+}

@@ -1,0 +1,141 @@
+// Decides when large responses are made: postponed ones, long ones of other threads, and throttled lists.
+internal import DequeModule
+internal import RaftCore
+internal import RastAPI
+internal import RastKeyValue
+internal import RastService
+
+/// Owns the calls that wait for their turn, so that large responses do not delay small ones or writes.
+///
+/// A call that has waited reads the state again. That is newer, so the response is still linearizable. Some
+/// calls in the lists may be closed. All times are nanoseconds.
+final class ResponseScheduler {
+    /// Calls that an earlier iteration had no time for, oldest first.
+    private var postponed: Deque<CallID> = []
+    /// The service reads their state again.
+    private var resumed: [CallID] = []
+    /// The number of resumed ones that were postponed once more. They keep their positions.
+    private var returned = 0
+    /// Calls that wait for other long responses, oldest first, and the number of those being written.
+    private var long: [CallID] = []
+    private var longCount = 0
+    /// The lists that pause, oldest first, and when the next one continues.
+    private var paused: Deque<CallID> = []
+    private var resumesAt: UInt64 = 0
+    /// The log's number of batches, and when it last changed.
+    private var log: (batches: UInt64, writtenAt: UInt64) = (0, 0)
+
+    /// The second long response follows the first without a pause.
+    private static let longCountMax = 2
+    /// A pause takes this many times the processor time of the chunk before it.
+    private static let pauseRatio: UInt64 = 7
+    /// Between two writes of one client, the log is idle for this long.
+    private static let idleTimeMax: UInt64 = 2_000_000
+
+    var hasWork: Bool { hasPostponedWork || hasLongWork }
+    var wakeAt: UInt64 { paused.isEmpty ? .max : resumesAt }
+    private var hasPostponedWork: Bool { !postponed.isEmpty && resumed.isEmpty }
+    private var hasLongWork: Bool { !long.isEmpty && longCount < Self.longCountMax }
+
+    // Postponed responses ---------------------------------------------------------------------------------
+
+    /// Leaves a large response to a later iteration if this one has no time for it. Returns whether it does.
+    func postpones(_ id: CallID, _ calls: inout CallTable) -> Bool {
+        guard calls.budget.isSpent else { return false }
+        calls[id].phase = .waiting
+        postpone(id)
+        return true
+    }
+
+    private func postpone(_ id: CallID) {
+        guard resumed.contains(id) else { return postponed.append(id) }
+        postponed.insert(id, at: returned)
+        returned += 1
+    }
+
+    /// Continues with the oldest postponed responses. Further ones follow once the service has replied.
+    func resumePostponed(_ calls: inout CallTable) {
+        guard hasPostponedWork else { return }
+        returned = 0
+        // An I/O thread resumes several, because it waits for the replies.
+        while resumed.count < (calls.identity.isOnMainThread ? 1 : 16), let id = postponed.popFirst() {
+            guard calls.contains(id), calls[id].isWaiting, !timesOut(id, &calls) else { continue }
+            let request = calls[id].request
+            let guarantee = ReadGuarantee.confirmed(isLocal: request.consistency == .local)
+            calls.notify(
+                request.action == .metrics ? .metrics : .read(RestAPI.query(calls[id]), guarantee), for: id)
+            resumed.append(id)
+        }
+    }
+
+    func noteAnswered(_ replies: [ServiceReply]) {
+        if resumed.isEmpty { return }
+        resumed.removeAll { id in replies.contains { $0.ticket == id } }
+    }
+
+    private func timesOut(_ id: CallID, _ calls: inout CallTable) -> Bool {
+        guard calls[id].isTimedOut(at: calls.now) else { return false }
+        calls.fail(id, .timedOut(.notApplied))
+        return true
+    }
+
+    // Long responses --------------------------------------------------------------------------------------
+
+    /// Leaves a long response for later if others are being written. Returns whether it does.
+    func awaitsOthers(_ id: CallID, _ calls: inout CallTable) -> Bool {
+        if calls[id].isLong { return false }
+        if longCount < Self.longCountMax, long.isEmpty {
+            (calls[id].isLong, longCount) = (true, longCount + 1)
+            return false
+        }
+        calls[id].phase = .waiting
+        long.append(id)
+        return true
+    }
+
+    /// The call is answered or closed.
+    func endLong(_ call: inout Call) { if exchange(&call.isLong, with: false) { longCount -= 1 } }
+
+    /// Continues the calls whose turn has come. Those whose timeout is over fail.
+    func resumeLong(_ calls: inout CallTable) {
+        guard hasLongWork else { return }
+        long = long.filter { calls.contains($0) && !timesOut($0, &calls) }
+        while hasLongWork {
+            // A client that has closed its side is probably gone, so the others come first.
+            let id = long.remove(at: long.firstIndex { !calls[$0].sender.isEnding } ?? 0)
+            (calls[id].isLong, longCount) = (true, longCount + 1)
+            postpone(id)
+        }
+    }
+
+    // Lists -----------------------------------------------------------------------------------------------
+
+    /// Makes a list wait if the pause after the last chunk is not over. Returns whether it does.
+    func pausesList(_ id: CallID, _ calls: inout CallTable) -> Bool {
+        guard calls.now < resumesAt else { return false }
+        if !exchange(&calls[id].isRunnable, with: true) { paused.append(id) }
+        return true
+    }
+
+    /// Continues the list that has paused for the longest time.
+    func resumeList(_ calls: inout CallTable) {
+        if !paused.isEmpty, calls.now >= resumesAt { calls.schedule.runnable.append(paused.removeFirst()) }
+    }
+
+    /// Sends a chunk of a list. While the log is being written, a pause follows.
+    ///
+    /// The loop makes several hundred megabytes of a list in a second, which few networks carry. Without
+    /// pauses, a list would take all of its time.
+    func sendThrottled(_ id: CallID, _ calls: inout CallTable, _ write: (inout CallTable) -> Void) {
+        let now = calls.now
+        if calls.service.logBatches != log.batches { log = (calls.service.logBatches, now) }
+        let began = now < log.writtenAt + Self.idleTimeMax ? calls.clocks.threadNanoseconds : nil
+        write(&calls)
+        calls.flushLater(id)
+        calls.sendIfLarge(id)
+        guard let began else { return }
+        // An iteration that began late shortens the next pause.
+        let start = max(resumesAt, now - min(now, Self.idleTimeMax))
+        resumesAt = start + (1 + Self.pauseRatio) * (calls.clocks.threadNanoseconds - began)
+    }
+}

@@ -1,4 +1,4 @@
-// A user's package. Tests/Acceptance/test-products copies it out of the checkout, and adds the generated sources.
+// A user's package. Tests/Acceptance/test-products copies it out of the checkout, and adds generated sources.
 // swift-tools-version: 6.2
 import PackageDescription
 

@@ -2001,7 +2001,7 @@ components:
             role: { type: string, enum: [leader, follower, candidate, learner, removed] }
             condition:
               type: string
-              enum: [whole, damaged, wiped, wrong_state, other_cluster, disk_full, disk_failed]
+              enum: [whole, damaged, wiped, wrong_state, other_cluster, outdated_disk, disk_full, disk_failed]
               description: >-
                 The condition of this node's disk and state. In all conditions except `whole`, its functions are
                 limited.
@@ -2070,7 +2070,7 @@ components:
             type: object
             required: [code, message]
             properties:
-              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed] }
+              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, writes_stalled, behind, not_admitted, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full] }
               member: { type: integer }
               message: { type: string }
               command: { type: string, description: The command that helps. }
@@ -2144,7 +2144,7 @@ components:
         reason:
           type: string
           description: '`no_leader`: the reason why no leader is known.'
-          enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable, removed]
+          enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable, removed, outdated_disk, behind, stalled]
         reachable: { type: array, items: { type: integer }, description: '`no_leader`: the members that this node can reach.' }
         missing: { type: array, items: { type: integer }, description: '`no_leader`: the members that this node cannot reach.' }
         blockers: { type: array, items: { type: integer }, description: The members that prevent a change of the members. }

@@ -3,7 +3,7 @@
 
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
-// The page consists of these files in this order, without a byte between them. scripts/page_policy.py reads this list.
+// The page consists of these files in this order, without a byte between them. Tests/Acceptance/page_policy.py reads this list.
 static const unsigned char dashboard[] = {
 #embed "dashboard/begin.html" suffix(, )
 #embed "dashboard/style.css" suffix(, )
@@ -32,10 +32,10 @@ static const unsigned char openapi[] = {
 #embed "../../openapi.yaml"
 };
 
-// `scripts/check-page --policy` updates the hashes of the page's script and style.
+// `Tests/Acceptance/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-d1SgzDqC9pBn1koKavFw+67Gu/VyDJE1lBgUbnoyWlM='; "
+    "script-src 'sha256-LbuVkF8DOQFIzqudJq9wOa5DIgy0wAftx0FOXqLdGM4='; "
     "style-src 'sha256-brO8+/E96bEN0TY8h3pzTBYibIA6t5agPBP3/r8iouM='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 

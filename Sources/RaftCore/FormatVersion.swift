@@ -37,6 +37,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     @inlinable public static var recordedLogEnd: Self { Self(4) }
     /// The command that removes the expired responses of idempotency keys.
     @inlinable public static var replyExpiry: Self { Self(4) }
+    /// Heartbeats report a commit that stalls, and state hashes cover the history and the stored responses.
+    package static var healthReports: Self { Self(4) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(4) }
 }

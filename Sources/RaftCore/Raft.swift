@@ -141,6 +141,8 @@ public struct Raft: Sendable {
     /// When the last message of a leader arrived.
     public internal(set) var lastLeaderContact: Instant?
     var electionDeadline = Instant(nanoseconds: 0)
+    /// An election timeout has no effect before this time.
+    package var campaignsFrom = Instant(nanoseconds: 0)
     var random: Random
     /// Set while this member campaigns.
     var election: Election?
@@ -256,7 +258,7 @@ public struct Raft: Sendable {
         expireReadIndexRequests(into: &out)
         if leadership != nil {
             tickLeader(into: &out)
-        } else if self.now >= electionDeadline {
+        } else if self.now >= max(electionDeadline, campaignsFrom) {
             campaign(into: &out)
         }
     }

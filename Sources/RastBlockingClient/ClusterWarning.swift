@@ -3,6 +3,7 @@
 /// A risk for the cluster.
 public struct ClusterWarning: Sendable, Equatable {
     public let code: String
+    fileprivate let member: UInt64?
     public let message: String
     /// The command that helps.
     public let command: String?
@@ -11,6 +12,7 @@ public struct ClusterWarning: Sendable, Equatable {
         guard let message = warning["message"]?.string else { return nil }
         self.message = message
         code = warning["code"]?.string ?? ""
+        member = warning["member"]?.number
         command = warning["command"]?.string
     }
 }
@@ -33,10 +35,15 @@ public struct FormatSummary: Sendable, CustomStringConvertible {
 }
 
 extension ClusterView {
-    /// The leader's warnings, or else another member's, and those of removed nodes about themselves.
+    /// The leader's warnings, or else another member's, and those of each node about itself.
     public var warnings: [ClusterWarning] {
-        let removed = rows.compactMap(\.status).filter { $0.role == "removed" }
-        return (mostInformed?.warnings ?? []) + removed.flatMap(\.warnings).filter { $0.code == "removed" }
+        var warnings = mostInformed?.warnings ?? []
+        for status in rows.compactMap(\.status) {
+            warnings += status.warnings.filter { $0.member == status.id && !warnings.contains($0) }
+        }
+        // The leader takes a node that it ignores for a silent one.
+        let ignored = warnings.filter { ["outdated_disk", "other_cluster"].contains($0.code) }.map(\.member)
+        return warnings.filter { $0.code != "member_down" || !ignored.contains($0.member) }
     }
 
     /// Nil if only nodes of 0.1.0 responded. A corrupted node may have lost its record of the format.

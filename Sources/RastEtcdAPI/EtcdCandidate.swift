@@ -37,10 +37,14 @@ public struct EtcdCandidate: Sendable {
     /// A candidate's own record, and that of the one just before it. Without the second one, it has won.
     public typealias QueuePosition = (own: Record, before: Record?)
 
+    public func record(in store: Store) -> Record? {
+        let key = key
+        return store.record(key.span)
+    }
+
     /// Nil if its key is gone. `known` is an earlier result.
     public func position(in store: Store, known: QueuePosition?) throws(EtcdError) -> QueuePosition? {
-        let key = key
-        guard let own = store.record(key.span) else { return nil }
+        guard let own = record(in: store) else { return nil }
         if let before = known?.before, own.createdRevision == known?.own.createdRevision,
             before.withKey({ store.record($0) })?.createdRevision == before.createdRevision
         {

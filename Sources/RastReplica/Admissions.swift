@@ -30,6 +30,18 @@ struct Admissions: Sendable {
     /// The node of the change that consensus is asked for.
     private var proposed: (node: NodeID, incarnation: Incarnation)?
 
+    /// The last node that asked in vain, and the times of its first and last request.
+    private(set) var refused: (hello: Hello, since: Instant, until: Instant)?
+
+    mutating func refuse(_ hello: Hello, at now: Instant) {
+        // One node is reported at a time.
+        if let refused, now - refused.until <= .milliseconds(2_000) {
+            if refused.hello.incarnation == hello.incarnation { self.refused?.until = now }
+        } else {
+            refused = (hello, now, now)
+        }
+    }
+
     /// The committed entry that admits this incarnation of a node.
     func entry(for hello: Hello) -> LogIndex? {
         admissions.first { $0.node == hello.node && $0.incarnation == hello.incarnation }?.index
@@ -112,9 +124,12 @@ extension Replica {
         // A node that `--peers` names is admitted even if the log does not name it, so that a restored
         // cluster can grow. While the named nodes belong to several clusters, an empty node must not decide
         // between them.
-        guard isRunning, raft.role == .leader, identity.state == .consistent,
-            isMember || namedPeers.contains(hello.node)
-        else { return .zero }
+        guard isRunning, raft.role == .leader, identity.state == .consistent else { return .zero }
+        // A node with a wrong `--id` must not invalidate the disk of the real member.
+        guard isMember || namedPeers.contains(hello.node), identity.hasAnswered(hello) else {
+            leading.admissions.refuse(hello, at: now)
+            return .zero
+        }
         // A late `Hello` of an earlier incarnation must not replace a later one that is already active. A
         // node that really restarted sends it again, and soon no other incarnation answers.
         if let peer = raft.progress(of: hello.node),

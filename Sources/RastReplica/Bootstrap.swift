@@ -74,10 +74,17 @@ struct Bootstrap: Sendable {
 
     /// Evaluates what the peers reported and, if given, the offer of the node with the lowest id. Returns the
     /// cluster's id if it is decided and must be stored.
-    mutating func decide(for node: NodeID, offer: ClusterID? = nil) -> ClusterID? {
-        guard !isComplete, !hasLostData else { return nil }
+    mutating func decide(_ settings: Replica.Options, offer: ClusterID?, mayFound: Bool) -> ClusterID? {
+        guard !isComplete else { return nil }
         let known = hellos.compactMap { $0 }
         let hasMetHistory = known.contains { $0.hasHistory }
+        // The cluster that this node had met is gone: all of its nodes are empty too.
+        if !hasHistory, cluster ?? clusterBeingStored == nil, settings.peers.count > 1, !hasMetHistory,
+            known.count == peers.count
+        {
+            hasLostData = false
+        }
+        guard !hasLostData else { return nil }
         if let cluster {
             // This node has never voted. If a peer has a history, the first election is over.
             let isAgreed = known.count == peers.count && known.allSatisfy { $0.cluster == cluster }
@@ -88,7 +95,7 @@ struct Bootstrap: Sendable {
             hasLostData = true
             return nil
         }
-        guard clusterBeingStored == nil, known.count == peers.count else { return nil }
+        guard mayFound, clusterBeingStored == nil, known.count == peers.count else { return nil }
         let existing = known.compactMap(\.cluster)
         if let first = existing.first {
             // A peer has stored the id, and no node has voted yet. So this node can still join.
@@ -96,7 +103,7 @@ struct Bootstrap: Sendable {
             clusterBeingStored = first
         } else if let offer {
             clusterBeingStored = offer
-        } else if peers.allSatisfy({ node < $0 }) {
+        } else if peers.allSatisfy({ settings.node < $0 }) {
             clusterBeingStored = newClusterID
         }
         return clusterBeingStored
@@ -114,6 +121,9 @@ extension Replica {
     /// Sends a `Hello` every 250 ms to each peer whose state is not known yet.
     mutating func sendHellos() {
         bootstrap.nextHelloAt = now + .milliseconds(250)
+        if isFounding, now < identity.listensUntil {
+            bootstrap.nextHelloAt = min(bootstrap.nextHelloAt, identity.listensUntil)
+        }
         decide()
         for (at, peer) in bootstrap.peers.enumerated() where !bootstrap.isSettled(at) {
             // Only the node with the lowest id offers the cluster's id, and only once it is durable there.
@@ -157,6 +167,8 @@ extension Replica {
     }
 
     mutating func receivedHelloResponse(by peer: NodeID, _ hello: Hello) {
+        let url = String(decoding: hello.url, as: UTF8.self)
+        if hello.cluster == nil, contacts[peer]?.mayBeEmptyNode(at: url) == false { return }
         if hello.node == peer {
             if !hello.url.isEmpty, bootstrap.peers.contains(peer) {
                 effects.append(.learnURL(peer, hello.url))
@@ -192,10 +204,12 @@ extension Replica {
     private mutating func decide(offer: ClusterID? = nil) {
         let hadLostData = bootstrap.hasLostData
         let wasComplete = bootstrap.isComplete
-        if let cluster = bootstrap.decide(for: settings.node, offer: offer) {
+        let mayFound = identity.caller == nil && (!isFounding || now >= identity.listensUntil)
+        if let cluster = bootstrap.decide(settings, offer: offer, mayFound: mayFound) {
             effects.append(.storeIdentity(cluster))
         }
         if bootstrap.hasLostData, !hadLostData { effects.append(.report(.lostData)) }
+        if hadLostData, !bootstrap.hasLostData { contacts.reported = nil }
         if bootstrap.isComplete, !wasComplete { begin() }
     }
 
@@ -217,6 +231,7 @@ extension Replica {
             effects.append(.report(.admitted))
         }
         effects.append(.report(.joinedCluster(cluster)))
+        updateIdentity()
         // The disk may have failed while this node waited for its peers.
         if disk.hasFailed, isRunning { step(.retire) }
     }

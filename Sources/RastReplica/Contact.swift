@@ -26,7 +26,9 @@ public struct Contact: Sendable {
     private var isClaimTried = false
     var nextAskAt = Instant(nanoseconds: 0)
     /// On the leader: the end of its log at an earlier time, until the peer has reached it.
-    var lag: (goal: LogIndex, since: Instant)?
+    private(set) var lag: (goal: LogIndex, since: Instant)?
+    /// On the leader: the peer's last entry, and since when it has needed a later one.
+    private(set) var progress: (match: LogIndex, since: Instant)?
 
     init(_ id: NodeID, named: String?) {
         self.id = id
@@ -46,9 +48,33 @@ public struct Contact: Sendable {
         unansweredSince.map { now - $0 >= time } ?? false
     }
 
+    /// Whether an empty node that answers with this URL can be the member. After a move, the old machine may
+    /// start again without its data, at the address that `--peers` still has.
+    func mayBeEmptyNode(at clientURL: String) -> Bool {
+        guard let record, record.overridesPeers else { return true }
+        return peerURL == record.urls.peer || clientURL == record.urls.client
+    }
+
     // Events ------------------------------------------------------------------------------------------------
 
-    mutating func asked(at now: Instant) { unansweredSince = unansweredSince ?? now }
+    /// Sends this node's report if that is due.
+    mutating func ask(_ own: NodeReport, at now: Instant, _ out: inout [Effect]) {
+        guard nextAskAt <= now else { return }
+        let isKnown = unansweredSince == nil && (isFirstRelease || report?.cluster != nil)
+        nextAskAt = now + .milliseconds(isKnown ? 1_000 : 250)
+        unansweredSince = unansweredSince ?? now
+        out.append(.send(PeerRequest(to: id, channel: .announcements, route: .announce, head: own.encoded)))
+    }
+
+    /// `match` is nil unless this node leads the peer.
+    mutating func noteMatch(_ match: LogIndex?, of last: LogIndex, at now: Instant) {
+        guard let match else {
+            (lag, progress) = (nil, nil)
+            return
+        }
+        if match >= lag?.goal ?? .zero { lag = (last, now) }
+        if match != progress?.match || match == last { progress = (match, now) }
+    }
 
     mutating func answered() {
         unansweredSince = nil
@@ -58,6 +84,7 @@ public struct Contact: Sendable {
 
     /// The peer has answered `announce`. Without a report, it does not know that route.
     mutating func answered(with report: NodeReport?) {
+        if let report, report.cluster == nil, !mayBeEmptyNode(at: report.urls.client) { return }
         // Another program, or an empty node, at the old address must not hold back a move.
         if report?.cluster == nil, record != nil, let claim, !isClaimTried, claim.urls.peer != peerURL,
             claim.urls.peer != record?.urls.peer
@@ -69,6 +96,8 @@ public struct Contact: Sendable {
         self.report?.members = nil
         isFirstRelease = report == nil
     }
+
+    mutating func forgetReport() { report = nil }
 
     mutating func claimed(_ request: NodeReport) {
         if request.incarnation != claim?.incarnation { isClaimTried = false }

@@ -55,7 +55,7 @@ public enum Unavailability: Hashable, Sendable {
     case divergedState
     /// On the leader: no majority of the members has the same state.
     case noStateMajority
-    /// Named peers hold data of another cluster.
+    /// Named peers hold data of another cluster, or one claims this node.
     case otherCluster
     /// A write or sync has failed. This process no longer writes.
     case diskFailed
@@ -63,6 +63,12 @@ public enum Unavailability: Hashable, Sendable {
     case closing
     /// This node is no longer a member.
     case removed
+    /// The cluster has admitted another disk for this member since, and ignores this one.
+    case outdatedDisk
+    /// This node lacks entries that its leader committed long ago.
+    case behind
+    /// The leader's entries do not commit.
+    case stalled
 }
 
 /// The reason why a request failed. Except for `timedOut(.unknown)`, a write was certainly not applied.
@@ -217,8 +223,6 @@ public enum OperatorEvent: Hashable, Sendable {
 /// An event about the cluster's format, or this node's place in the cluster.
 public enum MemberEvent: Hashable, Sendable {
     case formatActive(FormatVersion)
-    /// This node has no data and reaches no named peer, but the node at this URL takes it for a member.
-    case expected(by: String)
     /// This node has learned that it was removed.
     case removed
 }

@@ -10,7 +10,7 @@ public struct MemberWarning: Hashable, Sendable {
     public let message: String
     public let command: String?
 
-    fileprivate init(_ code: String, _ member: NodeID?, _ message: String, command: String? = nil) {
+    public init(_ code: String, _ member: NodeID?, _ message: String, command: String? = nil) {
         self.code = code
         self.member = member
         self.message = message
@@ -25,7 +25,12 @@ extension Replica {
             return [MemberWarning("removed", settings.node, text)]
         }
         guard isRunning, knownConfiguration.index > .zero else { return [] }
+        let survey = survey
         return survey.warnings(about: latestMembership)
+            + stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }.map {
+                let text = "Voter \($0) answers, but takes no entries. Check its log, disk and network."
+                return MemberWarning("member_stuck", $0, text)
+            }
     }
 }
 
@@ -72,6 +77,11 @@ extension MemberSurvey {
             if let new = members.roster.records.first(where: { $0.replaces == id })?.id {
                 return MemberWarning(
                     "member_down", id, "Member \(id) does not answer. Member \(new) will replace it.")
+            }
+            guard members.isQuorum(where: { $0 == raft.id || isAnswering($0) }) else {
+                let text =
+                    "Member \(id) does not answer. Start it. If a majority is lost, see `rast recover`."
+                return MemberWarning("member_down", id, text)
             }
             let (role, action) = members.isVoter(id) ? ("Voter", "replace") : ("Learner", "remove")
             return MemberWarning(

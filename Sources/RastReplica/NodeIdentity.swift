@@ -1,8 +1,8 @@
-// The clusters whose data the named peers hold, and whether this node may accept writes beside them.
+// Whether the flags, the disk and the callers of a node agree on its cluster (rule 35).
 public import RaftCore
 internal import RastWire
 
-/// Whether all named nodes belong to the same cluster.
+/// Whether this node may serve as a part of the cluster on its disk.
 public enum ClusterIdentity: Hashable, Sendable {
     case consistent
     /// This cluster has fewer members than were named, so it first asks these peers whether they hold other
@@ -11,18 +11,97 @@ public enum ClusterIdentity: Hashable, Sendable {
     /// These peers hold data of other clusters, and this node's cluster has no majority of the named nodes.
     /// At most one cluster can have one, so at most one accepts writes.
     case conflicting([NodeID])
+    /// This node is empty or the only voter, and it may belong to another cluster.
+    case claimed
+
+    public var isInConflict: Bool { if case .conflicting = self { true } else { self == .claimed } }
 }
 
-/// The evidence of whether all peers belong to one cluster.
+/// A cluster that calls this node, or that `--join` names, and is not the one on its disk.
+struct OtherCluster: Sendable {
+    let id: ClusterID
+    /// The peer URL of one of its nodes, once known.
+    var url: String?
+    /// The time of its last call; nil if `--join` names it.
+    var calledAt: Instant?
+    /// The time of its leader's last call; nil if that is long ago.
+    var leaderCalledAt: Instant?
+    /// Its members include this node's id at this node's address.
+    var expectsNode = false
+
+    /// Whether it takes writes.
+    var hasLeader: Bool { leaderCalledAt != nil }
+}
+
+/// The evidence of the cluster that a node belongs to.
 struct NodeIdentity: Sendable {
     private(set) var state = ClusterIdentity.consistent
+    /// It is forgotten when its calls end.
+    var caller: OtherCluster?
+    /// A node without other voters first listens for callers. It neither founds a cluster nor campaigns
+    /// before this time.
+    private(set) var listensUntil = Instant(nanoseconds: .max)
     /// The last responses of peers about their data.
     private var responses: [Hello] = []
     /// The last requests of named peers. They identify a peer only together with its incarnation, which other
     /// senders do not know.
     private var requests: [Hello] = []
     /// Silent peers are waited for until then.
-    var checkEnds: Instant?
+    private var checkEnds: Instant?
+    /// Until then, a node asks the URLs of `--join` even if it has a leader.
+    private(set) var probesUntil = Instant(nanoseconds: .max)
+
+    /// Members call each other every second.
+    private static let callerTimeout = Interval.milliseconds(3_000)
+
+    mutating func start(at now: Instant, electionTimeout: Interval) {
+        checkEnds = now + electionTimeout + electionTimeout
+        probesUntil = now + .milliseconds(10_000)
+        // Members call again within their longest back-off and a heartbeat. A first election takes as long.
+        let backOff = Replica.Options.backOffMax(electionTimeout: electionTimeout)
+        listensUntil = now + Interval(nanoseconds: backOff.nanoseconds / 5 * 9)
+    }
+
+    /// A member of another cluster has called this node as one of its own.
+    mutating func noteCall(from cluster: ClusterID, url: String?, isLeader: Bool, at now: Instant) {
+        if caller?.id != cluster {
+            // A cluster that takes writes matters most.
+            if caller?.hasLeader == true { return }
+            caller = OtherCluster(id: cluster)
+        }
+        // The first URL stays, so that the answer of a probe is awaited.
+        if caller?.url == nil { caller?.url = url }
+        if isLeader { caller?.leaderCalledAt = now }
+        caller?.calledAt = now
+    }
+
+    mutating func forgetCaller(at now: Instant, in own: ClusterID?) {
+        guard let calledAt = caller?.calledAt else { return }
+        if now - calledAt > Self.callerTimeout || caller?.id == own { caller = nil }
+        if now - (caller?.leaderCalledAt ?? now) > Self.callerTimeout { caller?.leaderCalledAt = nil }
+    }
+
+    /// The cluster that contradicts this node's disk, and whether it keeps this node from serving.
+    ///
+    /// A cluster with several voters goes on: one node that stops would not stop it.
+    func otherCluster(for replica: Replica) -> (cluster: OtherCluster, isBlocking: Bool)? {
+        guard let own = replica.bootstrap.cluster else {
+            return replica.bootstrap.hasLostData ? nil : caller.map { ($0, true) }
+        }
+        let named = replica.contacts.probes.filter { $0.id != .caller && $0.report?.cluster != nil }
+        if let id = named.first?.report?.cluster,
+            !(named + replica.contacts.all.filter { replica.settings.joinURLs.contains($0.peerURL ?? "") })
+                .contains(where: { $0.report?.cluster == own })
+        {
+            // The last member of a cluster that has shrunk may name a removed one, which has started again.
+            let isBlocking = replica.isAlone && replica.latestMembership.roster.removed.isEmpty
+            return (OtherCluster(id: id, url: named.first?.peerURL), isBlocking)
+        }
+        guard let caller, caller.hasLeader || caller.expectsNode else { return nil }
+        // A restored cluster replaces one that has lost its quorum.
+        let isRestored = replica.raft.log.lastIndex >= .restoredMin
+        return (caller, replica.isAlone && (caller.hasLeader || !isRestored))
+    }
 
     /// The reason why this node accepts no writes beside the named peers.
     @inline(__always)
@@ -30,12 +109,17 @@ struct NodeIdentity: Sendable {
         switch state {
         case .consistent: nil
         case .checking(let peers): .starting(waitingFor: peers)
-        case .conflicting: .otherCluster
+        case .conflicting, .claimed: .otherCluster
         }
     }
 
     func lastHello(of node: NodeID, in incarnation: Incarnation) -> Hello? {
         (requests + responses).first { $0.node == node && $0.incarnation == incarnation }
+    }
+
+    /// Whether this incarnation has answered at the node's address. Anybody can send a request.
+    func hasAnswered(_ hello: Hello) -> Bool {
+        responses.contains { $0.node == hello.node && $0.incarnation == hello.incarnation }
     }
 
     mutating func note(request hello: Hello) {
@@ -64,16 +148,10 @@ struct NodeIdentity: Sendable {
 
     /// The state that the evidence leads to.
     func verdict(on replica: Replica) -> ClusterIdentity {
+        if otherCluster(for: replica)?.isBlocking == true { return .claimed }
         guard let mine = replica.bootstrap.cluster else { return .consistent }
-        let (node, members, known) = (
-            replica.settings.node, replica.raft.membership, replica.knownConfiguration
-        )
-        // No configuration is committed without a sole voter. If a peer has a later one, this disk is older.
-        if members.voters == [node], !replica.bootstrap.hasLostData,
-            known.index > replica.raft.configuration.index
-        {
-            return .checking(known.membership.voters.filter { $0 != node })
-        }
+        let (node, members) = (replica.settings.node, replica.raft.membership)
+        if replica.predatesGrowth { return .checking(replica.contacts.all.map(\.id)) }
         let named = replica.namedPeers
         var (foreign, silent, own): ([NodeID], [NodeID], Int) = ([], [], 1)
         for peer in named where peer != node {
@@ -84,7 +162,10 @@ struct NodeIdentity: Sendable {
             if data.cluster == mine { own += 1 } else if data.cluster != nil { foreign.append(peer) }
         }
         let mayAsk = !silent.isEmpty && (checkEnds.map { replica.now < $0 } ?? true)
-        if !foreign.isEmpty, 2 * own <= named.count {
+        // A cluster that has outgrown its `--peers` has a majority of its own.
+        let allies = [node] + responses.filter { $0.cluster == mine }.map(\.node)
+        let hasOutgrown = !allies.allSatisfy(named.contains) && members.isQuorum(where: allies.contains)
+        if !foreign.isEmpty, 2 * own <= named.count, !hasOutgrown {
             return mayAsk ? .checking(silent) : .conflicting(foreign)
         }
         guard 2 * members.voters.count(where: named.contains) <= named.count else { return .consistent }
@@ -98,7 +179,28 @@ struct NodeIdentity: Sendable {
     }
 }
 
+extension LogIndex {
+    /// The log of a restored cluster begins after this index. A founded one hardly ever reaches it.
+    package static let restoredMin = LogIndex(1_000_000_000)
+}
+
 extension Replica {
-    /// Called after a peer's report, after a change of the membership, and while the state is `.checking`.
-    mutating func updateIdentity() { identity.enter(identity.verdict(on: self), &effects) }
+    /// Whether this node knows no other voter.
+    var isAlone: Bool { latestMembership.voters == [settings.node] }
+
+    /// No configuration is committed without a sole voter. If a peer has a later one, this disk is older.
+    fileprivate var predatesGrowth: Bool {
+        guard raft.membership.voters == [settings.node], !bootstrap.hasLostData else { return false }
+        let own = raft.configuration.index
+        return knownConfiguration.index > own
+            || contacts.all.contains { $0.claim?.configuration ?? own > own }
+    }
+
+    /// Called after new evidence, and as time passes.
+    mutating func updateIdentity() {
+        identity.forgetCaller(at: now, in: bootstrap.cluster)
+        identity.enter(identity.verdict(on: self), &effects)
+        let start = raft.membership.voters == [settings.node] ? identity.listensUntil : now
+        raft.campaignsFrom = isRunning && !predatesGrowth ? start : Instant(nanoseconds: .max)
+    }
 }

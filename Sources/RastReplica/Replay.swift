@@ -11,15 +11,21 @@ public struct Replay: Sendable {
     /// The bytes of the applied entries' lines.
     private(set) var bytes = 0
     private(set) var checkpoints: StateHashCheckpoints
+    private var format: FormatVersion
 
     /// The number of entries between state-hash checkpoints.
     public static let checkpointInterval: UInt64 = 1_024
 
     /// - Parameters:
     ///   - store: the store of the snapshot, or an empty one.
+    ///   - format: the format of the snapshot's last entry.
     ///   - interval: see ``Replica/Options/checkpointInterval``.
-    public init(_ store: Store = Store(), checkpointsEvery interval: UInt64 = checkpointInterval) {
+    public init(
+        _ store: Store = Store(), in format: FormatVersion? = nil,
+        checkpointsEvery interval: UInt64 = checkpointInterval
+    ) {
         self.store = store
+        self.format = format ?? .first
         checkpoints = StateHashCheckpoints(every: interval)
     }
 
@@ -29,10 +35,11 @@ public struct Replay: Sendable {
         let command = bytes.extracting(line.command)
         let reply = store.apply(command, index: line.id.index.rawValue)
         self.bytes += line.line.count
-        if checkpoints.isCheckpoint(line.id.index) { checkpoints.add(line.id.index, store.hash) }
         if let membership = MembershipCommand.membership(in: command) {
             configurations.append(ClusterConfiguration(index: line.id.index, membership: membership))
+            format = membership.roster.format
         }
+        if checkpoints.isCheckpoint(line.id.index) { checkpoints.add(store, in: format) }
         return reply
     }
 }

@@ -42,7 +42,9 @@ extension Replica {
             }
             guard isHere else { preconditionFailure("entries that are not applied are in the cache") }
             applied = next
-            if verifier.checkpoints.isCheckpoint(next) { verifier.checkpoints.add(next, store.hash) }
+            if verifier.checkpoints.isCheckpoint(next) {
+                verifier.checkpoints.add(store, in: raft.configuration(at: next).membership.roster.format)
+            }
             let bytes = cache.lineBytes(at: next)
             progress.effortLeft -= 1 + bytes / ApplyProgress.bytesPerEffort + store.effort - effort
             proposalBytes = max(0, proposalBytes - bytes)
@@ -58,8 +60,9 @@ extension Replica {
         leading.leaseEnds.forgetRevocations(through: applied)
         // A leader measures leases from its first entry on.
         if raft.role == .leader, leading.leaseClock == nil, raft.log.term(at: applied) == raft.term {
-            leading.leaseClock = LeaseClock(at: now)
-            leading.leaseClock?.load(from: store, limit: settings.leasesPerIteration)
+            var clock = LeaseClock(at: now)
+            clock.load(from: store, limit: settings.leasesPerIteration)
+            leading.leaseClock = clock
         }
     }
 

@@ -255,10 +255,14 @@ extension Replica {
         if isRemoved, !isClosing { return .removed }
         if bootstrap.hasLostData, !bootstrap.isComplete { return .lostData }
         if isClosing { return .closing }
-        guard isRunning else { return .starting(waitingFor: bootstrap.missingPeers) }
+        if identity.state == .claimed { return .otherCluster }
+        if hasOutdatedDisk { return .outdatedDisk }
+        guard isRunning else {
+            return bootstrap.peers.isEmpty ? .election : .starting(waitingFor: bootstrap.missingPeers)
+        }
         if raft.votingStatus == .corrupted { return .corrupted }
         if stateIntegrity != .trusted { return .divergedState }
-        if case .conflicting = identity.state { return .otherCluster }
+        if identity.state.isInConflict { return .otherCluster }
         guard let since = leaderlessSince else { return .election }
         let isLong = (now - since).nanoseconds > 2 * settings.electionTimeout.nanoseconds
         return isLong ? .noQuorum : .election

@@ -6,6 +6,9 @@ internal import RastWire
 public struct ContactList: Sendable {
     /// Sorted by id.
     public internal(set) var all: [Contact] = []
+    /// Addresses whose node is not known: a caller from another cluster, and the URLs in `--join`. They are
+    /// only asked for their cluster (rule 35).
+    public internal(set) var probes: [Contact] = []
     /// Rises when contacts or their URLs may have changed. The shell then updates its connections, before it
     /// carries out effects.
     public internal(set) var version: UInt64 = 0
@@ -18,9 +21,24 @@ public struct ContactList: Sendable {
     /// Unknown nodes become contacts only below this number.
     static let countMax = 2 * MemberRequest.membersMax
 
-    public subscript(id: NodeID) -> Contact? { all.first { $0.id == id } }
+    public subscript(id: NodeID) -> Contact? { (id.isProbe ? probes : all).first { $0.id == id } }
 
     func position(of id: NodeID) -> Int? { all.firstIndex { $0.id == id } }
+
+    /// Keeps the probes of these addresses, and those that have found another cluster than `own` by `--join`.
+    fileprivate mutating func probe(_ wanted: [(id: NodeID, url: String)], in own: ClusterID?) {
+        probes.removeAll { probe in
+            let hasFound = probe.id != .caller && own != nil && probe.report?.cluster ?? own != own
+            return !hasFound && !wanted.contains { $0.id == probe.id && $0.url == probe.peerURL }
+        }
+        for (id, url) in wanted where self[id] == nil { probes.append(Contact(id, named: url)) }
+    }
+}
+
+extension NodeID {
+    /// No node has such an id, so the probes use them.
+    public var isProbe: Bool { self >= .caller }
+    static let caller = NodeID(maxSafeInteger + 1)
 }
 
 extension Replica {
@@ -65,12 +83,11 @@ extension Replica {
             contact.update(record, at: now, isSecure: isSecure)
             contact.chooseAddress(at: now, timeout: settings.electionTimeout, isSecure: isSecure)
             let match = raft.progress(of: id)?.match
-            if match.map({ $0 >= contact.lag?.goal ?? .zero }) ?? true {
-                contact.lag = (raft.log.lastIndex, now)
-            }
+            contact.noteMatch(match, of: raft.log.lastIndex, at: now)
             all.append(contact)
         }
         contacts.all = all
+        contacts.probe(addressesToProbe, in: bootstrap.cluster)
         contacts.version += 1
         bootstrap.setPeers(all.map(\.id))
         let isRemoved =
@@ -79,19 +96,36 @@ extension Replica {
         contacts.isRemoved = isRemoved
     }
 
-    /// Sends `announce` to each contact once a second, and more often while it is unknown or has no data.
+    /// A node that has a leader and other voters needs no probes.
+    private var addressesToProbe: [(id: NodeID, url: String)] {
+        var wanted: [(id: NodeID, url: String)] = []
+        if let url = identity.caller?.url, bootstrap.cluster == nil ? !bootstrap.hasLostData : isAlone {
+            wanted.append((.caller, url))
+        }
+        if bootstrap.cluster != nil, isAlone || knownLeader == nil || now < identity.probesUntil {
+            let first = NodeID.caller.rawValue + 1
+            wanted += zip(first..., settings.joinURLs).map { (NodeID($0), $1) }
+        }
+        // A contact is asked anyway. But a caller may be a new member at the address of a named one.
+        return wanted.filter { id, url in
+            !contacts.all.contains { $0.peerURL == url && (id != .caller || $0.report != nil) }
+        }
+    }
+
+    /// Sends `announce` to each contact once a second, and more often while it is unknown, silent or empty.
     mutating func announce() {
         contacts.nextRoundAt = now + .milliseconds(250)
         updateContacts()
+        updateIdentity()
         guard settings.newestFormat > .first else { return }
-        for at in contacts.all.indices where contacts.all[at].nextAskAt <= now {
-            let contact = contacts.all[at]
-            let isKnown = contact.isFirstRelease || contact.report?.cluster != nil
-            contacts.all[at].nextAskAt = now + .milliseconds(isKnown ? 1_000 : 250)
-            contacts.all[at].asked(at: now)
-            let request = PeerRequest(
-                to: contact.id, channel: .announcements, route: .announce, head: ownReport.encoded)
-            effects.append(.send(request))
+        var report = ownReport
+        for at in contacts.all.indices { contacts.all[at].ask(report, at: now, &effects) }
+        for at in contacts.probes.indices {
+            // Without a configuration, this is no call. Only a node without a cluster gets foreign members.
+            (report.configuration, report.cluster) = (
+                .zero, contacts.probes[at].id == .caller ? nil : bootstrap.cluster
+            )
+            contacts.probes[at].ask(report, at: now, &effects)
         }
         proposeRosterIfDue()
     }
@@ -122,12 +156,11 @@ extension Replica {
         {
             contacts.all.append(Contact(request.node, named: nil))
         }
-        if bootstrap.cluster == nil, !bootstrap.hasLostData, request.configuration > .zero,
-            contacts.all.allSatisfy({ $0.isSilent(at: now, for: settings.electionTimeout) })
-        {
-            effects.append(.report(.members(.expected(by: request.urls.peer))))
+        if let cluster = request.cluster, !isSameCluster, request.configuration > .zero {
+            identity.noteCall(from: cluster, url: request.urls.peer, isLeader: false, at: now)
         }
-        guard let at = contacts.position(of: request.node), !isSuperseded(request) else { return }
+        defer { if raft.membership.voters == [settings.node] { updateIdentity() } }
+        guard let at = contacts.position(of: request.node), !request.isSuperseded(in: raft) else { return }
         let contact = contacts.all[at]
         // A joining node has not stored the cluster's id yet, and the addresses that it got may be outdated.
         let cluster = bootstrap.cluster ?? contacts.reported?.cluster
@@ -137,29 +170,43 @@ extension Replica {
         if isSameCluster, request.incarnation != contact.claim?.incarnation { contacts.nextRoundAt = now }
     }
 
-    /// Whether the report is from a disk that was replaced. A later configuration may have admitted it.
-    private func isSuperseded(_ report: NodeReport) -> Bool {
-        report.cluster != nil && report.configuration <= raft.configuration(at: raft.commit).index
-            && raft.membership.roster.supersedes(report.incarnation, of: report.node)
-    }
-
     mutating func receivedReport(_ report: NodeReport, from peer: NodeID) {
-        guard report.node == peer, !isSuperseded(report), let at = contacts.position(of: peer),
-            report.cluster == nil || bootstrap.cluster == nil || report.cluster == bootstrap.cluster
-        else { return }
-        let isNew = contacts.all[at].report != report
-        contacts.all[at].answered(with: report)
         // During the first start, only the named nodes decide whether there is a cluster already.
-        if let members = report.members, let cluster = report.cluster,
-            report.configuration > knownConfiguration.index, bootstrap.cluster != nil || bootstrap.hasLostData
+        var knowsCluster = bootstrap.cluster != nil || bootstrap.hasLostData
+        if let at = contacts.probes.firstIndex(where: { $0.id == peer }) {
+            // A name may stand for all members. It no longer leads to the node that answered before.
+            guard report.node != settings.node || report.incarnation != raft.incarnation else {
+                return contacts.probes[at].forgetReport()
+            }
+            contacts.probes[at].answered(with: report)
+            let urls = report.members?.roster[settings.node]?.urls
+            let isExpected =
+                peer == .caller && report.cluster == identity.caller?.id
+                && (urls?.peer == settings.urls.peer || urls?.client == settings.urls.client)
+            if peer == .caller { identity.caller?.expectsNode = isExpected }
+            let rejoins = isExpected && !knowsCluster && bootstrap.clusterBeingStored == nil
+            if rejoins {
+                bootstrap.hasLostData = true
+                effects.append(.report(.lostData))
+            }
+            knowsCluster = rejoins || report.cluster == bootstrap.cluster
+        } else {
+            guard report.node == peer, !report.isSuperseded(in: raft), let at = contacts.position(of: peer),
+                report.cluster == nil || bootstrap.cluster == nil || report.cluster == bootstrap.cluster
+            else { return }
+            let isNew = contacts.all[at].report != report
+            contacts.all[at].answered(with: report)
+            guard isNew else { return }
+            contacts.version += 1
+        }
+        if let members = report.members, let cluster = report.cluster, knowsCluster,
+            report.configuration > knownConfiguration.index
         {
             let configuration = ClusterConfiguration(index: report.configuration, membership: members)
             contacts.reported = ReportedMembers(cluster: cluster, configuration: configuration)
             updateContacts()
-            updateIdentity()
         }
-        guard isNew else { return }
-        contacts.version += 1
+        updateIdentity()
         proposeRosterIfDue()
     }
 
@@ -168,5 +215,13 @@ extension Replica {
         guard let at = contacts.position(of: peer) else { return }
         contacts.all[at].answered(with: nil)
         proposeRosterIfDue()
+    }
+}
+
+extension NodeReport {
+    /// Whether the report is from a disk that was replaced. A later configuration may have admitted it.
+    fileprivate func isSuperseded(in raft: Raft) -> Bool {
+        cluster != nil && configuration <= raft.configuration(at: raft.commit).index
+            && raft.membership.roster.supersedes(incarnation, of: node)
     }
 }

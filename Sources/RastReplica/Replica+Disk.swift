@@ -36,7 +36,7 @@ extension Replica {
     /// The shell has stored everything that must be durable before the first message to a peer.
     public mutating func started() {
         isStarted = true
-        identity.checkEnds = now + settings.electionTimeout + settings.electionTimeout
+        identity.start(at: now, electionTimeout: settings.electionTimeout)
         updateIdentity()
     }
 
@@ -77,7 +77,8 @@ extension Replica {
     /// that a failing disk is not overloaded.
     public mutating func notLoaded(for peer: NodeID) {
         if peer == settings.node {
-            verifier.repair?.notLoaded(until: now + settings.heartbeat)
+            let retryAt = now + settings.heartbeat
+            verifier.repair?.notLoaded(until: retryAt)
         } else {
             leading.loadedBlocks.removeAll { $0.peer == peer }
             step(.fetched(for: peer))

@@ -73,7 +73,8 @@ extension Replica {
     /// Proposes an entry that ends expired leases and keys. Only one is in progress at a time.
     mutating func proposeExpiry() {
         leading.leaseClock?.isBehind = false
-        leading.leaseClock?.load(from: store, limit: settings.leasesPerIteration)
+        let limit = settings.leasesPerIteration
+        leading.leaseClock?.load(from: store, limit: limit)
         guard mayProposeUpkeep, leading.leaseEnds.expiry == nil,
             let isLeaseDue = leading.leaseClock?.isDue(now)
         else { return }

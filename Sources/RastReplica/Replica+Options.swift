@@ -21,6 +21,8 @@ extension Replica {
         public var namedURLs: [(id: NodeID, url: String)] = []
         /// This node belongs to an existing cluster, and never starts a new one.
         public var isJoining = false
+        /// The URLs in `--join`, without this node's own.
+        public var joinURLs: [String] = []
         /// The members in the response to this node's `join`.
         public var joinedMembers: ReportedMembers?
         /// The newest format that this node reads. The simulator lowers it for nodes of older versions.
@@ -74,6 +76,14 @@ extension Replica {
             self.url = url
         }
 
+        /// The longest pause between two attempts to connect to a peer.
+        public static func backOffMax(electionTimeout: Interval) -> Interval {
+            min(electionTimeout, .milliseconds(500))
+        }
+
+        /// A commit or a follower that lags for longer is unhealthy (rule 37).
+        public var lagMax: Interval { .milliseconds(max(3_000, 4 * electionTimeout.milliseconds)) }
+
         var allowedFormat: FormatVersion { min(newestFormat, heldFormat ?? newestFormat) }
 
         var urls: MemberURLs {
@@ -123,10 +133,6 @@ extension Replica {
             self.replay = replay
             self.isCorrupted = isCorrupted
             self.hasLostData = hasLostData
-        }
-
-        var votingStatus: Raft.VotingStatus {
-            hasLostData ? .lostData(until: nil) : isCorrupted ? .corrupted : .healthy
         }
 
         /// All configurations back to the last one that cannot be removed: that of the snapshot or the

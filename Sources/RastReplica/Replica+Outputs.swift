@@ -171,8 +171,12 @@ extension Replica {
         }
         var envelope = Envelope(cluster: cluster, message: message, hashExchange: hashExchange)
         envelope.format = logFormat
-        if case .heartbeat = message.body, raft.log.term(at: raft.commit) == raft.term {
-            envelope.leaderCommit = raft.commit
+        if case .heartbeat = message.body {
+            // A successor may have committed more.
+            let isCurrent = health.isUnopposed && raft.leadership?.isTransferring == false
+            if isCurrent, raft.log.term(at: raft.commit) == raft.term { envelope.leaderCommit = raft.commit }
+            envelope.isStalled =
+                envelope.format >= .healthReports && (health.isStalled || leading.hashCheck.lacksMajority)
         }
         envelope.encode(into: &head)
         var body = given
@@ -209,6 +213,7 @@ extension Replica {
         formats.ofLeader = .first
         effects += leading.memberChanges.failures(unavailableFailure)
         leading = LeaderTasks()
+        health.reset(leads: role == .leader, at: now)
         if role == .leader {
             clusterClock.begin(at: now, from: store.clusterTime)
         } else {

@@ -11,21 +11,12 @@ extension Replica {
             if route == .hello { return try receivedHelloRequest(Hello(body), exchange) }
             if route == .announce { return try receivedAnnouncement(NodeReport(body), exchange) }
             if route == .join { return try receivedJoin(JoinRequest(body), exchange) }
-            guard isRunning, !disk.hasFailed, let cluster = bootstrap.cluster else {
-                effects.append(.refuse(exchange, .notReady("this node does not take part in consensus yet")))
-                return
-            }
-            if raft.votingStatus == .retired, route == .append || route == .snapshot {
-                effects.append(.refuse(exchange, .notReady("this node's log is corrupted: restart the node")))
-                return
-            }
             let (envelope, rest) = try Envelope.request(route, body)
+            if let refusal = refusal(ofRequest: envelope) {
+                return effects.append(.refuse(exchange, refusal))
+            }
             guard envelope.format <= settings.newestFormat else {
                 throw WireError(offset: 0, problem: .format)
-            }
-            if let refusal = refusal(of: envelope, in: cluster) {
-                effects.append(.refuse(exchange, .wrongCluster(refusal)))
-                return
             }
             var message = envelope.message
             if case .append(let append) = message.body, append.count > 0 {
@@ -45,38 +36,68 @@ extension Replica {
             incoming = nil
             incomingChunk = nil
             verifier.request = nil
-            if message.term == raft.term, raft.leader == message.from { learn(fromLeader: envelope) }
+            guard message.term == raft.term, raft.leader == message.from else { return }
+            formats.ofLeader = max(formats.ofLeader, envelope.format)
+            guard route == .heartbeat else { return }
+            health.heard(envelope, applied: applied, at: now, lagMax: settings.lagMax)
+            if let commit = envelope.leaderCommit {
+                freshness.heard(commit: commit, applied: applied, at: now)
+            }
+            if let hash = envelope.hashExchange, verifier.differs(from: hash) {
+                becomeDiverged(at: hash.index)
+            }
         } catch {
             effects.append(.refuse(exchange, .malformed(error.description)))
             effects.append(.report(.refusedPeer(nil, error.description)))
         }
     }
 
-    private mutating func learn(fromLeader envelope: Envelope) {
-        formats.ofLeader = max(formats.ofLeader, envelope.format)
-        if let commit = envelope.leaderCommit { freshness.heard(commit: commit, applied: applied, at: now) }
-        if let hash = envelope.hashExchange, verifier.differs(from: hash) { becomeDiverged(at: hash.index) }
+    private mutating func refusal(ofRequest envelope: Envelope) -> PeerRefusal? {
+        let route = envelope.route
+        let isFromLeader = route == .heartbeat || route == .append || route == .snapshot
+        if isFromLeader, envelope.cluster != bootstrap.cluster, envelope.message.to == settings.node {
+            identity.noteCall(from: envelope.cluster, url: nil, isLeader: true, at: now)
+            updateIdentity()
+        }
+        guard isRunning, !disk.hasFailed, let cluster = bootstrap.cluster else {
+            return .notReady("this node does not take part in consensus yet")
+        }
+        if raft.votingStatus == .retired, isFromLeader, route != .heartbeat {
+            return .notReady("this node's log is corrupted: restart the node")
+        }
+        return envelope.misdirection(in: cluster, settings, raft.membership).map { .wrongCluster($0) }
     }
 
     /// Processes a peer's response with status 200 to a request of this incarnation.
-    public mutating func receivedResponse(from peer: NodeID, route: PeerRoute, body: Span<UInt8>) {
+    ///
+    /// - Returns: false if it may come from a node of another cluster, or from an empty one.
+    @discardableResult
+    public mutating func receivedResponse(from peer: NodeID, route: PeerRoute, body: Span<UInt8>) -> Bool {
         do throws(WireError) {
             if route == .hello {
-                try receivedHelloResponse(by: peer, Hello(body))
-                return
+                let hello = try Hello(body)
+                receivedHelloResponse(by: peer, hello)
+                return hello.cluster != nil && hello.cluster == bootstrap.cluster
             }
-            if route == .announce { return try receivedReport(NodeReport(body), from: peer) }
-            guard isRunning, let cluster = bootstrap.cluster else { return }
+            if route == .announce {
+                let report = try NodeReport(body)
+                receivedReport(report, from: peer)
+                return report.cluster != nil && report.cluster == bootstrap.cluster
+            }
+            guard isRunning, let cluster = bootstrap.cluster else { return true }
             let envelope = try Envelope.answer(route, body)
-            guard envelope.message.from == peer, refusal(of: envelope, in: cluster) == nil else {
+            guard envelope.message.from == peer,
+                envelope.misdirection(in: cluster, settings, raft.membership) == nil
+            else {
                 effects.append(.report(.refusedPeer(peer, "a response for another node or cluster")))
-                return
+                return false
             }
             // Two disks with one id would be two votes. Requests need no such check: an earlier disk lacks
             // the entry that replaced it, so it wins no election.
             if raft.membership.roster.supersedes(envelope.message.incarnation, of: peer) {
-                return effects.append(
+                effects.append(
                     .report(.refusedPeer(peer, "its data directory was replaced by another one: empty it")))
+                return false
             }
             // An address that answers heartbeats or votes stays, even if an `announce` is lost.
             if route != .append, let at = contacts.position(of: peer) { contacts.all[at].answered() }
@@ -87,13 +108,13 @@ extension Replica {
             {
                 becomeDiverged(at: index)
             }
+            return true
         } catch {
-            effects.append(.report(.refusedPeer(peer, error.description)))
-            switch route {
-            case .append: connectionLost(peer, .appends)
-            case .snapshot: connectionLost(peer, .snapshots)
-            case .hello, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex, .announce, .join: return
+            effects.append(.report(.refusedPeer(peer.isProbe ? nil : peer, error.description)))
+            if route == .append || route == .snapshot {
+                connectionLost(peer, route == .append ? .appends : .snapshots)
             }
+            return false
         }
     }
 
@@ -106,11 +127,15 @@ extension Replica {
         case .votes, .quick, .announcements: return
         }
     }
+}
 
-    private func refusal(of envelope: Envelope, in cluster: ClusterID) -> String? {
-        let message = envelope.message
-        if envelope.cluster != cluster {
-            return "this node belongs to cluster \(cluster), the message is for cluster \(envelope.cluster)"
+extension Envelope {
+    /// The reason why this message is not for a node, if there is one.
+    fileprivate func misdirection(
+        in own: ClusterID, _ settings: Replica.Options, _ members: Membership
+    ) -> String? {
+        if cluster != own {
+            return "this node belongs to cluster \(own), the message is for cluster \(cluster)"
         }
         if message.to != settings.node {
             return "this is node \(settings.node), the message is for node \(message.to)"
@@ -118,8 +143,8 @@ extension Replica {
         // The leader may belong to a later configuration than the last one in this node's log (thesis §4.1).
         // From format 2 on, `--peers` need not name it either.
         let isKnown =
-            envelope.format >= .memberRecords || message.body.isAnswer
-            || raft.membership.contains(message.from) || settings.peers.contains(message.from)
+            format >= .memberRecords || message.body.isAnswer
+            || members.contains(message.from) || settings.peers.contains(message.from)
         if message.from == settings.node || !isKnown {
             return "node \(message.from) is not a peer of node \(settings.node)"
         }

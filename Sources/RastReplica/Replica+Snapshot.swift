@@ -101,14 +101,15 @@ extension Replica {
         guard now >= nextSnapshot.notBefore else { return }
         let repairsLog = index < nextSnapshot.mustCover && nextSnapshot.mustCover <= applied
         // While a peer delays the compaction, a further snapshot would only take space.
-        let isLong = isLogLong(entries: applied - index) && !isCompactionDelayed
+        let isLong = isLogLong && !isCompactionDelayed
         guard isLong || repairsLog || nextSnapshot.isForced || nextSnapshot.replacesLast else { return }
         takeSnapshot()
     }
 
-    /// Whether the log since the last snapshot, with this many entries, is worth a new one (decision 26).
-    private func isLogLong(entries: UInt64) -> Bool {
-        let bytes = nextSnapshot.diskBytes
+    /// Whether the log since the last snapshot is worth a new one (decision 26).
+    @inline(never)
+    private var isLogLong: Bool {
+        let (bytes, entries) = (nextSnapshot.diskBytes, applied - (snapshot?.id.index ?? .zero))
         let isLong = bytes >= settings.snapshotBytes || entries >= settings.snapshotEntries
         if disk.isSpaceShort { return isLong || bytes >= max(Self.shortSpaceLogBytes, nextSnapshotBytes) }
         guard isLong else { return false }
@@ -136,7 +137,9 @@ extension Replica {
         return (metadata, store)
     }
 
-    /// The index of the last snapshot, or nil if no new one is needed or possible.
+    /// The index of the last snapshot, or nil if no new one is needed or possible. Inlined, this and
+    /// ``isLogLong`` would make the compiler copy the replica.
+    @inline(never)
     private var snapshotDue: LogIndex? {
         let index = snapshot?.id.index ?? .zero
         // A diverged state is never written. A repaired one replaces the old snapshot, even at the same

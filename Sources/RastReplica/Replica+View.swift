@@ -31,6 +31,7 @@ extension Replica {
         /// This node lost its data, and is not readmitted yet.
         public let hasLostData: Bool
         public let hasDiskFailed: Bool
+        public let hasOutdatedDisk: Bool
         public let diskSpace: DiskSpaceLevel
         /// Whether writes are refused because this node's disk or a majority's is full.
         public let lacksDiskSpace: Bool
@@ -43,9 +44,9 @@ extension Replica {
         public let isVoter: Bool
         /// The last index that the member durably holds. Only the leader knows it, once the member has
         /// answered.
-        public let match: LogIndex?
-        /// Whether the member was recently active. Only known on the leader.
-        public let isHealthy: Bool?
+        public var match: LogIndex?
+        /// Whether the member answers, and takes entries. Only known on the leader.
+        public var isHealthy: Bool?
         /// Whether the member's disk is full, as last reported to the leader. Always known for this node.
         public var isFull: Bool?
     }
@@ -63,33 +64,33 @@ extension Replica {
             hasNoStateMajority: leading.hashCheck.lacksMajority, clusterIdentity: identity.state,
             isRunning: isRunning,
             hasLostData: bootstrap.hasLostData, hasDiskFailed: disk.hasFailed,
+            hasOutdatedDisk: hasOutdatedDisk,
             diskSpace: raft.diskSpace, lacksDiskSpace: raft.lacksDiskSpace,
-            members: latestMembership.all.map { member($0, asLeader: leads) })
+            members: memberViews)
     }
 
-    private func member(_ id: NodeID, asLeader leads: Bool) -> MemberView {
-        let isVoter = latestMembership.isVoter(id)
-        let isOwnDiskFull = id == settings.node ? raft.diskSpace != .plenty : nil
-        guard leads else {
-            return MemberView(id: id, isVoter: isVoter, match: nil, isHealthy: nil, isFull: isOwnDiskFull)
+    private var memberViews: [MemberView] {
+        let members = latestMembership
+        return members.all.map { id in
+            var view = MemberView(
+                id: id, isVoter: members.isVoter(id), isHealthy: raft.role == .leader ? false : nil)
+            if id == settings.node {
+                view.isFull = raft.diskSpace != .plenty
+                if raft.role == .leader { (view.match, view.isHealthy) = (raft.durable, true) }
+            } else if let peer = raft.progress(of: id) {
+                let hasStarted = peer.incarnation != nil || raft.membership.roster[id]?.hasStarted != false
+                view.isHealthy =
+                    now - peer.lastHeard <= settings.electionTimeout && hasStarted
+                    && !stuckMembers.contains(id)
+                (view.match, view.isFull) = (peer.knownMatch, peer.isFull)
+            }
+            return view
         }
-        if id == settings.node {
-            return MemberView(
-                id: id, isVoter: isVoter, match: raft.durable, isHealthy: true, isFull: isOwnDiskFull)
-        }
-        if let peer = raft.progress(of: id) {
-            let hasStarted = peer.incarnation != nil || raft.membership.roster[id]?.hasStarted != false
-            let isHealthy = now - peer.lastHeard <= settings.electionTimeout && hasStarted
-            return MemberView(
-                id: id, isVoter: isVoter, match: peer.knownMatch, isHealthy: isHealthy, isFull: peer.isFull)
-        }
-        return MemberView(id: id, isVoter: isVoter, match: nil, isHealthy: false)
     }
 
-    /// Whether this node knows the leader, and has applied almost all committed entries.
+    /// Whether this node serves clients, and has applied almost all committed entries.
     public var isReady: Bool {
-        knownLeader != nil && raft.commit.rawValue <= applied.rawValue + 1_000 && !disk.hasFailed
-            && !isClosing && stateIntegrity == .trusted && identity.state == .consistent
+        obstacle == nil && raft.commit.rawValue <= applied.rawValue + 1_000 && !isClosing
     }
 
     /// Whether clients are waiting. Then `tick` must be called every 10 ms, otherwise every half heartbeat

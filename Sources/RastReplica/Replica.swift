@@ -39,6 +39,7 @@ public struct Replica: Sendable {
     public internal(set) var contacts = ContactList()
     var formats = FormatProgress()
     var freshness = Freshness()
+    var health = ReplicationHealth()
     var verifier: StateVerifier
     public internal(set) var stateIntegrity = StateIntegrity.trusted
     var bootstrap: Bootstrap
@@ -55,6 +56,9 @@ public struct Replica: Sendable {
     var nextExpiry = Instant(nanoseconds: 0)
 
     public var progress = ApplyProgress()
+    /// With a field of unknown size, the compiler passes this type by its address. Otherwise it copies all
+    /// 5 KB before many calls.
+    private let keepsInPlace: (any Sendable)? = nil
 
     /// Creates a member from its recovered state.
     ///
@@ -79,18 +83,23 @@ public struct Replica: Sendable {
         raftSettings.appendsInFlightMax = settings.appendsInFlightMax
         raftSettings.readsMax = settings.readsMax
         raftSettings.readRoundTimeout = settings.readRoundTimeout
+        // A node that has joined holds the entry that admitted it. Without one, it would be its only voter.
+        let hasLostData =
+            recovered.hasLostData || settings.isJoining && log.last == .zero && !recovered.isCorrupted
+        let status: Raft.VotingStatus =
+            hasLostData ? .lostData(until: nil) : recovered.isCorrupted ? .corrupted : .healthy
         var random = Random(seed: seed)
         let hardState = recovered.hardState ?? HardState(term: .zero, vote: nil, count: 0)
         raft = Raft(
             settings: raftSettings, configurations: recovered.configurations(naming: settings.peers),
             incarnation: recovered.incarnation,
             hardState: hardState, log: log, commit: recovered.commit,
-            votingStatus: recovered.votingStatus, seed: random.next())
+            votingStatus: status, seed: random.next())
         let hasHistory =
             hardState.term > .zero || log.lastIndex > .zero || recovered.isCorrupted || recovered.hasLostData
         bootstrap = Bootstrap(
             peers: settings.peers.filter { $0 != settings.node }, cluster: recovered.cluster,
-            hasHistory: hasHistory, hasLostData: recovered.hasLostData || settings.isJoining && !hasHistory,
+            hasHistory: hasHistory, hasLostData: hasLostData,
             newClusterID: ClusterID(high: random.next(), low: random.next()))
         contacts.reported = settings.joinedMembers
         formats = FormatProgress(stored: logFormat, logged: activeFormat)
@@ -99,6 +108,8 @@ public struct Replica: Sendable {
 
     /// Whether this member takes part in consensus.
     var isRunning: Bool { isStarted && bootstrap.isComplete }
+    /// Whether this node is about to start a cluster of its own.
+    var isFounding: Bool { bootstrap.cluster == nil && bootstrap.peers.isEmpty && !bootstrap.hasLostData }
 
     // Time and iterations -----------------------------------------------------------------------------------
 
@@ -116,7 +127,9 @@ public struct Replica: Sendable {
         if case .checking = identity.state { updateIdentity() }
         if upkeep.isRelocating { upkeep.relocate(&store, hasSecondStore: hasSecondStore) }
         upkeep.indexHistory(of: &store, applied: applied, at: self.now)
+        let isCheckDue = self.now >= nextExpiry
         if isRunning {
+            if isCheckDue, raft.leadership != nil { health.review(raft, at: self.now, settings) }
             step(.tick(now: self.now))
             if hasUnappliedEntries { applyCommitted() }
             if leading.admissions.isReadmissionDue(at: self.now),
@@ -128,8 +141,11 @@ public struct Replica: Sendable {
             proposeExpiry()
             reviewDiskSpace()
             maintainStoreLimit()
+        } else if isStarted, isFounding {
+            // The election timeout passes while the node listens for callers.
+            step(.tick(now: self.now))
         }
-        guard self.now >= nextExpiry else { return }
+        guard isCheckDue else { return }
         nextExpiry = self.now + .milliseconds(10)
         waiting.expire(
             self.now, write: { effects.append(.failed($0, .timedOut(.unknown))) },

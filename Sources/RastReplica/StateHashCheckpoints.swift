@@ -1,5 +1,6 @@
 // State hashes at regular log indexes, which members compare.
 internal import RaftCore
+internal import RastKeyValue
 
 /// The state hashes after the last 64 entries whose index is a multiple of `interval` (rule 25).
 struct StateHashCheckpoints: Sendable {
@@ -23,9 +24,17 @@ struct StateHashCheckpoints: Sendable {
 
     func isCheckpoint(_ index: LogIndex) -> Bool { index.rawValue & mask == 0 }
 
-    /// Adds the state hash after the entry `index`, which must follow the last checkpoint.
-    mutating func add(_ index: LogIndex, _ hash: UInt64) {
-        let checkpoint = Checkpoint(index: index, hash: hash)
+    /// Adds the state after an entry of this format, which must follow the last checkpoint.
+    mutating func add(_ store: borrowing Store, in format: FormatVersion) {
+        var hash = store.hash
+        if format >= .healthReports {
+            // They change no key, but decide the results of later entries.
+            let extents = [
+                store.history.floor.rawValue, UInt64(store.history.count), UInt64(store.storedReplyCount),
+            ]
+            for number in extents { hash = (hash ^ number) &* 0x9E37_79B9_7F4A_7C15 }
+        }
+        let checkpoint = Checkpoint(index: LogIndex(store.appliedIndex), hash: hash)
         if checkpoints.count < Self.countMax {
             checkpoints.append(checkpoint)
         } else {

@@ -39,6 +39,7 @@ struct StateRepair: Sendable {
     private(set) var store: Store
     private(set) var applied: LogIndex
     private(set) var checkpoints: StateHashCheckpoints
+    private var format: FormatVersion
     private var isLoading = false
     /// After a failed read, the disk is not read before this time.
     private var resumeAt = Instant(nanoseconds: 0)
@@ -48,6 +49,7 @@ struct StateRepair: Sendable {
         let last = opened.head.last
         guard last.index >= log.base.index, log.term(at: last.index) == last.term else { return nil }
         (store, applied, checkpoints) = (opened.store, last.index, StateHashCheckpoints(every: interval))
+        format = opened.head.configuration.membership.roster.format
     }
 
     /// Applies at most 4,096 cached entries up to `goal`. Returns whether the next ones must be read.
@@ -74,7 +76,8 @@ struct StateRepair: Sendable {
     private mutating func apply(_ command: Span<UInt8>) {
         applied = applied.next
         _ = store.apply(command, index: applied.rawValue)
-        if checkpoints.isCheckpoint(applied) { checkpoints.add(applied, store.hash) }
+        format = MembershipCommand.membership(in: command)?.roster.format ?? format
+        if checkpoints.isCheckpoint(applied) { checkpoints.add(store, in: format) }
     }
 }
 

@@ -51,7 +51,8 @@ public struct RecoveredNode {
     ) throws(RecoveryError) {
         var newest = try SnapshotReader.newest(in: storage, decode: decode)
         let snapshot = newest.decoded.map { ($0.head, $0.sum, $0.bytes) }
-        var replay = Replay(newest.decoded?.store ?? Store())
+        var replay = Replay(
+            newest.decoded?.store ?? Store(), in: snapshot?.0.configuration.membership.roster.format)
         // A second reference to the store would keep everything that the log replaces.
         newest.decoded = nil
         try self.init(options, from: storage, snapshot, corrupted: newest.corrupted, replay: &replay)
@@ -104,7 +105,7 @@ public struct RecoveredNode {
         guard salvage?.isComplete == true, let head = salvage?.head, let bytes = salvage?.bytes,
             let position = salvage?.gaps.first?.position
         else { return nil }
-        var replay = Replay(salvage?.store ?? Store())
+        var replay = Replay(salvage?.store ?? Store(), in: head.configuration.membership.roster.format)
         salvage = nil
         var node = try RecoveredNode(options, from: storage, (head, 0, bytes), corrupted: [], replay: &replay)
         // Such a transaction may have succeeded, with the history.

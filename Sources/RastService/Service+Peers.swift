@@ -9,8 +9,9 @@ public import RastWire
 extension Service {
     // This node's requests --------------------------------------------------------------------------------
 
-    /// A peer has answered a ``ServiceTask/send(_:)`` with status 200.
-    public mutating func receivedResponse(from peer: NodeID, route: PeerRoute, body: Span<UInt8>) {
+    /// A peer has answered a ``ServiceTask/send(_:)`` with status 200. Returns whether it is surely a member.
+    @discardableResult
+    public mutating func receivedResponse(from peer: NodeID, route: PeerRoute, body: Span<UInt8>) -> Bool {
         replica.receivedResponse(from: peer, route: route, body: body)
     }
 

@@ -22,9 +22,8 @@ extension Service {
     mutating func read(
         _ query: ReadQuery, _ guarantee: ReadGuarantee, for ticket: SlotToken, until deadline: Instant
     ) {
-        if replica.stateIntegrity != .trusted, query.isWatch {
-            fail(ticket, .noLeader(replica.view.unavailability))
-            return
+        if query.isWatch, let reason = state.endOfStreams {
+            return reply(.failed(.noLeader(reason)), to: ticket)
         }
         switch guarantee {
         case .confirmed(let isLocal): readAgain(query, isLocal: isLocal, for: ticket)
@@ -37,10 +36,11 @@ extension Service {
                 wasStale: true)
             replica.read(
                 for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline, onFollower: true)
-        case .local where replica.raft.votingStatus == .corrupted && replica.store.revision == .empty:
-            // Without its snapshot, the node would report every key as absent.
-            fail(ticket, .noLeader(.corrupted))
         case .local(let revision), .bounded(let revision, _):
+            // A backup lets the operator compare the clusters.
+            if let obstacle = replica.localReadObstacle, !query.isBackup {
+                return fail(ticket, .noLeader(obstacle))
+            }
             if replica.stateIntegrity == .trusted, revision <= replica.store.revision {
                 answer(query, isLocal: true, for: ticket)
                 return
@@ -254,7 +254,9 @@ extension Service {
 }
 
 extension ReadQuery {
-    /// Whether it begins a watch, which goes on only while this node's state is the majority's.
+    fileprivate var isBackup: Bool { if case .backup = self { true } else { false } }
+
+    /// Whether it begins a watch, which goes on only while this node is healthy (rule 37).
     fileprivate var isWatch: Bool {
         switch self {
         case .watch, .resumedWatch, .currentState: true

@@ -185,6 +185,9 @@ extension NoLeaderReason {
         case .otherCluster: self = .otherCluster
         case .diskFailed: self = .diskFailed
         case .removed: self = .removed
+        case .outdatedDisk: self = .outdatedDisk
+        case .behind: self = .behind
+        case .stalled: self = .stalled
         }
     }
 }

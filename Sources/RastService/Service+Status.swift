@@ -1,4 +1,4 @@
-// The service's part of /status, /cluster/members, /readyz and /metrics (http-api.md §7).
+// The service's part of /status, /cluster/members and /metrics (http-api.md §7).
 internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
@@ -45,7 +45,7 @@ extension Service {
             heldBackBy: replica.survey.holders(of: .newest).map {
                 .init(id: $0.id.rawValue, reason: $0.cause.rawValue)
             })
-        status.warnings = replica.warnings.map {
+        status.warnings = (ownWarnings + replica.warnings).map {
             .init(code: $0.code, member: $0.member?.rawValue, message: $0.message, command: $0.command)
         }
         return status
@@ -83,31 +83,6 @@ extension Service {
         return row
     }
 
-    /// The frontend adds whether the node is shutting down.
-    var readinessChecks: [Readiness.Check] {
-        let view = replica.view
-        var checks: [Readiness.Check] = []
-        func add(_ name: String, isOK: Bool, _ detail: String) {
-            checks.append(Readiness.Check(name, isOK: isOK, detail: detail))
-        }
-        let hasLeader = view.leader != nil && !replica.isRemoved
-        add("leader", isOK: hasLeader, hasLeader ? "" : NoLeaderReason(view.unavailability).rawValue)
-        let lag = view.commit > view.applied ? view.commit - view.applied : 0
-        add("applied", isOK: lag <= 1_000, lag <= 1_000 ? "" : "\(lag) committed entries are not applied yet")
-        let condition = NodeCondition(view)
-        if condition != .healthy {
-            add(condition.checkName, isOK: condition == .diskFull, condition.detail)
-        } else if view.role == .leader, view.lacksDiskSpace {
-            add("disks", isOK: true, "those of a majority are full: writes get 507")
-        }
-        if case .checking(let nodes) = view.clusterIdentity {
-            let names = nodes.map(\.description).joined(separator: ", ")
-            add("cluster", isOK: false, "waiting for node \(names) to say whether it has data of its own")
-        }
-        if replica.isStoreFull { add("store", isOK: true, "it is full: writes that add to it get 507") }
-        return checks
-    }
-
     /// Everything that the service measures. The host and the frontend add theirs.
     var metrics: Metrics {
         let view = replica.view
@@ -127,6 +102,7 @@ extension Service {
         metrics.appliedIndex = view.applied.rawValue
         metrics.lastIndex = view.lastIndex.rawValue
         metrics.condition = NodeCondition(view)
+        metrics.failedChecks = readinessChecks.filter { !$0.isOK }.map(\.name)
         metrics.statesDiffer = view.hasNoStateMajority
         metrics.revision = replica.store.revision.rawValue
         metrics.leases = UInt64(replica.store.leaseCount)
@@ -140,54 +116,6 @@ extension Service {
         metrics.logBytes = diskSpace.usage.logBytes
         metrics.process.openDescriptors = diskSpace.usage.openDescriptors
         return metrics
-    }
-}
-
-extension NodeCondition {
-    init(_ view: Replica.View) {
-        if view.hasDiskFailed {
-            self = .diskFailed
-        } else if view.hasLostData {
-            self = .lostData
-        } else if view.votingStatus == .corrupted {
-            self = .corrupted
-        } else if view.stateIntegrity != .trusted {
-            self = .divergedState
-        } else if case .conflicting = view.clusterIdentity {
-            self = .otherCluster
-        } else {
-            self = view.diskSpace == .plenty ? .healthy : .diskFull
-        }
-    }
-
-    /// The name of the readiness check that fails.
-    fileprivate var checkName: String {
-        switch self {
-        case .healthy, .diskFailed, .diskFull, .lostData: "disk"
-        case .corrupted: "log"
-        case .divergedState: "state"
-        case .otherCluster: "cluster"
-        }
-    }
-
-    fileprivate var detail: String {
-        switch self {
-        case .healthy: ""
-        case .corrupted:
-            """
-            the log or the snapshot is corrupted; a leader repairs it. If none can be elected, stop all \
-            members, and compare them by `rast recover`
-            """
-        case .lostData: "the data were lost; this node votes again once the leader has readmitted it"
-        case .divergedState: "the state is not the majority's; it is being repaired"
-        case .otherCluster:
-            """
-            peers hold data of another cluster: keep one node's data directory, empty the others', and \
-            restart these
-            """
-        case .diskFull: "it is full, and writes get 507. \(DiskSpaceRecord.advice)"
-        case .diskFailed: "a write failed: restart this node"
-        }
     }
 }
 

@@ -41,6 +41,7 @@ public struct Service: ~Copyable {
     /// Reads whose state is not current enough yet.
     var waitingReads = SlotMap<WaitingRead>()
     var transfer: RequestedTransfer?
+    var health = HealthRecord()
     var diskSpace: DiskSpaceRecord
     /// The highest revision in leaders' responses to forwarded requests.
     var forwardedRevision = Revision.empty
@@ -107,7 +108,11 @@ public struct Service: ~Copyable {
         state.historyFloor = replica.store.history.floor
         // The entries that were just applied may be stamped by another clock, with a later time.
         state.clusterTime = max(replica.clusterTime, replica.store.clusterTime)
-        state.divergence = replica.stateIntegrity == .trusted ? nil : noLeader(.divergedState)
+        if replica.stateIntegrity != .trusted {
+            state.endOfStreams = noLeader(.divergedState)
+        } else if state.endOfStreams != nil || now >= health.nextReview {
+            state.endOfStreams = reviewHealth().map { noLeader(NoLeaderReason($0)) }
+        }
         state.logBatches = meters.logBatches
     }
 

@@ -20,7 +20,7 @@ public struct Shrinker {
                 best: report, check: Self.check(of: violation), onTry: onTry)
             shrinker.shrink()
             // The tried runs have no trace.
-            return shrinker.best.plan == report.plan ? nil : SimulatedCluster(shrinker.best.plan).run()
+            return shrinker.best.plan == report.plan ? nil : shrinker.best.plan.run()
         }
     }
 
@@ -59,6 +59,7 @@ public struct Shrinker {
     private mutating func dropFaults() {
         for fault in Fault.injected where best.plan.faults.contains(fault) {
             var plan = best.plan
+            plan.hasOperator = plan.isOperated
             plan.faults.remove(fault)
             tryOut(plan, evenIfLater: true)
         }
@@ -69,7 +70,7 @@ public struct Shrinker {
     private mutating func tryOut(_ plan: SimulationPlan, evenIfLater: Bool = false) -> Bool {
         tried += 1
         onTry(best.plan, tried)
-        let report = SimulatedCluster(plan, isTraced: false).run()
+        let report = plan.run(isTraced: false)
         guard let violation = report.violation, let before = best.violation,
             Self.check(of: violation) == check, evenIfLater || violation.time <= before.time
         else { return false }

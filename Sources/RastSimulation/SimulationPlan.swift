@@ -11,6 +11,8 @@ public struct SimulationPlan: Hashable, Sendable {
     public var faults = FaultSet.all
     /// Whether the members are changed whatever the seed. Otherwise they are in every eighth run.
     public var changesMembers = false
+    /// Whether an operator makes mistakes whatever the seed. Otherwise one does in every fifth run.
+    public var hasOperator = false
     /// A deliberate bug in the simulator, to test its checks.
     public var bug: InjectedBug?
 
@@ -36,10 +38,28 @@ public struct SimulationPlan: Hashable, Sendable {
         return plan
     }
 
+    /// Whether the run has an operator, in place of the faults of disks, clocks and single messages.
+    public var isOperated: Bool {
+        hasOperator || seed % 5 == 4 && nodes >= 3 && !changesMembers && faults == .all && bug == nil
+    }
+
+    /// Runs the plan until it ends or a check fails.
+    ///
+    /// - Parameters:
+    ///   - isTraced: whether the report has the trace's last lines and hash. A run without a trace is faster.
+    ///   - onLine: receives each line of the trace.
+    /// - Returns: the figures of the run, and the check that failed.
+    public func run(isTraced: Bool = true, onLine: ((String) -> Void)? = nil) -> SimulationReport {
+        precondition((1...9).contains(nodes), "a cluster has 1 to 9 nodes")
+        let trace = Trace(isEnabled: isTraced, onLine: onLine)
+        return isOperated ? Operator(self, trace: trace).run() : SimulatedCluster(self, trace: trace).run()
+    }
+
     /// The command that repeats this run.
     public var command: String {
         var words = ["rast simulate --seed \(seed) --nodes \(nodes)"]
         if milliseconds != 60_000 { words.append("--minutes \(Double(milliseconds) / 60_000)") }
+        if hasOperator { words.append("--operator") }
         if changesMembers { words.append("--members") }
         if faults != .all {
             words += Fault.injected.filter { faults.contains($0) }.map { "--fault \($0)" }

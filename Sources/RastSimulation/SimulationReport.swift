@@ -36,16 +36,16 @@ public struct SimulationReport: Hashable, Sendable {
     public let calls: Int
     public let answered: Int
     /// The number of requests by workload clients.
-    public let workloadRequests: Int
+    public internal(set) var workloadRequests = 0
     /// The number of events that watchers received.
-    public let watchedEvents: Int
+    public internal(set) var watchedEvents = 0
     /// Whether the run had one lasting fault and no others, and whether its cluster started with one node.
-    public let isQuiet: Bool
-    public let hasGrown: Bool
+    public internal(set) var isQuiet = false
+    public internal(set) var hasGrown = false
     /// The number of keys whose calls were checked without revisions, and of those where the search was given
     /// up.
-    public let searches: Int
-    public let undecided: Int
+    public internal(set) var searches = 0
+    public internal(set) var undecided = 0
     /// The time from each kill of a leader to the next acknowledged write, in milliseconds.
-    public let failovers: [UInt64]
+    public internal(set) var failovers: [UInt64] = []
 }

@@ -41,6 +41,9 @@ extension Envelope {
         if envelope.format > .first, route == .heartbeat, reader.accept(",\"leaderCommit\":", in: bytes) {
             envelope.leaderCommit = LogIndex(try reader.number(in: bytes))
         }
+        if envelope.format >= .healthReports, route == .heartbeat {
+            envelope.isStalled = reader.accept(",\"stalled\":true", in: bytes)
+        }
         try reader.expect("}", in: bytes)
         try endHead(of: body, &reader, in: bytes)
         return (envelope, reader.position..<bytes.count)

@@ -13,6 +13,8 @@ public struct Envelope: Hashable, Sendable {
     public var format = FormatVersion.first
     /// In a heartbeat from format 2 on: the leader's own commit index, once it knows that (rule 31).
     public var leaderCommit: LogIndex?
+    /// In a heartbeat from format 4 on: the leader's writes do not commit (rule 37).
+    public var isStalled = false
 
     /// The maximum number of entries in an append.
     public static let entriesMax: UInt64 = 1_000_000
@@ -56,6 +58,7 @@ public struct Envelope: Hashable, Sendable {
         if format > .first {
             out.append(",\"format\":", format.rawValue)
             if let leaderCommit { out.append(",\"leaderCommit\":", leaderCommit.rawValue) }
+            if isStalled { out.append(literal: ",\"stalled\":true") }
         }
         out.append(literal: "}\n")
     }

@@ -191,7 +191,8 @@ extension Failures {
                     usleep(UInt32(milliseconds * 1_000))
                     child.killNow()
                     let isMarked = access(data + "/restoring", F_OK) == 0
-                    let isComplete = access(data + "/snapshot/1-1.ndjson", F_OK) == 0
+                    let snapshots = try? FileManager.default.contentsOfDirectory(atPath: data + "/snapshot")
+                    let isComplete = snapshots?.isEmpty == false
                     if isMarked {
                         interrupted += 1
                         let run = try ProgramRun(TestCluster.program, cluster.arguments(1, data: data))

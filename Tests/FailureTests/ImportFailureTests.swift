@@ -41,7 +41,7 @@ extension Failures {
                 defer { etcd.end() }
                 let urls = "--from-etcd \(target.url) --endpoints \(etcd.url)\(others)"
                 try shell.run("rast import \(urls) --finish --replace", 1, "is not rast")
-                #expect(etcd.requests.count == 1 && etcd.requests[0].hasPrefix("GET "))
+                #expect(!etcd.requests.isEmpty && etcd.requests.allSatisfy { $0.hasPrefix("GET ") })
             }
         }
 

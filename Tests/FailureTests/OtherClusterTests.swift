@@ -72,6 +72,24 @@ extension Failures {
             }
         }
 
+        @Test("a cluster of one whose --join names another cluster serves nothing until it is emptied")
+        func joinAddedLate() throws {
+            try withCluster(isStarted: false) { cluster in
+                for id in [1, 2] { try cluster.start(id, only: []) }
+                try cluster.ready()
+                for id in [1, 2] { try cluster.store(id, "a", "\(id)") }
+                cluster.kill(2)
+                try cluster.start(2, only: ["--join", cluster[1].url])
+                try #require(cluster.reportsCondition(2, "other_cluster", under: "cluster"))
+                #expect(cluster.get(2, "/kv/a?consistency=local")?.status == 503)
+                #expect(cluster.logs(2, "which --join names at \(cluster[1].url)"))
+                cluster.kill(2)
+                try FileManager.default.removeItem(atPath: cluster[2].data)
+                try cluster.start(2, only: ["--join", cluster[1].url])
+                #expect(Clock.poll(seconds: 20) { cluster.get(2, "/kv/a?consistency=local")?.text == "1" })
+            }
+        }
+
         @Test("a restored node beside two healthy ones refuses writes, and the others continue")
         func beside() throws {
             try withCluster { cluster in

@@ -50,8 +50,8 @@ private final class PeerEnd {
         }.map { Double($0) / 10 }
     }
 
-    func respond(as id: Int) {
-        pipe.unread += "HTTP/1.1 409 Conflict\r\nRast-Node: \(id)\r\nContent-Length: 0\r\n\r\n".utf8
+    func respond(as id: Int, status: Int = 409) {
+        pipe.unread += "HTTP/1.1 \(status) -\r\nRast-Node: \(id)\r\nContent-Length: 0\r\n\r\n".utf8
         step(delivering: .max)
     }
 }
@@ -84,8 +84,18 @@ struct PeerExchangesTests {
     func queued() throws {
         let peer = try PeerEnd(appends: [100_000, 100])
         for _ in 1...99 { peer.step(delivering: 1_000) }
-        peer.respond(as: 2)
+        peer.respond(as: 2, status: 200)
         #expect(peer.lifetime { _ in 0 } == 5)
+    }
+
+    @Test("a connection whose responder refuses the cluster's requests ends after a second")
+    func refusing() throws {
+        let peer = try PeerEnd(appends: [100, 100])
+        peer.respond(as: 2)
+        for _ in 1...9 { peer.step(delivering: .max) }
+        #expect(!peer.pipe.hasNodeEnded)
+        peer.respond(as: 2)
+        #expect(peer.pipe.hasNodeEnded)
     }
 
     @Test("a connection ends at once if another node responds", arguments: [2, 3])

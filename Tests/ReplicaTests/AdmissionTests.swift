@@ -208,6 +208,14 @@ struct AdmissionTests {
         #expect(net.members[leader].replica.raft.membership.isVoter(net.members[at].id))
         net.isDown = [at]
         net.advance(1_000)
+        // The request may come from any address, so the node must also answer at the member's.
+        for number: UInt64 in 60..<70 {
+            #expect(try admitted(number) == .zero)
+            net.advance(300)
+        }
+        #expect(net.members[leader].replica.raft.log.lastIndex == last)
+        #expect(net.members[leader].replica.problems.map(\.code) == ["not_admitted"])
+        net.members[leader].hello(from: net.members[at].id.rawValue, try Hello(bytes.span))
         #expect(try admitted(50) == .zero)
         net.advance(1_000)
         let index = try admitted(51)
@@ -220,6 +228,7 @@ struct AdmissionTests {
             isCorrupted: false,
             hasLostData: true
         ).encode(into: &bytes)
+        net.members[leader].hello(from: net.members[at].id.rawValue, try Hello(bytes.span))
         #expect(try admitted(52) == .zero)
         net.advance(1_000)
         #expect(try admitted(53) > index)

@@ -21,7 +21,7 @@ struct Member {
     /// Creates a member. With `known`, it already belongs to `cluster` and has voted.
     init(
         _ id: UInt64, of peers: [UInt64], known: Bool = true, in other: ClusterID? = nil,
-        term: Term = Term(1), runs: [Message.Run] = [], store: Store = Store(),
+        term: Term = Term(1), runs: [Message.Run] = [], store: Store = Store(), replay: Replay? = nil,
         snapshot: StoredSnapshot? = nil, isCorrupted: Bool = false, hasLostData: Bool = false,
         incarnation: UInt64 = 1,
         change: (inout Replica.Options) -> Void = { _ in }
@@ -34,7 +34,8 @@ struct Member {
             incarnation: Incarnation(incarnation), cluster: known ? other ?? cluster : nil,
             hardState: known ? HardState(term: term, vote: nil, count: 1) : nil, snapshot: snapshot,
             base: snapshot?.id ?? .zero, runs: runs, commit: LogIndex(store.appliedIndex), tail: [],
-            replay: Replay(store, checkpointsEvery: settings.checkpointInterval), isCorrupted: isCorrupted,
+            replay: replay ?? Replay(store, checkpointsEvery: settings.checkpointInterval),
+            isCorrupted: isCorrupted,
             hasLostData: hasLostData)
         replica = Replica(settings: settings, recovered: recovered, seed: id)
         replica.started()

@@ -59,7 +59,7 @@ struct TestNetwork {
         let effects = members[from].takeEffects()
         for effect in effects { work(effect, at: from) }
         for case .changedMembers(_, let result) in effects { memberResults.append(result) }
-        for case .send(let peerRequest) in effects {
+        for case .send(let peerRequest) in effects where !peerRequest.to.isProbe {
             let to = Int(peerRequest.to.rawValue) - 1
             guard !isDown.contains(to) else { continue }
             let bytes = peerRequest.head + peerRequest.body.flatMap { $0.bytes[$0.range] }
@@ -144,7 +144,8 @@ struct TestNetwork {
         deliverAnswers(of: at)
     }
 
-    /// Restarts a member with its applied state, or with another state for the same log.
+    /// Restarts a member with its applied state, or with another state for the same log. It forgets the
+    /// configurations in its log, and with them the format.
     mutating func restart(_ at: Int, incarnation: UInt64, changingHashBy change: UInt64 = 0) {
         let old = members[at].replica
         var runs: [Message.Run] = []
@@ -169,6 +170,20 @@ struct TestNetwork {
             members[at].id.rawValue, of: members[at].peers.map(\.rawValue), in: old.view.cluster,
             term: old.raft.term, runs: runs, store: store.finish(), incarnation: incarnation,
             change: self.change)
+    }
+
+    /// Restarts a member that has all its entries from one term, and applies them to this store.
+    mutating func replay(_ at: Int, on store: Store) {
+        let old = members[at].replica
+        var replay = Replay(store, checkpointsEvery: old.settings.checkpointInterval)
+        for index in 1...old.applied.rawValue {
+            guard let line = lines[index], let entry = try? EntryLine.read(line.span, at: 0) else { continue }
+            replay.apply(line.span, entry)
+        }
+        members[at] = Member(
+            members[at].id.rawValue, of: members[at].peers.map(\.rawValue), in: old.view.cluster,
+            term: old.raft.term, runs: [Message.Run(term: old.raft.term, count: old.applied.rawValue)],
+            store: replay.store, replay: replay, incarnation: 50, change: change)
     }
 
     var leader: Int? {

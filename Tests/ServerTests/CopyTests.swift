@@ -169,7 +169,8 @@ struct CopyTests {
             expected.events = ["after \(revision), whole: true", "readable from \(revision)"]
             expected.counters[0] = "revision \(revision)"
             expected.counters[3] = "\(grown.store.leaseCount) leases, 0 answers"
-            expected.counters[6] = "entry 1, hash \(grown.store.hash)"
+            expected.counters[6] = "entry \(restored.appliedIndex), hash \(grown.store.hash)"
+            #expect(restored.appliedIndex > grown.store.appliedIndex + 1_000_000_000)
             let difference = expected.difference(from: seen)
             try #require(difference == nil, "seed \(seed): \(difference ?? "")")
             compared += 1

@@ -21,7 +21,8 @@ import Testing
         #expect(try status("GET /livez", host: "b:1", origin: "http://b:1") == 200)
         for line in ["PUT /kv/a", "GET /kv/a", "GET /livez", "GET /", "POST /raft/vote", "OPTIONS /kv"] {
             #expect(try status(line, host: "evil", origin: "http://evil") == 403)
-            #expect(try status(line, host: "evil") == 403)
+            // A peer may know this node by any name. A browser's POST has an Origin.
+            #expect((try status(line, host: "evil") == 403) == !line.contains("/raft/"))
             #expect(try status(line, host: "kv.example.com", origin: "http://evil") == 403)
         }
         #expect(try status("GET /kv/a", host: "kv.example.com") == 200)

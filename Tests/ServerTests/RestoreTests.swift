@@ -1,4 +1,5 @@
 // The data directory after a restore, and after a restore that was interrupted.
+import Foundation
 import Glibc
 import RaftCore
 import RastJournal
@@ -73,7 +74,7 @@ private final class RestoreFolder {
     private func verify(_ place: RestoreFolder, keys: Int) throws {
         let directory = try DataDirectory.open(place.data)
         let ids = try Journal.snapshots(in: directory)
-        #expect(ids == [EntryID(term: Term(1), index: LogIndex(1))])
+        #expect(ids.map(\.term) == [Term(1)] && ids[0].index > LogIndex(1_000_000_000))
         let found = try SnapshotReader.decode(.snapshot(ids[0]), from: directory)
         let source = try whole(keys)
         #expect(found.head.cluster == newCluster && found.head.last == ids[0])
@@ -87,7 +88,7 @@ private final class RestoreFolder {
         }
         #expect(recovered.corruption == nil && !recovered.hasLostData && recovered.hasHistory)
         #expect(recovered.cluster == newCluster && recovered.base == ids[0] && recovered.last == ids[0])
-        #expect(recovered.commit == LogIndex(1) && recovered.incarnation > Incarnation(1))
+        #expect(recovered.commit == ids[0].index && recovered.incarnation > Incarnation(1))
         #expect(recovered.hardState.term == Term(1) && recovered.hardState.vote == nil)
     }
 
@@ -105,8 +106,9 @@ private final class RestoreFolder {
     func renamed() throws {
         let place = try RestoreFolder()
         try restore(3, at: place.data)
-        try #require(
-            rename("\(place.data)/snapshot/1-1.ndjson", "\(place.data)/snapshot/9-1.ndjson") == 0)
+        let folder = place.data + "/snapshot"
+        let name = try #require(FileManager.default.contentsOfDirectory(atPath: folder).first)
+        try #require(rename("\(folder)/\(name)", "\(folder)/9-1.ndjson") == 0)
         let directory = try DataDirectory.open(place.data)
         let id = EntryID(term: Term(1), index: LogIndex(9))
         #expect(throws: SnapshotError(offset: 0, problem: .name)) {

@@ -20,12 +20,12 @@ struct InjectedBugTests {
             var plan = SimulationPlan.mixed(seed: seed)
             plan.milliseconds = 30_000
             plan.bug = bug
-            let report = SimulatedCluster(plan, isTraced: false).run()
+            let report = plan.run(isTraced: false)
             guard let violation = report.violation else { continue }
             // The same seed must succeed without the bug.
             plan.bug = nil
             #expect(
-                SimulatedCluster(plan, isTraced: false).run().violation == nil, "seed \(seed), \(violation)")
+                plan.run(isTraced: false).violation == nil, "seed \(seed), \(violation)")
             return
         }
         Issue.record("\(bug) was not detected in \(Self.seedsMax(bug)) seeds")
@@ -35,13 +35,13 @@ struct InjectedBugTests {
     func shrinking() throws {
         var plan = SimulationPlan.mixed(seed: 6)
         plan.bug = .acknowledgeBeforeSync
-        let report = SimulatedCluster(plan).run()
+        let report = plan.run()
         let violation = try #require(report.violation)
         let shorter = try #require(Shrinker.shortest(from: report))
         #expect(shorter.plan.milliseconds < plan.milliseconds)
         #expect(shorter.plan.faults.count < plan.faults.count)
         #expect(shorter.violation?.text.prefix(10) == violation.text.prefix(10))
-        #expect(SimulatedCluster(shorter.plan).run() == shorter)
+        #expect(shorter.plan.run() == shorter)
         let start = "rast simulate --seed \(shorter.plan.seed) --nodes 3 --minutes "
         #expect(shorter.plan.command.hasPrefix(start))
         #expect(shorter.plan.command.contains(" --fault "))

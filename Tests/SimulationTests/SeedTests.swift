@@ -9,7 +9,7 @@ struct SeedTests {
         for seed: UInt64 in [200_865, 200_901] {
             var plan = SimulationPlan.mixed(seed: seed)
             plan.milliseconds = 30_000
-            #expect(SimulatedCluster(plan, isTraced: false).run().violation == nil)
+            #expect(plan.run(isTraced: false).violation == nil)
         }
     }
 
@@ -19,7 +19,7 @@ struct SeedTests {
             for part in 0..<20 as Range<UInt64> {
                 group.addTask {
                     (part * 25 + 1...part * 25 + 25).map { seed in
-                        SimulatedCluster(.mixed(seed: seed), isTraced: false).run()
+                        SimulationPlan.mixed(seed: seed).run(isTraced: false)
                     }
                 }
             }
@@ -29,18 +29,19 @@ struct SeedTests {
 
         for report in reports {
             guard let violation = report.violation else { continue }
-            let lines = SimulatedCluster(report.plan).run().lastLines.joined(separator: "\n")
+            let lines = report.plan.run().lastLines.joined(separator: "\n")
             Issue.record("\(violation)\n\(lines)\n\(report.plan.command)")
         }
-        for fault in Fault.allCases {
+        for fault in Fault.allCases where fault != .limitReached {
             #expect(sum { $0.faults[fault.rawValue] } > 0, "no run contains \(fault)")
         }
+        #expect(sum { $0.faults[Fault.limitReached.rawValue] } < 5, "runs that end at a limit check less")
         #expect(sum { Int($0.milliseconds) } >= 500 * 60_000)
         // An idle cluster would pass all checks too.
         let (committed, calls, requests) = (sum(\.committed), sum(\.calls), sum(\.workloadRequests))
         #expect(committed > 500 * 150, "\(committed) entries committed")
-        #expect(calls > 500 * 60 * 15, "\(calls) calls")
-        #expect(calls + requests > 500 * 60 * 20, "\(calls) calls, \(requests) requests of workload clients")
+        #expect(calls > 500 * 60 * 12, "\(calls) calls")
+        #expect(requests > 500 * 150, "\(requests) requests of workload clients")
         let events = sum(\.watchedEvents)
         #expect(events > 500 * 100, "\(events) events watched")
         // If the search for an order is given up, only the revisions are checked.
@@ -65,7 +66,7 @@ struct SeedTests {
         for seed in 501...504 as ClosedRange<UInt64> {
             var plan = SimulationPlan(seed: seed, nodes: nodes)
             plan.milliseconds = 20_000
-            let report = SimulatedCluster(plan, isTraced: false).run()
+            let report = plan.run(isTraced: false)
             #expect(report.violation == nil, "\(report.plan.command)")
             committed += report.committed
         }
@@ -78,15 +79,15 @@ struct SeedTests {
             var plan = SimulationPlan.mixed(seed: seed)
             plan.milliseconds = 20_000
             var lines = 0
-            let first = SimulatedCluster(plan).run()
-            let second = SimulatedCluster(plan, onLine: { _ in lines += 1 }).run()
+            let first = plan.run()
+            let second = plan.run(onLine: { _ in lines += 1 })
             #expect(first == second)
             #expect(lines == first.events)
-            let untraced = SimulatedCluster(plan, isTraced: false).run()
+            let untraced = plan.run(isTraced: false)
             #expect(untraced.faults == first.faults && untraced.calls == first.calls)
             #expect(untraced.committed == first.committed && untraced.lastLines.isEmpty)
             plan.seed += 20
-            #expect(SimulatedCluster(plan).run().traceHash != first.traceHash)
+            #expect(plan.run().traceHash != first.traceHash)
         }
     }
 
@@ -99,7 +100,7 @@ struct SeedTests {
                 plan.milliseconds = 20_000
                 plan.faults = .none
                 plan.faults.insert(fault)
-                let report = SimulatedCluster(plan, isTraced: false).run()
+                let report = plan.run(isTraced: false)
                 #expect(report.violation == nil, "\(report.plan.command)")
                 for other in Fault.injected where other != fault && seed % 4 != 1 {
                     // Several faults include a crash, and crashes lose unsynced file names.

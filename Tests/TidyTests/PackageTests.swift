@@ -109,8 +109,9 @@ struct PackageTests {
     @Test("lines have at most 110 columns")
     func lineWidths() { expectNone((sources + tests).flatMap(Rules.lineWidth)) }
 
-    @Test("files have at most 400 lines, functions at most 60")
+    @Test("files have at most 400 lines, functions at most 60, and types at most 110 functions")
     func sizes() {
+        expectNone(Rules.typeSize(sources))
         expectNone(sources.flatMap(Rules.fileLength))
         expectNone(sources.flatMap(Rules.functionLength))
     }

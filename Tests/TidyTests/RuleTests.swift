@@ -143,6 +143,16 @@ struct RuleTests {
         #expect(lines(Rules.fileLength(source(String(repeating: "\n", count: 401)))) == [401])
     }
 
+    @Test("a type with more than 110 functions in all files is found")
+    func types() {
+        func file(_ head: String, functions: Int) -> SourceFile {
+            source("\(head) {\n\(String(repeating: "    mutating func a() {}\n", count: functions))}\n")
+        }
+        let files = [file("public struct A: B", functions: 100), file("enum B", functions: 100)]
+        #expect(Rules.typeSize(files + [file("extension A", functions: 10)]) == [])
+        #expect(lines(Rules.typeSize(files + [file("extension A", functions: 12)])) == [12])
+    }
+
     @Test(
         "bodies of more than 60 lines are found in every kind of declaration",
         arguments: [

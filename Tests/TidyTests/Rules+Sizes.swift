@@ -4,6 +4,7 @@ extension Rules {
     static let lineColumnsMax = 110
     static let functionLinesMax = 60
     static let fileLinesMax = 400
+    static let typeFunctionsMax = 110
 
     /// Finds files whose first line is not a meaningful comment.
     static func firstLine(_ file: SourceFile) -> [Finding] {
@@ -29,6 +30,26 @@ extension Rules {
     static func fileLength(_ file: SourceFile) -> [Finding] {
         guard file.lines.count > fileLinesMax else { return [] }
         return [file.finding(fileLinesMax + 1, "\(file.lines.count) lines, more than \(fileLinesMax)")]
+    }
+
+    /// Finds types with too many functions in all their extensions. It relies on the formatter's indentation.
+    static func typeSize(_ files: [SourceFile]) -> [Finding] {
+        var (counts, findings) = ([Substring: Int](), [Finding]())
+        for file in files {
+            var type: Substring?
+            for (number, line) in file.lines.enumerated() {
+                if line.first?.isWhitespace == false {
+                    type = line.prefixMatch(of: #/(?:[@\w]+ )*?(?:struct|class|enum|extension) ([\w.]+)/#)?.1
+                }
+                guard let type, line.contains("func "),
+                    line.prefixMatch(of: #/ {4}(?:[@\w()]+ )*func /#) != nil
+                else { continue }
+                counts[type, default: 0] += 1
+                guard counts[type] == typeFunctionsMax + 1 else { continue }
+                findings.append(file.finding(number + 1, "\(type) has over \(typeFunctionsMax) functions"))
+            }
+        }
+        return findings
     }
 
     /// Finds functions, initializers, subscripts and computed properties over the limit, from the declaring

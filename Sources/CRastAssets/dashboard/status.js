@@ -72,7 +72,11 @@ const progressOf = member => member.matchIndex > 0 ? member.matchIndex : undefin
 
 const conditions = {
   disk_full: 'disk full', disk_failed: 'disk failed', wiped: 'lost disk', damaged: 'corrupted log',
-  wrong_state: 'wrong state', other_cluster: 'other cluster',
+  wrong_state: 'wrong state', other_cluster: 'other cluster', outdated_disk: 'outdated disk',
+};
+const unreadyHeads = {
+  writes_stalled: 'Writes stalled', behind: 'Behind', outdated_disk: 'Ignored', other_cluster: 'Other cluster',
+  not_admitted: 'Not admitted',
 };
 /** The health of the cluster: its kind selects the colour and the sign. */
 function health() {
@@ -81,6 +85,12 @@ function health() {
   if (lostAt !== null) return lostHealth(lostAnswer);
   const { node, cluster, store, members } = status;
   if (node.role === 'removed') return { kind: 'bad', head: 'Removed', text: reasons.removed, isLost: true };
+  // The node has a cause for not being ready.
+  const isOwn = ({ code, member }) => code === 'writes_stalled' || (member === node.id && code in unreadyHeads);
+  const cause = (status.warnings || []).find(isOwn);
+  if (cause && (cause.code !== 'other_cluster' || node.condition === cause.code)) {
+    return { kind: 'bad', head: unreadyHeads[cause.code], text: cause.message };
+  }
   if (!cluster.leader) {
     const isShort = !absence || ['election', 'starting'].includes(absence.reason);
     const text = absence ? absenceText(absence) : 'A leader is being elected.';
@@ -99,7 +109,9 @@ function health() {
   const say = (ids, one, many, text) => {
     if (ids.length) texts.push(`${capitalized(nodes(ids))} ${ids.length === 1 ? one : many} ${text}.`);
   };
-  say(missing, 'does', 'do', 'not answer');
+  const stuck = (status.warnings || []).filter(({ code }) => code === 'member_stuck').map(({ member }) => member);
+  say(missing.filter(id => !stuck.includes(id)), 'does', 'do', 'not answer');
+  say(stuck, 'takes', 'take', 'no entries');
   say(full, 'is', 'are', 'out of disk space');
   say(learning, 'has', 'have', 'no vote until it has caught up');
   if (texts.length) {

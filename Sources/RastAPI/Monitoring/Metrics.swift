@@ -50,6 +50,8 @@ public struct Metrics: Sendable {
     /// The other members; empty on a node that does not lead, since it knows nothing of them.
     public var members: [MemberProgress] = []
 
+    /// The checks of `/readyz` that fail.
+    public var failedChecks: [String] = []
     public var term: UInt64 = 0
     public var isLeader = false
     public var hasLeader = false
@@ -127,6 +129,11 @@ public struct Metrics: Sendable {
         text.family("rast_condition", "1 for the current condition of this node's disk and state.", "gauge")
         for each in NodeCondition.allCases {
             text.sample("condition=\"\(each.rawValue)\"", each == condition ? 1 : 0)
+        }
+        text.gauge("rast_ready", "1 if this node passes the checks of /readyz.", failedChecks.isEmpty ? 1 : 0)
+        text.family("rast_check_failed", "1 for each check of /readyz that fails.", "gauge")
+        for check in ["leader", "applied", "commit", "cluster", "disk", "log", "state"] {
+            text.sample("check=\"\(check)\"", failedChecks.contains(check) ? 1 : 0)
         }
         text.gauge(
             "rast_raft_states_differ", "1 on a leader that finds no majority with equal states.",

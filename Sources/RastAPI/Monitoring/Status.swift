@@ -9,8 +9,10 @@ public enum NodeCondition: String, Sendable, CaseIterable {
     case lostData = "wiped"
     /// Its state differs from that of a majority, and is being repaired.
     case divergedState = "wrong_state"
-    /// Configured peers of this node have the data of another cluster. It accepts no writes.
+    /// Its peers, callers or `--join` belong to another cluster. It serves nothing.
     case otherCluster = "other_cluster"
+    /// The cluster has admitted another disk for this member, and ignores this one.
+    case outdatedDisk = "outdated_disk"
     /// Its disk has no space for further writes. Everything else continues.
     case diskFull = "disk_full"
     /// A write or a sync has failed. The process must be restarted.

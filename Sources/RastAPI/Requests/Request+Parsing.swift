@@ -14,7 +14,9 @@ extension Request {
     public init(
         _ head: borrowing RequestHead, in bytes: Span<UInt8>, limits: RequestLimits, scratch: inout [UInt8]
     ) throws(Refusal) {
-        if let originPolicy = limits.originPolicy { try originPolicy.checkHost(head, in: bytes) }
+        if let originPolicy = limits.originPolicy, !Request.isFromPeer(head, in: bytes) {
+            try originPolicy.checkHost(head, in: bytes)
+        }
         if let origin = head[.origin] {
             try OriginPolicy.checkOrigin(bytes.extracting(origin), head, in: bytes, limits.originPolicy)
         }
@@ -34,6 +36,12 @@ extension Request {
             try read(head, in: bytes, limits: limits, scratch: &scratch)
         }
         try checkContent(head)
+    }
+
+    /// Peers may know this node by any name. A web page cannot use their routes without an origin.
+    private static func isFromPeer(_ head: borrowing RequestHead, in bytes: Span<UInt8>) -> Bool {
+        guard head[.origin] == nil, case .peer? = try? route(head, in: bytes) else { return false }
+        return true
     }
 
     private static func route(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) -> Route {
@@ -69,9 +77,10 @@ extension Request {
                     accept.quality(of: "text/html", in: bytes)
                     > accept.quality(of: "application/octet-stream", in: bytes)
             }
-        case .peer:
+        case .peer(let call):
             try checkPeerContent(head, in: bytes)
-            bodyBytesMax = limits.peerBytesMax
+            // The leader may allow larger values than this node.
+            bodyBytesMax = call == .append ? limits.appendBytesMax : limits.peerBytesMax
         case .list, .members, .transfer, .backup, .leases, .lease, .grant, .revoke, .keepAlive:
             if route == .lease || route == .keepalive { readLease(head, in: bytes) }
             try readManyFields(head)

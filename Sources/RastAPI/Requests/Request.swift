@@ -14,6 +14,10 @@ public struct RequestLimits: Sendable {
     public var originPolicy: OriginPolicy?
 
     public static let defaultValueBytesMax = 1 << 20
+    /// The highest limit of values that a node can have.
+    public static let valueBytesLimit = 64 << 20
+    /// The most bytes of entries that a leader sends at once. In an entry, a value grows by a third at most.
+    public var appendBytesMax = (2 << 20) + valueBytesLimit / 3 * 4
 
     public init(
         valueBytesMax: Int = defaultValueBytesMax, peerBytesMax: Int = 16 << 20, mayRedirect: Bool = true

@@ -24,6 +24,10 @@ public enum NoLeaderReason: String, Sendable, CaseIterable {
     case unreachable = "leader_unreachable"
     /// This node is no longer a member.
     case removed
+    /// The cluster ignores this node's disk.
+    case outdatedDisk = "outdated_disk"
+    /// They end streams and waits: this node lags for long, or the leader's entries do not commit.
+    case behind, stalled
 }
 
 /// The content of a `no_leader` error. The request was not applied.
@@ -112,7 +116,10 @@ extension ResponseWriter {
                 "This node's state differs from the majority's, and is being repaired; nothing was applied."
             case .statesDiffer: "No majority of the members has the same state; nothing was applied."
             case .otherCluster:
-                "Configured peers have the data of another cluster; nothing was applied. See /readyz."
+                "This node's peers have the data of another cluster; nothing was applied. See /readyz."
+            case .outdatedDisk: "The cluster ignores this node's disk; nothing was applied. See /readyz."
+            case .behind: "This node is far behind its leader: ask another one. Nothing was applied."
+            case .stalled: "The leader's writes do not commit; nothing was applied. See /readyz."
             case .unreachable: "The leader cannot be reached from this node; nothing was applied."
             case .removed: "This node was removed from the cluster: ask another one. Nothing was applied."
             case .notLeading: "This node does not lead; nothing was applied."

@@ -169,7 +169,7 @@ extension CallTable {
             calls[id].isFromPeer
             || calls[id].hasRequest && calls[id].request.action.traits.contains(.servedBeyondLimit)
         return settings.connectionBytesMax
-            + (hasReserve ? max(64 << 20, 4 * limits.requests.peerBytesMax) : 0)
+            + (hasReserve ? max(2 * limits.requests.appendBytesMax, 4 * limits.requests.peerBytesMax) : 0)
     }
 
     // Large events and copies of the store ----------------------------------------------------------------

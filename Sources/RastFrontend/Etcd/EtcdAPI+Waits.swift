@@ -147,7 +147,15 @@ extension EtcdAPI {
     ) throws(EtcdError) {
         if calls.scheduler.postpones(id, &calls) { return }
         defer { calls.budget.noteLargeResponse() }
-        guard let (own, before) = try candidate.position(in: store, known: exchange.standing) else {
+        let position: EtcdCandidate.QueuePosition?
+        do {
+            position = try candidate.position(in: store, known: exchange.standing)
+        } catch {
+            // The key exists, and a refusal withdraws it.
+            if let own = candidate.record(in: store) { exchange.progress = .queued((own, nil)) }
+            return calls.refuse(id, .badRequest(error.text))
+        }
+        guard let (own, before) = position else {
             // An earlier request with this lease was withdrawn, or the lease is gone. The leader knows which.
             exchange.progress = .none
             return calls.redispatch(id)

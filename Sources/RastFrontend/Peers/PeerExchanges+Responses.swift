@@ -50,10 +50,12 @@ extension PeerExchanges {
                 }
                 guard let flight = links[link].takeFlight(at: now) else { return false }
                 let isStranger = !links[link].isIdentified && identify(link, response.head)
-                take(response.head, response.body, to: flight.owner, link, &service)
+                let isMember = take(response.head, response.body, to: flight.owner, link, &service)
                 links[link].consume(response.body.upperBound)
                 if isStranger { disconnect(fromStrangerOn: link) }
-                if isStranger || !response.head.keepAlive { return false }
+                // The name may lead to the real member by now.
+                let isInDoubt = !isMember && now >= links[link].openedAt + Self.doubtTime
+                if isStranger || isInDoubt || !response.head.keepAlive { return false }
             } catch {
                 log(.warning, "node \(links[link].peer) sent a response that is not HTTP: \(error.message)")
                 return false
@@ -62,19 +64,24 @@ extension PeerExchanges {
         return true
     }
 
+    /// How long a connection lasts whose responder has the peer's id, but may not be the peer.
+    private static let doubtTime: UInt64 = 1_000_000_000
+
+    /// Returns false if the responder may be an empty node, or one of another cluster.
     private mutating func take(
         _ head: ResponseHead, _ body: Range<Int>, to owner: PeerLink.Flight.FlightOwner, _ link: Int,
         _ service: inout Service
-    ) {
+    ) -> Bool {
         let (status, bytes) = (head.status, links[link].inbound.bytes)
         let start = links[link].inbound.unread.lowerBound
         let range = start + body.lowerBound..<start + body.upperBound
         switch owner {
-        case .none: return
+        case .none: break
         case .client(let ticket) where status != 200:
             // A node refuses the message before it executes the request. A proxy may fail afterwards.
             let isRefusal = links[link].respondingNode(head) != nil && (status / 100 == 4 || status == 503)
             service.notForwarded(ticket, wasSent: !isRefusal)
+            return status != 409 && (status != 503 || !links[link].isIdle)
         case .client(let ticket):
             // To copy a small response costs less than another buffer for the link.
             let isSmall = range.count <= 4 << 10
@@ -88,20 +95,22 @@ extension PeerExchanges {
                 log(.debug, "node \(links[link].peer) answered \(status) to \(route.rawValue)")
                 events.append(.refused(link: link, status: status))
                 reportLoss(link, at: now + 100_000_000)
-                return
+                return false
             }
             if links[link].purpose == .replica(.quick), let time = links[link].roundTrip {
                 roundTrips[link / Self.linksPerPeer].observe(nanoseconds: time)
             }
-            service.receivedResponse(
+            return service.receivedResponse(
                 from: links[link].peer, route: route, body: bytes.span.extracting(range))
         }
+        return true
     }
 
     /// Returns whether the response comes from another node than the peer.
     private mutating func identify(_ link: Int, _ head: ResponseHead) -> Bool {
         // A proxy has no id, and a node that waits to join has none yet.
-        guard let found = links[link].respondingNode(head), found != NodeID(0) else { return false }
+        guard let found = links[link].respondingNode(head), found != NodeID(0), !links[link].peer.isProbe
+        else { return false }
         links[link].isIdentified = true
         events.append(.identified(link: link, found))
         return found != links[link].peer

@@ -32,12 +32,19 @@ public struct PeerExchanges: ~Copyable {
     /// When connections that no request needs are made again.
     private var reconnectAt: UInt64 = 0
     private let electionTimeout: UInt64
+    private let backOffMax: UInt64
     private var jitter: Random
 
     public static let linksPerPeer = PeerLink.Purpose.all.count
 
+    /// Whether this link carries the requests of clients.
+    public static func isForwarding(_ link: Int) -> Bool {
+        link % linksPerPeer == PeerLink.Purpose.forwarding.number
+    }
+
     public init(electionTimeout: Interval, seed: UInt64) {
         self.electionTimeout = electionTimeout.nanoseconds
+        backOffMax = Replica.Options.backOffMax(electionTimeout: electionTimeout).nanoseconds
         jitter = Random(seed: seed)
     }
 
@@ -107,7 +114,7 @@ public struct PeerExchanges: ~Copyable {
     public mutating func keepConnected() {
         if now < reconnectAt { return }
         reconnectAt = now + 250_000_000
-        for place in peers.indices where peers[place] != nil {
+        for place in peers.indices where peers[place]?.isProbe == false {
             connectIfDue(link(at: place, .replica(.votes)))
         }
     }
@@ -128,7 +135,7 @@ public struct PeerExchanges: ~Copyable {
         _ attempt: LinkAttempt, _ transport: any Transport, _ session: (any PeerProofs)?
     ) -> Bool {
         guard isAwaited(attempt) else { return false }
-        links[attempt.link].opened(transport, session)
+        links[attempt.link].opened(transport, session, at: now)
         touch(attempt.link)
         return true
     }
@@ -139,7 +146,7 @@ public struct PeerExchanges: ~Copyable {
     /// The connection is lost. Requests in flight get no response.
     mutating func disconnect(_ link: Int) {
         if links[link].purpose == .forwarding { lostRequests += links[link].clientsInFlight }
-        let hadRequests = links[link].disconnect(at: now, jitter: jitter.next())
+        let hadRequests = links[link].disconnect(at: now, jitter: jitter.next(), backOffMax: backOffMax)
         if hadRequests, case .replica = links[link].purpose { reportLoss(link, at: retryAt(link)) }
     }
 
@@ -168,7 +175,12 @@ public struct PeerExchanges: ~Copyable {
     public mutating func send(_ request: PeerRequest) {
         guard let link = link(to: request.to, .replica(request.channel)) else { return }
         connectIfDue(link)
-        guard links[link].hasCapacity else { return reportLoss(link, at: retryAt(link)) }
+        // The replica repeats requests that take long. On a slow network, the copies would crowd them out.
+        let age = links[link].busySince.map { now - min(now, $0) }
+        if request.channel == .snapshots, age != nil { return }
+        guard links[link].hasCapacity, request.channel != .appends || age ?? 0 <= electionTimeout else {
+            return reportLoss(link, at: retryAt(link))
+        }
         links[link].enqueue(request, at: now)
         touch(link)
         if case .disconnected(let until) = links[link].state {

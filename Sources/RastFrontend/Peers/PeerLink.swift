@@ -65,6 +65,7 @@ struct PeerLink: ~Copyable {
     private(set) var session: (any PeerProofs)?
     /// Whether a response has shown which node is there.
     var isIdentified = false
+    private(set) var openedAt: UInt64 = 0
     /// Rises with each attempt to connect: the results of earlier ones are ignored.
     private(set) var attempt: UInt32
     private(set) var inbound = ReceiveBuffer()
@@ -101,7 +102,7 @@ struct PeerLink: ~Copyable {
     }
 
     private static let backOffMin: UInt64 = 50_000_000
-    private static let backOffMax: UInt64 = 1_000_000_000
+    private static let strangerBackOff: UInt64 = 1_000_000_000
     /// The most bytes that may wait for a connection or a slow peer. Beyond it the replica's requests are
     /// lost, and clients get an error.
     private static let unsentBytesMax = 8 << 20
@@ -129,6 +130,8 @@ struct PeerLink: ~Copyable {
 
     var isOpen: Bool { if case .open = state { true } else { false } }
     var isIdle: Bool { flights.isEmpty }
+    /// When the oldest request without a response was queued.
+    var busySince: UInt64? { flights.first?.sentAt }
     /// The latest round trip in nanoseconds.
     var roundTrip: UInt64? { timing.roundTrip }
     var lastResponseAt: UInt64? { timing.lastResponseAt }
@@ -226,7 +229,8 @@ struct PeerLink: ~Copyable {
         state = .connecting
     }
 
-    mutating func opened(_ transport: any Transport, _ session: (any PeerProofs)?) {
+    mutating func opened(_ transport: any Transport, _ session: (any PeerProofs)?, at now: UInt64) {
+        openedAt = now
         self.transport = transport
         self.session = session
         isIdentified = false
@@ -236,11 +240,11 @@ struct PeerLink: ~Copyable {
         isEnding = false
     }
 
-    /// Makes the next back-off the longest: connections succeed, but to no purpose.
-    mutating func backOffLong() { timing.backOff = Self.backOffMax }
+    /// Makes the next back-off a long one: connections succeed, but to no purpose.
+    mutating func backOffLong() { timing.backOff = Self.strangerBackOff }
 
     /// The connection is lost, or could not be made. Returns whether requests were in flight or waiting.
-    mutating func disconnect(at now: UInt64, jitter: UInt64) -> Bool {
+    mutating func disconnect(at now: UInt64, jitter: UInt64, backOffMax: UInt64) -> Bool {
         let hadRequests = !flights.isEmpty
         transport = nil
         session = nil
@@ -254,7 +258,7 @@ struct PeerLink: ~Copyable {
         mayRead = false
         // One half is fixed and one random, so that nodes that lost each other do not retry in step.
         state = .disconnected(until: now + timing.backOff / 2 + jitter % (timing.backOff / 2))
-        timing.backOff = min(timing.backOff * 2, Self.backOffMax)
+        timing.backOff = max(min(timing.backOff * 2, backOffMax), Self.backOffMin)
         return hadRequests
     }
 

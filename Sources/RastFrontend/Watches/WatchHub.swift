@@ -117,7 +117,7 @@ final class WatchHub {
 
     /// Continues watchers that are behind.
     func catchUp(_ history: EventHistory, _ calls: inout CallTable) {
-        if calls.service.divergence != nil { return }
+        if calls.service.endOfStreams != nil { return }
         var left = Self.scansMax
         while left > 0, let watcher = scanning.popFirst() {
             guard watcher.isScanning else { continue }
@@ -225,7 +225,7 @@ final class WatchHub {
 
     /// Writes the new events to the feeds of the live watchers, and ends the long polls for their keys.
     func write(_ history: EventHistory, _ calls: inout CallTable) {
-        if count == 0 || calls.service.divergence != nil { return }
+        if count == 0 || calls.service.endOfStreams != nil { return }
         let revision = calls.service.revision
         while feeds.mayWrite(through: revision, calls.clocks) {
             guard history.holds(after: feeds.written) else {
@@ -256,7 +256,7 @@ final class WatchHub {
     /// constant writes there are pauses between slices, so that events of that time go out together. The cost
     /// of a send hardly depends on its size.
     func serve(_ calls: inout CallTable) {
-        if let divergence = calls.service.divergence { endAll(.noLeader(divergence), &calls) }
+        if let reason = calls.service.endOfStreams { endAll(.noLeader(reason), &calls) }
         guard count > 0 else {
             if !scanning.isEmpty || !ahead.isEmpty { (scanning, ahead) = ([], []) }
             return feeds.idle(at: calls.service.revision)

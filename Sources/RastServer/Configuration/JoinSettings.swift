@@ -27,6 +27,9 @@ extension NodeConfiguration {
         return BaseURL(HostPort(host: host, port: place.port), isSecure: advertise.isSecure)
     }
 
+    /// The URLs in `--join` besides this node's own: all nodes may share one list.
+    var joinURLs: [String] { join?.urls.filter { !$0.isSameAddress(as: peerURL) }.map(\.description) ?? [] }
+
     /// - Throws: ``UsageError`` if the node could not join with these flags.
     func check(_ join: JoinSettings) throws(UsageError) {
         if hasNamedPeers {

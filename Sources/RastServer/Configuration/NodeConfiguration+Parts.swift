@@ -13,6 +13,7 @@ extension NodeConfiguration {
         settings.peerURL = peerURL.description
         settings.namedURLs = peers.map { ($0.id, $0.url.description) }
         settings.isJoining = join != nil
+        settings.joinURLs = joinURLs
         settings.joinedMembers = joinedMembers
         settings.heldFormat = heldFormat
         settings.heartbeat = heartbeat

@@ -185,7 +185,7 @@ public struct NodeConfiguration: Sendable {
 
     private func checkSizes() throws(UsageError) {
         let limits: [(flag: String, value: Int?, range: ClosedRange<Int>, unit: String)] = [
-            ("--max-value-size", valueBytesMax, 1...(64 << 20), " bytes"),
+            ("--max-value-size", valueBytesMax, 1...RequestLimits.valueBytesLimit, " bytes"),
             ("--segment-size", segmentBytes, (1 << 20)...(1 << 30), " bytes"),
             ("--snapshot-bytes", snapshotBytes, (64 << 10)...(1 << 40), " bytes"),
             ("--snapshot-entries", snapshotEntries, 100...1_000_000_000, ""),

@@ -16,7 +16,7 @@ extension OperatorEvent {
             .storeBelowLimit,
             .lostData:
             .notice
-        case .refusedPeer, .diskStalls, .members(.removed), .members(.expected), .divergedPeer,
+        case .refusedPeer, .diskStalls, .members(.removed), .divergedPeer,
             .readmitsRolledBack,
             .storeNearsLimit:
             .warning
@@ -45,7 +45,7 @@ extension OperatorEvent {
         case .otherCluster, .conflictingClusters, .clustersMatch, .readmitsRolledBack, .setsDataAside:
             mismatchMessage
         case .lostData:
-            "this node is new or has lost its data: it copies everything from the leader"
+            "this node is new or has lost its data: it asks the leader to admit it"
         case .diskStalls:
             "the disk has completed nothing for two seconds: leadership is transferred if possible"
         case .majorityDiskFull(let lack): Self.message(othersLackSpace: lack)
@@ -171,8 +171,6 @@ extension MemberEvent {
         switch self {
         case .formatActive(let format):
             "format \(format) is active: versions of rast that do not read it refuse this data directory"
-        case .expected(let url):
-            "no node in --peers answers, but a cluster expects this node: restart it with --join \(url)"
         case .removed: "this node was removed from the cluster: stop it, and delete its data directory"
         }
     }

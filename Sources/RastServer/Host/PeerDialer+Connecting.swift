@@ -44,10 +44,10 @@ extension PeerDialer {
         let (name, id) = (locations[place].place.host, members[place].id)
         switch locations[place].resolved(addresses, at: exchanges.now) {
         case .none: break
-        case .known: log.notice("the name \(name) of node \(id) is known again")
+        case .known: log.notice("the name \(name) of \(id.logName) is known again")
         case .unknown:
             let last = locations[place].addresses.first.map { " at its last address, \($0)" } ?? ""
-            log.warning("the name \(name) of node \(id) is not known; trying again\(last)")
+            log.warning("the name \(name) of \(id.logName) is not known; trying again\(last)")
         }
         if addresses.isEmpty { locations[place].requestFailed("the name \(name) is not known") }
         for link in links(at: place) { if case .resolving = dials[link].phase { dial(link, &exchanges) } }

@@ -72,7 +72,8 @@ extension PeerDialer {
             if let failure = result.failure {
                 if failure.isRejection {
                     log.warning(
-                        "no secure connection to node \(member.id) at \(member.peerURL): \(failure.reason)")
+                        "no secure connection to \(member.id.logName) at \(member.peerURL): \(failure.reason)"
+                    )
                 }
                 connectionFailed(link, failure.reason, &exchanges)
                 continue

@@ -98,7 +98,7 @@ struct PeerDialer: ~Copyable {
         for place in otherPlaces where contacts[members[place].id] == nil {
             assign(place, to: Self.vacant, at: members[place].peerURL, &exchanges)
         }
-        for contact in contacts.all {
+        for contact in contacts.all + contacts.probes {
             locate(contact, &exchanges)
             if let url = contact.clientURL { learnURL(of: contact.id, Array(url.utf8)) }
         }
@@ -117,7 +117,7 @@ struct PeerDialer: ~Copyable {
             let place = known ?? members.firstIndex { $0.id == Self.vacant } ?? members.count
             assign(place, to: contact.id, at: url, &exchanges)
         } catch {
-            log.warning("node \(contact.id) is not contacted: \(error)")
+            log.warning("\(contact.id.logName) is not contacted: \(error)")
         }
     }
 
@@ -136,4 +136,8 @@ struct PeerDialer: ~Copyable {
         for link in links(at: place) { dials[link].phase = .idle }
         exchanges.assign(place, to: id == node || id == Self.vacant ? nil : id, at: url.place.description)
     }
+}
+
+extension NodeID {
+    var logName: String { isProbe ? "a node" : "node \(self)" }
 }

@@ -124,7 +124,7 @@ extension ServiceHost {
 
     private func complete(_ metrics: consuming Metrics) -> Metrics {
         (metrics.diskSyncs, metrics.loops, metrics.scrub) = (meters.diskSyncs, meters.loops, meters.scrub)
-        metrics.peers = peers.otherPlaces.map {
+        metrics.peers = peers.otherPlaces.filter { !peers.members[$0].id.isProbe }.map {
             .init(id: peers.members[$0].id.rawValue, roundTrips: exchanges.roundTrips[$0])
         }
         let descriptors = metrics.process.openDescriptors
@@ -142,8 +142,6 @@ extension ServiceHost {
             if now < service.meters.startedAt.nanoseconds + 1_000_000_000 { return }
             urls = nodes.map { waitingPlace(of: $0) }
             kind = LimitedMessages("waiting for \(nodes)")
-        } else if case .members(.expected) = event {
-            kind = LimitedMessages("expected by a cluster")
         } else if case .refusedPeer(let node, _) = event {
             kind = LimitedMessages("refused messages of \(node.map(\.description) ?? "unknown nodes")")
         }

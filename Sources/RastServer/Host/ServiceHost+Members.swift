@@ -99,7 +99,7 @@ extension ServiceHost {
         guard configuration.hasNamedPeers else {
             guard let other = roster.records.first(where: { $0.id != configuration.node }) else { return }
             return log.notice(
-                "after a lost disk, this node would start a new cluster: add --join \(other.urls.peer)")
+                "after a lost disk, this node may start a new cluster: add --join \(other.urls.peer)")
         }
         var differences = roster.removed.filter { configuration.peer($0) != nil }.map {
             "node \($0) was removed"

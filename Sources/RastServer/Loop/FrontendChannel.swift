@@ -23,15 +23,15 @@ struct ServiceOutput: Sendable {
     var state = ServiceState()
     /// The events up to the revision of ``state``; nil unless the frontend needs them.
     var history: EventHistory?
-    /// The state has diverged since the last take, though it may be repaired by now.
-    var divergence: ServiceFailure?
+    /// A reason to end streams since the last take. It may be over by now.
+    var endOfStreams: ServiceFailure?
     var phase = ServicePhase()
 
     /// Moves the queues to `taken`, whose own must be empty, and copies the rest.
     mutating func move(to taken: inout ServiceOutput) {
         swap(&replies, &taken.replies)
         swap(&connections, &taken.connections)
-        taken.divergence = divergence.take()
+        taken.endOfStreams = endOfStreams.take()
         (taken.state, taken.history, taken.phase) = (state, history, phase)
     }
 }

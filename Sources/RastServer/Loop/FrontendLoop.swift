@@ -116,7 +116,7 @@ struct FrontendLoop: ~Copyable {
         readGroups.expand(&input.replies)
         frontend.take(&input.replies, input.state)
         // After the replies, which may have begun watches.
-        if let failure = input.divergence { frontend.endWatches(failure) }
+        if let failure = input.endOfStreams { frontend.endWatches(failure) }
         frontend.reviewAccess()
         connectionsTaken += input.connections.count
         frontend.adopt(&input.connections, polledBy: poller, log)

@@ -92,7 +92,8 @@ struct IOThreads: ~Copyable {
         for index in threads.indices {
             let (channel, needsHistory) = (threads[index].channel, threads[index].needsHistory)
             let revision = needsHistory ? host.service.state.revision : nil
-            let hasEvents = revision != threads[index].historyRevision || host.service.state.divergence != nil
+            let hasEvents =
+                revision != threads[index].historyRevision || host.service.state.endOfStreams != nil
             let hasWork = !host.service.replies[index + 1].isEmpty || !accepted[index].isEmpty
             threads[index].historyRevision = revision
             threads[index].connectionsSent += accepted[index].count
@@ -103,7 +104,7 @@ struct IOThreads: ~Copyable {
                 $0.state = host.service.state
                 // The previous one is released outside of the lock.
                 swap(&$0.history, &history)
-                if let divergence = host.service.state.divergence { $0.divergence = .noLeader(divergence) }
+                if let reason = host.service.state.endOfStreams { $0.endOfStreams = .noLeader(reason) }
             }
             if hasWork || needsHistory && hasEvents { channel.frontendBell.ring() }
         }

@@ -5,6 +5,7 @@ internal import RaftCore
 internal import RastFrontend
 internal import RastHTTP
 internal import RastNetwork
+internal import RastService
 internal import RastWire
 
 /// The blocking requests of a node that joins.
@@ -65,20 +66,16 @@ struct ClusterJoin {
     }
 
     private func leader(at text: String) throws(HandshakeFailure) -> BaseURL {
-        let url: BaseURL
         do throws(UsageError) {
-            url = try BaseURL(text, for: "The leader's address")
+            let url = try BaseURL(text, for: "The leader's address")
             try configuration.security.check(peer: "The leader", at: url)
+            return url
         } catch {
             throw HandshakeFailure(reason: error.description, isRejection: true)
         }
-        if url == configuration.peerURL {
-            throw HandshakeFailure(reason: "it has not elected a new leader yet")
-        }
-        return url
     }
 
-    private func ask(_ url: BaseURL) throws(HandshakeFailure) -> JoinResponse {
+    private func ask(_ url: BaseURL) throws(HandshakeFailure) -> JoinResult {
         let deadline =
             monotonicNanoseconds() + max(3_000_000_000, 4 * configuration.electionTimeout.nanoseconds)
         let connection = PeerHandshake(try connect(to: url, until: deadline), to: url, until: deadline)
@@ -96,20 +93,18 @@ struct ClusterJoin {
         request += "Content-Type: application/json\r\nContent-Length: \(body.count)\r\n\r\n".utf8
         let (head, bytes) = try connection.exchange(request + body)
         let responseBody = Array(bytes[head.count...])
-        if head.status == 404 {
-            throw HandshakeFailure(reason: "it runs an older version: upgrade all members")
-        }
-        guard head.status == 200 else {
-            throw HandshakeFailure(
-                reason: PeerHandshake.detail(responseBody, status: head.status),
-                isRejection: [400, 403, 409].contains(head.status))
-        }
         guard
-            session?.verify(.response(status: 200), head.fields, in: bytes.span, body: responseBody[...])
-                ?? true,
-            let response = try? JoinResponse(responseBody.span)
+            head.status != 200
+                || session?.verify(
+                    .response(status: 200), head.fields, in: bytes.span, body: responseBody[...]) != false
         else { throw HandshakeFailure(reason: "its response is not valid") }
-        return response
+        let result = JoinResult(status: head.status, body: responseBody, ownURL: urls.peer)
+        let detail = PeerHandshake.detail(responseBody, status: head.status)
+        switch result {
+        case .joined, .redirected: return result
+        case .notYet(let reason): throw HandshakeFailure(reason: reason ?? detail)
+        case .refused: throw HandshakeFailure(reason: detail, isRejection: true)
+        }
     }
 
     private func connect(to url: BaseURL, until deadline: UInt64) throws(HandshakeFailure) -> Descriptor {

@@ -5,6 +5,7 @@ public import RaftCore
 internal import RastJournal
 public import RastKeyValue
 internal import RastNetwork
+internal import RastService
 internal import RastSnapshot
 public import RastWire
 
@@ -22,12 +23,9 @@ public final class RestoredDirectory {
     private var isClaimed = false
     /// The node's files that this restore has created, or an interrupted one before it.
     private var created: [File] = []
-    /// Whether the snapshot has its final name.
-    private var isNamed = false
+    /// The snapshot, once it has its final name.
+    private var named: File?
     private var isComplete = false
-
-    /// The entry that the snapshot ends with. It represents everything that the backup's cluster had applied.
-    private static let id = EntryID(term: Term(1), index: LogIndex(1))
 
     /// Claims a directory that does not exist, is empty, or has an interrupted restore.
     ///
@@ -100,14 +98,13 @@ public final class RestoredDirectory {
         _ store: Store, cluster: ClusterID, node: NodeID, revision: Revision,
         onChunk: (Int) -> Void
     ) throws(StartFailure) {
+        let restored = RestoredNode(
+            store, cluster: cluster, node: node, revision: revision,
+            microseconds: wallClockMilliseconds() * 1_000,
+            random: .random(in: 0 ... .max))
         do throws(DiskFailure) {
-            var members = Membership(voters: [node])
-            if let format = store.requiredFormat { members.roster.format = FormatVersion(format) }
-            try writeSmallFiles(cluster: cluster, node: node, format: members.roster.format)
-            let metadata = SnapshotMetadata(
-                cluster: cluster, last: Self.id,
-                configuration: .init(index: .zero, membership: members))
-            var encoder = SnapshotEncoder(metadata, of: store.forNewCluster(at: revision))
+            try writeSmallFiles(restored.files)
+            var encoder = restored.snapshot
             while let chunk = encoder.next() {
                 try write(chunk)
                 onChunk(chunk.count)
@@ -115,7 +112,7 @@ public final class RestoredDirectory {
             try directory.passToOwner()
             // fdatasync(2) need not write the owner.
             try check(fsync(draft.raw), "sync")
-            try finish()
+            try finish(as: .snapshot(restored.id))
         } catch {
             throw StartFailure("Cannot restore: \(error.message).")
         }
@@ -124,27 +121,8 @@ public final class RestoredDirectory {
 
     // Steps -----------------------------------------------------------------------------------------------
 
-    /// Writes identity, vote and log as after a first start: without a vote in term 1, and with a log that
-    /// begins after the snapshot.
-    private func writeSmallFiles(cluster: ClusterID, node: NodeID, format: FormatVersion) throws(DiskFailure)
-    {
-        // Random, so that it differs from those of an earlier incarnation (rule 2).
-        let incarnation = Incarnation(.random(in: 1..<1 << 52))
-        var identity: [UInt8] = []
-        Identity(cluster: cluster, node: node, format: format).encode(into: &identity)
-        var vote: [UInt8] = []
-        for count: UInt64 in 1...2 {
-            VoteSlot(
-                count: count, term: Self.id.term, vote: nil, incarnation: incarnation, hasLostData: false
-            ).encode(
-                into: &vote)
-        }
-        var segment: [UInt8] = []
-        SegmentHead(
-            cluster: cluster, node: node, incarnation: incarnation, segment: 1, after: 0, durable: 0,
-            base: Self.id
-        ).encode(into: &segment)
-        for (file, bytes) in [(File.identity, identity), (.vote, vote), (.segment(1), segment)] {
+    private func writeSmallFiles(_ files: [(file: File, bytes: [UInt8])]) throws(DiskFailure) {
+        for (file, bytes) in files {
             // Never overwrite a node's file, even if the folder did not list it.
             if try directory.openToRead(file, O_NONBLOCK) != nil {
                 throw directory.failure("make", file, EEXIST)
@@ -156,12 +134,12 @@ public final class RestoredDirectory {
         try disk.carryOut(.syncFolder(.root))
     }
 
-    private func finish() throws(DiskFailure) {
-        let (folder, name) = File.snapshot(Self.id).location
+    private func finish(as file: File) throws(DiskFailure) {
+        let (folder, name) = file.location
         let result = directory.calls.renameNew(
             DataDirectory.restoringName, in: directory.root.raw, to: name, in: directory.raw(of: folder))
-        if result < 0 { throw directory.failure("make", .snapshot(Self.id), -result) }
-        isNamed = true
+        if result < 0 { throw directory.failure("make", file, -result) }
+        named = file
         // The new name is synced first, so that the disk has one of both names at any moment.
         try disk.carryOut(.syncFolder(folder))
         try disk.carryOut(.syncFolder(.root))
@@ -234,9 +212,8 @@ public final class RestoredDirectory {
     }
 
     private func abandon() {
-        let (folder, name) = File.snapshot(Self.id).location
         // The sync may have failed after the rename.
-        if isNamed,
+        if let (folder, name) = named?.location,
             renameat(directory.raw(of: folder), name, directory.root.raw, DataDirectory.restoringName) != 0
         {
             return

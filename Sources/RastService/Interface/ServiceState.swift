@@ -27,8 +27,8 @@ public struct ServiceState: Sendable {
     public internal(set) var historyFloor = Revision.empty
     /// For the remaining lives of keys.
     public internal(set) var clusterTime = ClusterTime.zero
-    /// This node's state differs from the majority's, so no watch and no long poll goes on; nil: it does not.
-    public internal(set) var divergence: NoLeader?
+    /// The reason why no watch and no long poll goes on at this node (rule 37); nil if they do.
+    public internal(set) var endOfStreams: NoLeader?
     /// The number of log batches that this node has synced. Lists are throttled while it rises.
     public internal(set) var logBatches: UInt64 = 0
 

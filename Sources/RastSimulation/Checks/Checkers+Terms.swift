@@ -93,6 +93,18 @@ extension Checkers {
         }
     }
 
+    /// Rule 31: a leader reports its commit index as current only while no successor can have been elected.
+    func checkUnopposed(_ node: SimulatedNode) {
+        guard let process = node.process, !faults.changesMembers, !cluster.startsWithOneNode else { return }
+        let clock = process.replica.time
+        let isUnopposed = process.replica.raft.membership.isQuorum { id in
+            let heard = process.heardAt[Int(id.rawValue) - 1]
+            return id == node.id || heard.map { $0 + .milliseconds(400) >= clock } ?? false
+        }
+        if isUnopposed { return }
+        cluster.pendingViolation = Violation("staleness: node \(node.id) vouches for its commit index alone")
+    }
+
     /// Entries that RaftCore counts as durable are on the disk.
     func checkDurable(_ node: SimulatedNode) throws(Violation) {
         guard node.isStarted, let index = node.process?.replica.raft.durable, index > .zero else { return }

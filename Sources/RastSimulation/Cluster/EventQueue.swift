@@ -65,26 +65,27 @@ struct Delivery {
     let isCorrupted: Bool
 }
 
+private struct HeapItem {
+    let time: UInt64
+    /// The insertion order, and in the lower bits the index of the event.
+    let key: UInt64
+    static let slotBits: UInt64 = 24
+    var slot: Int { Int(key & ((1 << Self.slotBits) - 1)) }
+    func isBefore(_ other: HeapItem) -> Bool {
+        time < other.time || time == other.time && key < other.key
+    }
+}
+
 /// A priority queue of events. Events at the same time keep the order in which they were added.
 ///
 /// The heap holds only times and indexes, because events are large to move.
-struct EventQueue {
-    private struct HeapItem {
-        let time: UInt64
-        /// The insertion order, and in the lower bits the index of the event.
-        let key: UInt64
-        static let slotBits: UInt64 = 24
-        var slot: Int { Int(key & ((1 << Self.slotBits) - 1)) }
-        func isBefore(_ other: HeapItem) -> Bool {
-            time < other.time || time == other.time && key < other.key
-        }
-    }
+struct EventQueue<Event> {
     private var heap: [HeapItem] = []
-    private var events: [SimulationEvent] = []
+    private var events: [Event?] = []
     private var free: [Int] = []
     private var count: UInt64 = 0
 
-    mutating func add(_ event: SimulationEvent, at time: UInt64) {
+    mutating func add(_ event: Event, at time: UInt64) {
         let slot: Int
         if let last = free.popLast() {
             slot = last
@@ -106,15 +107,12 @@ struct EventQueue {
         heap[at] = row
     }
 
-    mutating func next() -> (time: UInt64, event: SimulationEvent)? {
+    mutating func next() -> (time: UInt64, event: Event)? {
         guard let first = heap.first else { return nil }
         let last = heap.removeLast()
         if !heap.isEmpty { sink(last) }
-        // Release the event's memory.
-        var event = SimulationEvent.startCalls
-        swap(&event, &events[first.slot])
         free.append(first.slot)
-        return (first.time, event)
+        return events[first.slot].take().map { (first.time, $0) }
     }
 
     /// Inserts `row` at the root, and moves it down to its position.

@@ -37,11 +37,7 @@ extension SimulatedCluster {
     func updateClock(of node: SimulatedNode) {
         workloads.noteLeader(node)
         guard let process = node.process else { return }
-        let clock = node.clock(at: now)
-        process.host.time = clock.nanoseconds
-        process.exchanges.now = clock.nanoseconds
-        process.service.beginIteration(at: clock)
-        process.frontend.beginIteration(at: clock.nanoseconds, process.service.state)
+        process.beginIteration(at: node.clock(at: now))
         workloads.noteLeader(node)
         checkers.checkClusterTime(node)
     }

@@ -129,7 +129,7 @@ extension SimulatedCluster {
             settings: replicaSettings(node), recovered: origin(node, read), seed: node.random.next())
         var settings = ServiceSettings()
         (settings.logTailBytes, settings.loadBytesMax) = (16 << 10, 32 << 10)
-        node.process = SimulatedNode.MemberProcess(
+        node.process = NodeProcess(
             Service(
                 settings, replica, read.journal,
                 Scrubber(scrubSettings, replacing: read.recovered.unneededCorruption),
@@ -239,7 +239,8 @@ extension SimulatedCluster {
         }
         let store = decoded?.store ?? Store()
         var replay = Replay(
-            node.loadsDifferentState ? store.withOtherHash : store, checkpointsEvery: Self.checkpointInterval)
+            node.loadsDifferentState ? store.withOtherHash : store,
+            in: snapshot?.configuration.membership.roster.format, checkpointsEvery: Self.checkpointInterval)
         // A snapshot covers committed entries only.
         var log = table.records(upTo: snapshot?.id.index ?? .zero)
         let skips = bug == .skipEntry

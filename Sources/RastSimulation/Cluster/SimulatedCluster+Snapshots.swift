@@ -113,11 +113,7 @@ extension SimulatedCluster {
     func open(_ node: SimulatedNode, _ generation: Int, _ event: SimulationEvent) throws(Violation) {
         guard isAwake(node, generation: generation, else: event) else { return }
         updateClock(of: node)
-        let decoded = try? SnapshotReader.decode(.incoming, from: node.disk)
-        let opened = decoded.map {
-            OpenedSnapshot(head: $0.head, store: $0.store, sum: $0.sum, bytes: $0.bytes)
-        }
-        node.process?.service.take(.opened(opened, reason: "a fault"))
+        node.process?.service.take(.opened(node.disk.incomingSnapshot, reason: "a fault"))
         try endIterationSoon(node)
     }
 
@@ -161,6 +157,9 @@ extension SimulatedCluster {
         case .divergedState(let index):
             trace.text("has a diverged state at ", index.rawValue)
             node.hasDivergedState = true
+            if !stateWasChanged {
+                pendingViolation = Violation("state: node \(node.id) differs without a fault")
+            }
         case .stateRepaired:
             trace.text("has the majority's state again")
             node.hasDivergedState = false
@@ -168,7 +167,6 @@ extension SimulatedCluster {
         case .noStateMajority(let index):
             trace.text("finds no majority with equal states at ", index.rawValue)
         case .members(.formatActive(let format)): trace.text("activates format ", format.rawValue)
-        case .members(.expected(let url)): trace.text("is expected by \(url)")
         case .members(.removed): trace.text("knows that it was removed")
         case .membership(let membership, let isCommitted):
             trace.text(isCommitted ? "commits " : "has ")
@@ -178,6 +176,14 @@ extension SimulatedCluster {
             .diskStalls, .majorityDiskFull, .storeNearsLimit, .storeFull, .storeBelowLimit, .corruptedEntry:
             return
         }
+    }
+}
+
+extension SimulatedDisk {
+    /// The received snapshot; nil if it is not valid.
+    var incomingSnapshot: OpenedSnapshot? {
+        guard let file = try? SnapshotReader.decode(.incoming, from: self) else { return nil }
+        return OpenedSnapshot(head: file.head, store: file.store, sum: file.sum, bytes: file.bytes)
     }
 }
 

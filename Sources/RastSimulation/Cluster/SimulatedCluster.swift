@@ -9,10 +9,10 @@ internal import RastWire
 /// thread.
 ///
 /// Create one for each run, and call ``run()`` once.
-public final class SimulatedCluster {
-    public let plan: SimulationPlan
+final class SimulatedCluster {
+    let plan: SimulationPlan
     var now: UInt64 = 0
-    var queue = EventQueue()
+    var queue = EventQueue<SimulationEvent>()
     var random: Random
     var profile: FaultProfile
     var counts = FaultCounts()
@@ -44,19 +44,14 @@ public final class SimulatedCluster {
     var isGrown: Bool
     let startsWithOneNode: Bool
 
-    /// - Parameters:
-    ///   - plan: the run's seed, size, duration and faults.
-    ///   - isTraced: whether the report has the trace's last lines and hash. A run without a trace is faster.
-    ///   - onLine: receives each line of the trace.
-    public init(_ plan: SimulationPlan, isTraced: Bool = true, onLine: ((String) -> Void)? = nil) {
-        precondition((1...9).contains(plan.nodes), "a cluster has 1 to 9 nodes")
+    init(_ plan: SimulationPlan, trace: Trace) {
         self.plan = plan
         var random = Random(seed: plan.seed)
         profile = FaultProfile.drawn(from: &random, only: plan.faults)
         // The last tenth to quarter of the time is without faults.
         faultsEnd = plan.milliseconds * random.draw(750...900) * (millisecond / 1_000)
         runEnd = plan.milliseconds * millisecond
-        trace = Trace(isEnabled: isTraced, onLine: onLine)
+        self.trace = trace
         var nodes: [SimulatedNode] = []
         for index in 0..<plan.nodes { nodes.append(SimulatedNode(index: index, random: random.fork())) }
         self.nodes = nodes
@@ -69,7 +64,7 @@ public final class SimulatedCluster {
     }
 
     /// Runs the plan until it ends or a check fails.
-    public func run() -> SimulationReport {
+    func run() -> SimulationReport {
         var violation: Violation?
         do throws(Violation) {
             try begin()

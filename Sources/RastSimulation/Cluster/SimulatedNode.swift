@@ -18,7 +18,7 @@ final class SimulatedNode {
     var random: Random
 
     /// The running process; nil while the node is down.
-    var process: MemberProcess?
+    var process: NodeProcess?
     /// The generation of the process. It rises at each start and each crash, and events of older generations
     /// are ignored.
     var generation = 0
@@ -122,74 +122,6 @@ final class SimulatedNode {
     var isHealthy: Bool {
         health == .healthy && !hasDivergedState
             && (committedAtRollback == 0 || durable.log.count >= committedAtRollback)
-    }
-
-    /// The service and its frontend, which end with a crash. A class, because reading a property of a struct
-    /// here would copy all of it.
-    final class MemberProcess {
-        var service: Service
-        var frontend: Frontend
-        let host: MemoryHost
-        var exchanges: PeerExchanges
-        /// The connections that it has accepted, and those that it has made.
-        var connections: [SimulatedConnection] = []
-        var links: [SimulatedConnection] = []
-        /// The requests of peers on connections that wait for their responses.
-        var peerRequests: [PeerRequestNumber: PeerExchange] = [:]
-        /// The entry of each write that waits for its reply.
-        var proposals: [SlotToken: EntryID] = [:]
-        /// By node: when its last message arrived, by this node's clock.
-        var heardAt = [Instant?](repeating: nil, count: 9)
-
-        var replica: Replica {
-            _read { yield service.replica }
-            _modify { yield &service.replica }
-        }
-
-        /// A stored property: reading it copies nothing else.
-        var leads: Bool { replica.raft.leadership != nil }
-        var remainingTimes: (UInt64) -> Interval? { read(&replica) { $0.remainingTimes } }
-        /// Its progress, and whether it has applied the first entry of its term.
-        var leaderProgress: (term: Term, moment: LeaseHistory.LeaderProgress, hasBegun: Bool) {
-            read(&replica) {
-                let (term, applied) = ($0.raft.term, $0.applied)
-                return (
-                    term,
-                    LeaseHistory.LeaderProgress(time: $0.time, applied: applied, last: $0.raft.log.lastIndex),
-                    $0.raft.log.term(at: applied) == term
-                )
-            }
-        }
-        func peerURL(of id: NodeID) -> String? { read(&replica) { $0.contacts[id]?.peerURL } }
-
-        func checkInvariants() { read(&replica) { $0.checkInvariants() } }
-
-        /// Passes the value `inout`: a computed property on a class's stored struct would first copy the
-        /// struct.
-        @inline(never)
-        private func read<Owner, Part>(_ owner: inout Owner, _ part: (inout Owner) -> Part) -> Part {
-            part(&owner)
-        }
-
-        init(_ service: consuming Service, _ settings: FrontendSettings, _ credentials: AccessCredentials) {
-            let host = MemoryHost()
-            exchanges = PeerExchanges(
-                electionTimeout: settings.electionTimeout, seed: service.replica.raft.incarnation.rawValue)
-            self.service = service
-            self.host = host
-            frontend = Frontend(
-                settings, FrontendIdentity(0, in: FrontendGroup(ioThreads: 0)), credentials, host: host)
-        }
-
-        /// When the next iteration is due though nothing happens, by the node's clock.
-        var wakeAt: Instant {
-            if frontend.hasWork || frontend.hasHistoryWork || service.hasWork || exchanges.hasWork
-                || !host.chunks.isEmpty
-            {
-                return Instant(nanoseconds: 0)
-            }
-            return min(service.wakeAt, Instant(nanoseconds: min(frontend.wakeAt, exchanges.wakeAt)))
-        }
     }
 
     init(index: Int, random: Random) {

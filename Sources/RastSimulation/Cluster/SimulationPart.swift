@@ -24,7 +24,7 @@ let millisecond: UInt64 = 1_000_000
     final var now: UInt64 { cluster.now }
     final var hasFaults: Bool { cluster.hasFaults }
     final var profile: FaultProfile { _read { yield cluster.profile } }
-    final var queue: EventQueue {
+    final var queue: EventQueue<SimulationEvent> {
         _read { yield cluster.queue }
         _modify { yield &cluster.queue }
     }

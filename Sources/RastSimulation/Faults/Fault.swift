@@ -53,6 +53,21 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case staleName
     /// A proxy passes forwarded requests on, and answers with an error in place of the leader.
     case proxyFailed
+    /// An operator restarts a node with an empty volume, for a time, or with an earlier copy.
+    case volumeLost, volumeUnmounted, volumeOutdated
+    /// A node with `--join` has no entries left, and starts before the others.
+    case logEmptied
+    /// A node with a cluster of its own gets `--join`.
+    case joinAddedLate
+    /// An empty node has the id of a member at another address, or one that only its own `--peers` names.
+    case wrongIdentity
+    /// All nodes restart while their names lead to other nodes.
+    case addressesSwapped
+    /// A write takes many seconds between the nodes, or exceeds `--max-value-size` of the followers.
+    case networkSlowed, valueLimitRaised
+    /// A new cluster replaces the old one, whose nodes may still run.
+    case clusterRestored, clusterEmptied
+    case machineMoved, memberRemoved
     /// Not faults, but counted too, to show that runs contain them.
     case snapshotTaken, snapshotInstalled
     /// A client received the stored reply of its idempotency key.
@@ -65,14 +80,13 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case requestForwarded
     /// A client of etcd's API has got a lock.
     case lockAcquired
+    /// A check has failed after a node with an old volume was cut off from its leader (recovery.md).
+    case limitReached
 
     /// The kinds that can be injected.
-    public static let injected = allCases.filter {
-        ![
-            .snapshotTaken, .snapshotInstalled, .writeReplayed, .segmentReused, .fileRepaired,
-            .requestForwarded, .lockAcquired,
-        ].contains($0)
-    }
+    public static let injected = allCases.filter { $0.rawValue < snapshotTaken.rawValue }
+    /// Those that only an operator causes.
+    static let mistakes = injected.filter { $0.rawValue >= volumeLost.rawValue }
 }
 
 /// A set of fault kinds.

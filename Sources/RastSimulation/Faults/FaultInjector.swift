@@ -57,14 +57,7 @@ final class FaultInjector: SimulationPart {
         case .leaderOutlived: startOutlivedLeader()
         case .stateChanged: changeState(node)
         case .leadershipTransferred: transfer()
-        case .messageDropped, .messageDuplicated, .messageDelayed, .messageReordered, .messageCorrupted,
-            .laneLost, .crashedInOperation, .sectorLost, .sectorTorn, .nameLost, .syncFailed, .syncSlow,
-            .readFailed, .diskFull, .clientMessageLost, .staleName, .proxyFailed, .snapshotTaken,
-            .writeReplayed, .requestForwarded,
-            .lockAcquired, .crashedInSnapshot,
-            .segmentReused, .fileRepaired,
-            .snapshotInstalled, .membersChanged, .memberMoved, .versionChanged:
-            return
+        default: preconditionFailure("only faults of whole nodes are drawn")
         }
     }
 

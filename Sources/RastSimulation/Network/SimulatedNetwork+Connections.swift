@@ -141,7 +141,7 @@ extension SimulatedNetwork {
     }
 
     /// Sends the output of an iteration to the clients.
-    func sendOutput(of process: SimulatedNode.MemberProcess) {
+    func sendOutput(of process: NodeProcess) {
         for connection in process.connections
         where !connection.pipe.written.isEmpty || connection.pipe.hasNodeEnded {
             deliverSoon(connection)

@@ -112,14 +112,14 @@ extension SimulatedNetwork {
 
     /// Whether a proxy that has passed forwarded requests on answers in place of the leader.
     private func isProxyFailing(_ link: SimulatedLink) -> Bool {
-        let isForwarding = link.attempt.link % PeerExchanges.linksPerPeer == PeerChannel.allCases.count
-        guard isForwarding, hasFaults, !faults.availability.isActive, plan.faults.contains(.proxyFailed),
+        guard PeerExchanges.isForwarding(link.attempt.link), hasFaults, !faults.availability.isActive,
+            plan.faults.contains(.proxyFailed),
             random.happens(30_000)
         else { return false }
         counts.count(.proxyFailed)
         return true
     }
-    private static let proxyError = Array(
+    static let proxyError = Array(
         "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n".utf8)
 
     /// Records a request that a frontend has read from a peer, for the checks of its response.

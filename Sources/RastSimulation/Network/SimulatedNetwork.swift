@@ -34,6 +34,8 @@ final class SimulatedNetwork: SimulationPart {
     func isCut(_ from: Int, _ to: Int) -> Bool { cutLinks[from * nodes.count + to] }
 
     func send(_ peerRequest: PeerRequest, from node: SimulatedNode) throws(Violation) {
+        // These runs have one cluster, whose members all know each other.
+        if peerRequest.to.isProbe { return }
         var bytes = peerRequest.head
         for slice in peerRequest.body { bytes += slice.bytes[slice.range] }
         let to = Int(peerRequest.to.rawValue) - 1
@@ -47,6 +49,7 @@ final class SimulatedNetwork: SimulationPart {
             do throws(WireError) {
                 let (envelope, _) = try Envelope.request(peerRequest.route, bytes.span)
                 term = envelope.message.term
+                if envelope.leaderCommit != nil { checkers.checkUnopposed(node) }
                 trace.message(envelope.message)
                 try checked(envelope.message, node)
             } catch {

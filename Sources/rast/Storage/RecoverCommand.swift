@@ -67,6 +67,7 @@ struct RecoverCommand: ParsableCommand {
             Start it without --peers, and then new members with empty directories:
               rast serve --id \(survivor.node) --data \(shellWord(data)) --listen HOST:PORT
               rast serve --join URL --role voter --data DIR --listen HOST:PORT
+            Give each the security options of the old nodes.
             Then give this node --join too, so that it starts no empty cluster if it loses its disk.
             """)
     }

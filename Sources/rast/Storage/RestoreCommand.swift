@@ -5,6 +5,7 @@ internal import RaftCore
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastServer
+internal import RastService
 internal import RastSnapshot
 internal import RastWire
 

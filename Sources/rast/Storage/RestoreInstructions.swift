@@ -27,6 +27,7 @@ struct RestoreInstructions {
             Nodes \(others.map { "\($0)" }.joined(separator: " and ")) start with empty directories and copy \
             all data from node \(node).
             Do not restore the backup there: each restored node is a cluster of its own.
+            A backup has no certificates or tokens. For a secured cluster, add its options, and use https://.
             On several machines, put their addresses in place of 127.0.0.1, and add --peer-secret-file.
             """
     }

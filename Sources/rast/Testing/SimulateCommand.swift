@@ -43,6 +43,9 @@ struct SimulateCommand: ParsableCommand {
     @Flag(help: "Change the members in every run, with 1 to 7 nodes (default: in every eighth run).")
     var members = false
 
+    @Flag(help: "Let an operator make mistakes in every run (default: in every fifth run).")
+    var `operator` = false
+
     @Flag(help: "Find a shorter run with the same failure.")
     var shrink = false
 
@@ -86,8 +89,7 @@ struct SimulateCommand: ParsableCommand {
             let plan = plan(seed)
             currentSeed.store(seed, ordering: .relaxed)
             if isTerminal, !trace { say("\r\u{1B}[K\(summary.progress(of: seeds))") }
-            let report = SimulatedCluster(plan, onLine: trace ? { say($0 + "\n", on: STDOUT_FILENO) } : nil)
-                .run()
+            let report = plan.run(onLine: trace ? { say($0 + "\n", on: STDOUT_FILENO) } : nil)
             summary.add(report)
             if traceHash { print("seed \(seed) nodes \(plan.nodes) trace \(hexadecimal(report.traceHash))") }
             guard let violation = report.violation else { continue }
@@ -104,6 +106,7 @@ struct SimulateCommand: ParsableCommand {
     private func plan(_ seed: UInt64) -> SimulationPlan {
         var plan = members ? SimulationPlan.changingMembers(seed: seed) : .mixed(seed: seed)
         if let nodes { plan.nodes = nodes }
+        plan.hasOperator = `operator`
         plan.milliseconds = UInt64((minutes * 60_000).rounded())
         plan.bug = bug.flatMap { InjectedBug(rawValue: $0) }
         if !fault.isEmpty {

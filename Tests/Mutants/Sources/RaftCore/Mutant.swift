@@ -228,6 +228,34 @@ public enum Mutant: String, CaseIterable, Sendable {
     case strangerKept
     /// A proxy's error counts as the leader's refusal of a forwarded write (rule 18).
     case proxyErrorTakenForRefusal
+    /// A connection stays although a node of another cluster responds on it, with the same id (rule 16).
+    case namesakeKept
+    /// The time for a response counts from the first byte of its request (rule 16).
+    case timeoutIgnoresProgress
+    /// A node without data becomes a learner at any address (rule 1).
+    case admissionFromAnyAddress
+    /// A node that has met an old one still waits for its leader when all nodes are empty (rule 1).
+    case emptiedClusterWaits
+    /// A leader reports its commit index as current although no majority answers (rule 31).
+    case replacedLeaderVouches
+    /// An empty node founds a cluster although another one calls it (rule 35).
+    case founderIgnoresCallers
+    /// A restored node serves beside the leader of the old cluster (rule 35).
+    case restoredNodeIgnoresOldLeader
+    /// A node with data does not ask the URLs in its `--join` (rule 35).
+    case joinFlagIgnored
+    /// A node with `--join` and an empty log is its own only voter (rule 35).
+    case joinedNodeElectsItself
+    /// A follower limits appends by its own `--max-value-size` (rule 36).
+    case appendLimitOfOwnFlag
+    /// A leader whose entries do not commit stays ready (rule 37).
+    case stallNotReported
+    /// A follower is ready however far it is behind, also with an outdated disk (rule 37).
+    case readyWhileBehind
+    /// Watches stay open on a node that is removed, ignored or cut off (rule 37).
+    case watchOutlivesHealth
+    /// The log of a restored cluster begins at index 1, so its leases get old ids.
+    case leaseIDsRepeat
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

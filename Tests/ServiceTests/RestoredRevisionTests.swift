@@ -1,6 +1,6 @@
 // The revisions of restored clusters: higher with each restore, and never exhausted.
 import RastKeyValue
-import RastServer
+import RastService
 import Testing
 
 @Suite struct RestoredRevisionTests {

@@ -1,5 +1,7 @@
 // Chooses the revision at which a restored cluster begins.
+internal import RaftCore
 public import RastKeyValue
+internal import RastReplica
 
 /// The revisions of restored clusters.
 ///
@@ -8,7 +10,7 @@ public import RastKeyValue
 /// earlier restore of the same backup.
 public enum RestoredRevision {
     /// The least number of revisions to skip. It exceeds the number of writes since the backup.
-    private static let leastBump: UInt64 = 1_000_000_000
+    private static let leastBump = LogIndex.restoredMin.rawValue
     /// 2025 began this many microseconds after 1970.
     private static let epochMicroseconds: UInt64 = 1_735_689_600_000_000
 

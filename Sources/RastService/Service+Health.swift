@@ -1,0 +1,156 @@
+// Whether this node is ready, the reasons if it is not, and the end of its streams (rule 37).
+internal import RaftCore
+internal import RastAPI
+internal import RastReplica
+
+/// The results of earlier reviews of the node's health.
+struct HealthRecord {
+    var nextReview = Instant(nanoseconds: 0)
+    /// Since when the node has had an obstacle or no vote, and since when an obstacle.
+    fileprivate var troubledSince: Instant?
+    fileprivate var obstructedSince: Instant?
+    fileprivate var wasBehind = false
+    /// The problems that the log has.
+    fileprivate var logged: [MemberWarning] = []
+
+    /// Shorter trouble is a part of each start and election.
+    fileprivate static let graceTime = Interval.milliseconds(2_000)
+}
+
+extension Service {
+    /// Logs new problems. Returns the reason why streams and waits end, if they do.
+    mutating func reviewHealth() -> Unavailability? {
+        let obstacle = replica.obstacle
+        health.obstructedSince = obstacle == nil ? nil : health.obstructedSince ?? now
+        if now >= health.nextReview {
+            health.nextReview = now + .milliseconds(250)
+            let isTroubled = obstacle != nil || replica.raft.votingStatus != .healthy
+            // Each node is behind for a moment when it finds its first leader.
+            if obstacle == .behind, !health.wasBehind { health.troubledSince = nil }
+            health.wasBehind = obstacle == .behind
+            health.troubledSince = isTroubled ? health.troubledSince ?? now : nil
+            let problems = isBrieflyTroubled ? health.logged : replica.problems
+            for problem in problems where !health.logged.contains(problem) { log(.warning, problem.text) }
+            health.logged = problems
+        }
+        switch obstacle {
+        case nil, .closing: return nil
+        case .removed, .otherCluster, .outdatedDisk: return obstacle
+        default:
+            let patience = replica.settings.lagMax.nanoseconds + HealthRecord.graceTime.nanoseconds
+            return (now - (health.obstructedSince ?? now)).nanoseconds >= patience ? obstacle : nil
+        }
+    }
+
+    /// A stall is only reported when it has lasted, and an old disk is certain.
+    private var isBrieflyTroubled: Bool {
+        guard let since = health.troubledSince, now - since < HealthRecord.graceTime else { return false }
+        let isCertain = replica.obstacle == .otherCluster && replica.applied > .zero
+        return !isCertain && replica.obstacle != .stalled && replica.obstacle != .outdatedDisk
+    }
+
+    /// This node's own problems and conditions, for `/status`.
+    var ownWarnings: [MemberWarning] {
+        if isBrieflyTroubled { return [] }
+        let (problems, condition) = (replica.problems, NodeCondition(replica.view))
+        var warnings = problems
+        if condition != .healthy, problems.allSatisfy({ $0.member != node || $0.code == "behind" }) {
+            warnings.append(MemberWarning(condition.rawValue, node, "Node \(node): \(condition.detail)."))
+        }
+        if replica.isStoreFull {
+            let text = "The store is full on node \(node): delete keys, or raise --max-store-bytes."
+            warnings.append(MemberWarning("store_full", node, text))
+        }
+        return warnings
+    }
+
+    /// The frontend adds whether the node is shutting down.
+    var readinessChecks: [Readiness.Check] {
+        let (view, obstacle) = (replica.view, replica.obstacle)
+        var checks: [Readiness.Check] = []
+        func add(_ name: String, isOK: Bool, _ detail: String) {
+            checks.append(Readiness.Check(name, isOK: isOK, detail: detail))
+        }
+        func problem(_ codes: String...) -> String? {
+            replica.problems.first { codes.contains($0.code) }?.text
+        }
+        let hasLeader = view.leader != nil && !replica.isRemoved
+        add("leader", isOK: hasLeader, hasLeader ? "" : NoLeaderReason(view.unavailability).rawValue)
+        let lag = view.commit > view.applied ? view.commit - view.applied : 0
+        let behind = lag > 1_000 ? "\(lag) committed entries are not applied yet" : problem("behind")
+        add("applied", isOK: behind == nil, behind ?? "")
+        if obstacle == .stalled || obstacle == .noStateMajority {
+            let cause = "no majority of the members has the same state: compare their backups"
+            add("commit", isOK: false, problem("writes_stalled") ?? cause)
+        }
+        let condition = NodeCondition(view)
+        if condition != .healthy {
+            let cause = condition == .lostData ? problem("not_admitted") : problem(condition.rawValue)
+            add(condition.checkName, isOK: condition == .diskFull, cause ?? condition.detail)
+        } else if view.role == .leader, view.lacksDiskSpace {
+            add("disks", isOK: true, "those of a majority are full: writes get 507")
+        }
+        if case .checking(let nodes) = view.clusterIdentity {
+            let names = nodes.map(\.description).joined(separator: ", ")
+            add("cluster", isOK: false, "waiting for node \(names) to say whether it has data of its own")
+        }
+        if replica.isStoreFull { add("store", isOK: true, "it is full: writes that add to it get 507") }
+        return checks
+    }
+}
+
+extension MemberWarning {
+    fileprivate var text: String { message + (command.map { " Run: \($0)" } ?? "") }
+}
+
+extension NodeCondition {
+    init(_ view: Replica.View) {
+        if view.hasDiskFailed {
+            self = .diskFailed
+        } else if view.clusterIdentity == .claimed {
+            self = .otherCluster
+        } else if view.hasOutdatedDisk {
+            self = .outdatedDisk
+        } else if view.hasLostData {
+            self = .lostData
+        } else if view.votingStatus == .corrupted {
+            self = .corrupted
+        } else if view.stateIntegrity != .trusted {
+            self = .divergedState
+        } else if view.clusterIdentity.isInConflict {
+            self = .otherCluster
+        } else {
+            self = view.diskSpace == .plenty ? .healthy : .diskFull
+        }
+    }
+
+    /// The name of the readiness check that fails.
+    fileprivate var checkName: String {
+        switch self {
+        case .healthy, .diskFailed, .diskFull, .lostData, .outdatedDisk: "disk"
+        case .corrupted: "log"
+        case .divergedState: "state"
+        case .otherCluster: "cluster"
+        }
+    }
+
+    fileprivate var detail: String {
+        switch self {
+        case .healthy, .outdatedDisk: ""
+        case .corrupted:
+            """
+            the log or the snapshot is corrupted; a leader repairs it. If none can be elected, stop all \
+            members, and compare them by `rast recover`
+            """
+        case .lostData: "the data were lost; this node votes again once the leader has readmitted it"
+        case .divergedState: "the state is not the majority's; it is being repaired"
+        case .otherCluster:
+            """
+            peers hold data of another cluster: keep one node's data directory, empty the others', and \
+            restart these
+            """
+        case .diskFull: "it is full, and writes get 507. \(DiskSpaceRecord.advice)"
+        case .diskFailed: "a write failed: restart this node"
+        }
+    }
+}

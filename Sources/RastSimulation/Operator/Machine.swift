@@ -1,0 +1,241 @@
+// A machine in a run with an operator: its command line, its volume, and the process that runs on them.
+internal import RaftCore
+internal import RastAPI
+internal import RastFrontend
+internal import RastJournal
+internal import RastKeyValue
+internal import RastReplica
+internal import RastService
+internal import RastSnapshot
+internal import RastWire
+
+/// The flags of `rast serve` that an operator chooses.
+struct NodeFlags {
+    var id: NodeID?
+    var peers: [(id: NodeID, url: String)] = []
+    var join: [String] = []
+    var valueBytesMax = RequestLimits.defaultValueBytesMax
+}
+
+/// Its disk completes each operation at once, and never fails: the other runs test disks.
+final class Machine {
+    let number: Int
+    let url: String
+    var flags = NodeFlags()
+    var disk = SimulatedDisk()
+    private(set) var process: NodeProcess?
+    /// Rises with each start and each end of a process.
+    private(set) var generation = 0
+    /// The operator has started it, so a service manager restarts it after a kill.
+    private(set) var isEnabled = false
+    /// The process has ended by itself, for this reason.
+    private(set) var failure: String?
+    var connections: [TCPConnection] = []
+
+    private unowned let site: Site
+    private var random: Random
+    /// The peers in the places of ``PeerExchanges``.
+    private var peers: [(id: NodeID, url: String)?] = []
+    private var contactsVersion: UInt64 = 0
+    private var nextTick = UInt64.max
+
+    init(_ number: Int, at site: Site) {
+        (self.number, self.site, url) = (number, site, "http://n\(number)")
+        random = site.random.fork()
+    }
+
+    /// The id of its node, also while that is down.
+    var id: NodeID {
+        process?.replica.settings.node ?? flags.id ?? (try? Journal.owner(of: disk)) ?? NodeID(1)
+    }
+    /// A part of the id of the running node's cluster; nil while it has none.
+    var cluster: UInt64? { process?.service.state.cluster == 0 ? nil : process?.service.state.cluster }
+
+    // Start and end -----------------------------------------------------------------------------------------
+
+    func start() {
+        kill()
+        (isEnabled, failure) = (true, nil)
+        site.note(self, "starts: \(flags)")
+        guard !flags.join.isEmpty, (try? Journal.owner(of: disk)) == nil else { return launch(id, nil) }
+        join(at: flags.join[...])
+    }
+
+    func stop() {
+        if isEnabled { site.note(self, "is stopped") }
+        isEnabled = false
+        kill()
+    }
+
+    func kill() {
+        (process, peers, contactsVersion, nextTick) = (nil, [], 0, .max)
+        generation += 1
+        for connection in exchange(&connections, with: []) { site.transmit(connection) }
+    }
+
+    private func exit(_ reason: String) {
+        site.note(self, "exits: \(reason)")
+        kill()
+        failure = reason
+    }
+
+    private func join(at urls: ArraySlice<String>) {
+        let generation = generation
+        guard let url = urls.first else {
+            return site.after(250 * millisecond) { [self] in
+                if generation == self.generation { join(at: flags.join[...]) }
+            }
+        }
+        let body = JoinRequest(
+            node: flags.id, urls: MemberURLs(client: self.url, peer: self.url), isVoter: true)
+        site.request("POST /raft/join", body: body.encoded, from: self, to: site.resolve(url)) { [self] in
+            guard generation == self.generation else { return }
+            switch $0.map({ JoinResult(status: $0.status, body: $0.body, ownURL: self.url) }) {
+            case .joined(let node, let members): launch(node, members)
+            case .redirected(let leader): join(at: urls.count > 8 ? [] : [leader] + urls.dropFirst())
+            case .refused: exit($0?.text ?? "")
+            case .notYet, nil: join(at: urls.dropFirst())
+            }
+        }
+    }
+
+    private func launch(_ node: NodeID, _ joined: ReportedMembers?) {
+        var journal = JournalSettings()
+        (journal.segmentBytes, journal.firstSegmentBytes, journal.prepareBytes) = (
+            256 << 10, 64 << 10, 64 << 10
+        )
+        let start = RecoveredNode.StartOptions(
+            node: node, settings: journal, namesPeers: flags.peers.count > 1 || !flags.join.isEmpty,
+            incarnationStep: Incarnation(random.draw(1...1 << 51)))
+        let recovered: RecoveredNode
+        do throws(RecoveryError) {
+            recovered = try RecoveredNode(start, from: disk) { [disk] id throws(SnapshotError) in
+                try SnapshotReader.decode(.snapshot(id), from: disk)
+            }
+        } catch {
+            return exit("\(error)")
+        }
+        var options = Replica.Options(
+            node: node, peers: flags.peers.isEmpty ? [node] : flags.peers.map(\.id),
+            url: Array((flags.peers.first { $0.id == node }?.url ?? url).utf8))
+        (options.namedURLs, options.joinURLs) = (flags.peers, flags.join)
+        (options.isJoining, options.joinedMembers) = (!flags.join.isEmpty, joined)
+        options.electionTimeout = .milliseconds(random.draw(450...700))
+        (options.snapshotEntries, options.chunkBytes) = (site.snapshotEntries, 64 << 10)
+        options.store.historyEvents = 50
+        var frontend = FrontendSettings(node: node)
+        (frontend.electionTimeout, frontend.valueBytesMax) = (options.electionTimeout, flags.valueBytesMax)
+        let service = Service(
+            ServiceSettings(), Replica(settings: options, recovered: recovered.origin, seed: random.next()),
+            recovered.journal, Scrubber(.init(interval: nil)), addresses: AnyAddress(), now: site.clock)
+        process = NodeProcess(service, frontend, AccessCredentials())
+        iterate { _ in }
+    }
+
+    // Iterations --------------------------------------------------------------------------------------------
+
+    /// Runs one iteration with this event, and those that the disk causes.
+    func iterate(_ event: (NodeProcess) -> Void) {
+        guard let process else { return }
+        process.beginIteration(at: site.clock)
+        event(process)
+        var hasWritten = true
+        while hasWritten {
+            process.frontend.resume(with: exchange(&process.host.chunks, with: []))
+            process.frontend.exchange(with: &process.service)
+            process.exchanges.keepConnected()
+            process.exchanges.expireTimers(for: &process.service)
+            process.exchanges.reportLostRequests(to: &process.service)
+            process.service.decide()
+            if process.replica.contacts.version != contactsVersion { followContacts(of: process) }
+            process.service.carryOutEffects()
+            for task in exchange(&process.service.tasks, with: []) { carryOut(task, process) }
+            process.frontend.respond(after: &process.service)
+            process.frontend.serveWatchers(from: process.service)
+            hasWritten = !process.service.operations.isEmpty
+            for operation in exchange(&process.service.operations, with: []) {
+                disk.perform(operation.action)
+                process.service.completed(operation.id, failure: nil)
+            }
+            process.service.takeCompletions()
+        }
+        if process.service.end == .withoutData {
+            disk.eraseData()
+            return start()
+        }
+        process.exchanges.flush()
+        for case .connect(let attempt) in exchange(&process.exchanges.events, with: []) {
+            site.dial(peers[attempt.link / PeerExchanges.linksPerPeer]?.url ?? "", for: attempt, from: self)
+        }
+        for connection in connections { site.transmit(connection) }
+        connections.removeAll { $0.isOver }
+        tick(at: max(process.wakeAt.nanoseconds, site.now + millisecond))
+    }
+
+    private func tick(at moment: UInt64) {
+        guard moment < nextTick else { return }
+        nextTick = moment
+        site.after(moment - site.now) { [self] in
+            guard nextTick == moment else { return }
+            nextTick = .max
+            iterate { _ in }
+        }
+    }
+
+    private func followContacts(of process: NodeProcess) {
+        let contacts = process.replica.contacts
+        contactsVersion = contacts.version
+        let wanted = (contacts.all + contacts.probes).compactMap { peer in peer.peerURL.map { (peer.id, $0) }
+        }
+        for (place, peer) in peers.enumerated() {
+            guard let peer, !wanted.contains(where: { $0 == peer }) else { continue }
+            peers[place] = nil
+            process.exchanges.assign(place, to: nil, at: "")
+        }
+        for peer in wanted where !peers.contains(where: { $0?.id == peer.0 }) {
+            let place = peers.firstIndex { $0 == nil } ?? peers.count
+            if place == peers.count { peers.append(peer) } else { peers[place] = peer }
+            process.exchanges.assign(place, to: peer.0, at: "node")
+        }
+        process.service.peers = wanted.map { id, url in
+            var peer = PeerStatus(id: id, clientURL: url, acceptsClients: true, peerURL: url, host: url)
+            peer.isReachable = true
+            return peer
+        }
+    }
+
+    private func carryOut(_ task: ServiceTask, _ process: NodeProcess) {
+        switch task {
+        case .send(let request): process.exchanges.send(request)
+        case .forward(let request): process.exchanges.forward(request, for: &process.service)
+        case .cancelForwarding(let leader, let ticket):
+            process.exchanges.cancelForwarding(of: ticket, to: leader, for: &process.service)
+        case .readEntries(let extents, let after, let peer):
+            do throws(LoadError) {
+                let blocks = try extents.map { extent throws(LoadError) in
+                    try Journal.load(extent, from: disk)
+                }
+                process.service.take(.entries(blocks, for: peer))
+            } catch {
+                process.service.take(.unreadable(error, after: after, for: peer))
+            }
+        case .readChunk(let id, let offset, let count, let peer):
+            let bytes = try? disk.read(.snapshot(id), offset: offset, count: count)
+            process.service.take(.snapshotChunk(bytes, of: id, offset: offset, for: peer))
+        case .writeSnapshot(let metadata, let store, _):
+            var writer = SnapshotWriter(metadata, of: store)
+            while let action = writer.next() { disk.perform(action) }
+            guard let (sum, bytes) = try? writer.verify(disk) else {
+                return site.fail("snapshot: it is invalid")
+            }
+            while let action = writer.next() { disk.perform(action) }
+            process.service.take(.snapshotTaken(writer.id, sum: sum, bytes: bytes))
+        case .openSnapshot: process.service.take(.opened(disk.incomingSnapshot, reason: "a fault"))
+        case .report(.waitingFor), .learnURL, .release, .scrub, .measureDisk, .removeKeptFiles,
+            .completeMetrics:
+            return
+        case .report(let event): site.note(self, "\(event)")
+        case .log(let message): site.note(self, message.text)
+        }
+    }
+}

@@ -1,0 +1,221 @@
+// Clients and probes that check rules 35 to 37 from outside, against the true state of the site.
+internal import RaftCore
+internal import RastFrontend
+internal import RastKeyValue
+internal import RastReplica
+internal import RastService
+
+/// Writes through all machines, asks them for their health, and keeps a watch open on each.
+final class PromiseChecker {
+    /// An increment of a key of its own, so the key shows how often it was applied.
+    private struct Increment {
+        /// The cluster that the operator meant when it was sent.
+        let cluster: UInt64?
+        var isAcknowledged = false
+        var isRefused = false
+    }
+
+    /// The observations of one machine.
+    private struct Observation {
+        /// The generation of the process that was ready at the last probe.
+        var ready: Int?
+        /// Since when the real cluster could have shown it that it belongs there.
+        var inTouchSince: UInt64?
+        /// Since when it cannot serve current data, or no write commits.
+        var unfitSince: UInt64?
+        var watch: MemoryPipe?
+    }
+
+    /// The cluster that the operator means; nil until a new one takes its first write.
+    private(set) var cluster: UInt64?
+    /// When the last acknowledged write was sent.
+    private(set) var lastWriteAt: UInt64 = 0
+    private(set) var highestTerm = Term.zero
+    private var increments: [Increment] = []
+    private var highestRevision: UInt64 = 0
+    private var leases: [UInt64] = []
+    /// The commit index at each review, and since when the leader has had an entry after it.
+    private var commits: [LogIndex] = []
+    private var pending: (term: Term, since: UInt64)?
+    private var observations: [Observation]
+    private let site: Site
+
+    private static let reviewInterval = 250 * millisecond
+    /// A silent dial, a back-off and a heartbeat take this long at most.
+    private static let contactTime = 2_500 * millisecond
+    /// A node must notice a lag or a stall within this time, and end its streams within it again.
+    private static let noticeTime = 7_000 * millisecond
+
+    init(at site: Site) {
+        self.site = site
+        observations = site.machines.map { _ in Observation() }
+        site.after(0) { [self] in call() }
+        site.after(0) { [self] in review() }
+    }
+
+    var callCount: Int { increments.count }
+    var answeredCount: Int { increments.count { $0.isAcknowledged || $0.isRefused } }
+    var leader: Machine? {
+        let leaders = site.machines.filter { $0.cluster == cluster && $0.process?.leads == true }
+        return leaders.max { $0.process?.service.state.term ?? 0 < $1.process?.service.state.term ?? 0 }
+    }
+
+    func isReady(_ machine: Machine) -> Bool { observations[machine.number].ready == machine.generation }
+
+    /// The operator means another cluster from now on. A restored one continues the leases of the old one.
+    func expect(restored: UInt64?) {
+        (cluster, commits, pending, highestRevision) = (restored, [], nil, 0)
+        if restored == nil { leases = [] }
+        for number in observations.indices { observations[number] = Observation() }
+    }
+
+    // Writes ------------------------------------------------------------------------------------------------
+
+    private func call() {
+        site.after(site.random.draw(1...400 * millisecond)) { [self] in call() }
+        let running = site.machines.filter { $0.process != nil }
+        guard !running.isEmpty else { return }
+        let machine = running[site.random.index(running.count)]
+        let (meant, sentAt, revision, number) = (cluster, site.now, highestRevision, increments.count)
+        let generation = machine.generation
+        if site.random.happens(200_000) {
+            return site.request("POST /v3/lease/grant", body: Array(#"{"TTL":2}"#.utf8), to: machine) {
+                [self] in
+                guard let lease = JSONMembers($0?.body ?? []).number("ID"), machine.cluster == cluster,
+                    generation == machine.generation
+                else { return }
+                if leases.contains(lease) { site.fail("lease: \(lease) is granted a second time") }
+                leases.append(lease)
+            }
+        }
+        increments.append(Increment(cluster: meant))
+        site.request("POST /kv/w\(number)?add=1&redirect=no&timeout=2s", to: machine) { [self] in
+            guard let response = $0 else { return }
+            guard response.status / 100 == 2 else {
+                let isUnknown = JSONMembers(response.body).text("outcome") == "unknown"
+                increments[number].isRefused = !isUnknown
+                return
+            }
+            guard meant == cluster, generation == machine.generation else { return }
+            cluster = cluster ?? machine.cluster
+            guard machine.cluster == cluster else { return noteOtherStore(machine, "takes a write") }
+            let written = response.number("rast-revision") ?? 0
+            if written <= revision {
+                site.fail("two stores: n\(machine.number) writes revision \(written) after \(revision)")
+            }
+            (highestRevision, lastWriteAt) = (max(highestRevision, written), max(lastWriteAt, sentAt))
+            increments[number].isAcknowledged = true
+        }
+    }
+
+    /// A node cannot know of a cluster that neither reaches it, nor answers at a URL in its flags.
+    private func noteOtherStore(_ machine: Machine, _ action: String) {
+        guard let since = observations[machine.number].inTouchSince, site.now - since > Self.contactTime
+        else {
+            return
+        }
+        site.fail(
+            "two stores: n\(machine.number) \(action) for another cluster, though the real one reaches it")
+    }
+
+    /// Rule 18, and no acknowledged write is lost. The cluster must be healthy.
+    func checkWrites() {
+        guard let store = leader?.process?.replica.store else { return }
+        for (number, increment) in increments.enumerated() where increment.cluster == cluster {
+            let key = Array("w\(number)".utf8)
+            let count = store.record(key.span).map { String(decoding: $0.value, as: UTF8.self) } ?? "0"
+            if count != "0", count != "1" || increment.isRefused {
+                site.fail("outcome: w\(number) is applied \(count) times; refused: \(increment.isRefused)")
+            }
+            if count == "0", increment.isAcknowledged {
+                site.fail("outcome: the acknowledged w\(number) is lost")
+            }
+        }
+    }
+
+    // Health ------------------------------------------------------------------------------------------------
+
+    private func review() {
+        site.after(Self.reviewInterval) { [self] in review() }
+        let leader = leader
+        let raft = leader?.process?.replica.raft
+        let (commit, term) = (max(raft?.commit ?? .zero, commits.last ?? .zero), raft?.term ?? .zero)
+        if raft?.log.lastIndex ?? commit <= commit {
+            pending = nil
+        } else if commit != commits.last || pending?.term != term {
+            pending = (term, site.now)
+        }
+        commits.append(commit)
+        let isNewLeader = term != highestTerm
+        highestTerm = raft?.term ?? highestTerm
+        let oldCommit = commits.dropLast(Int(Self.noticeTime / Self.reviewInterval)).last ?? .zero
+        let isStalled = pending.map { site.now - $0.since > Self.noticeTime } ?? false
+        for machine in site.machines {
+            var seen = observations[machine.number]
+            let isInTouch = !isNewLeader && isInTouch(machine, raft?.membership, ledBy: leader)
+            seen.inTouchSince = isInTouch ? seen.inTouchSince ?? site.now : nil
+            let isMember = cluster != nil && machine.cluster == cluster
+            let isUnfit = isMember && (isStalled || machine.process?.replica.applied ?? .zero < oldCommit)
+            seen.unfitSince = isUnfit ? seen.unfitSince ?? site.now : nil
+            observations[machine.number] = seen
+            if commits.count % 2 == 0 { probe(machine) }
+        }
+    }
+
+    private func isInTouch(_ machine: Machine, _ members: Membership?, ledBy leader: Machine?) -> Bool {
+        guard let leader, leader !== machine, site.staleNames.isEmpty, site.isolated == nil else {
+            return false
+        }
+        if machine.flags.join.contains(where: { cluster != nil && site.resolve($0)?.cluster == cluster }) {
+            return true
+        }
+        return members?.roster.records.contains { $0.urls.peer == machine.url && $0.id == machine.id }
+            ?? false
+    }
+
+    private func probe(_ machine: Machine) {
+        let number = machine.number
+        observations[number].ready = ask(machine, "/readyz")?.status == 200 ? machine.generation : nil
+        guard machine.process != nil else { return }
+        if isReady(machine), cluster != nil, machine.cluster != cluster {
+            noteOtherStore(machine, "is ready")
+        }
+        let hasEnded = observations[number].watch?.hasNodeEnded ?? true
+        if hasEnded { observations[number].watch = open("/watch?key=idle", at: machine) }
+        guard let since = observations[number].unfitSince else { return }
+        if isReady(machine) {
+            site.fail("health: n\(number) is ready, but lacks old entries or cannot commit")
+        }
+        guard site.now - since > Self.noticeTime else { return }
+        if observations[number].watch?.hasNodeEnded == false, !hasEnded {
+            site.fail("health: a watch on n\(number) stays open, and misses all changes")
+        }
+        let hasLeader =
+            machine.process?.service.state.isLeader == true || machine.process?.service.recentLeader != nil
+        if hasLeader, !hasWarning(machine, "") { site.fail("health: n\(number) gives no cause") }
+    }
+
+    /// Whether the machine's status has a warning whose code begins like this.
+    func hasWarning(_ machine: Machine?, _ code: String) -> Bool {
+        guard let machine, let body = ask(machine, "/status")?.body else { return false }
+        let needle = Array("\"code\":\"\(code)".utf8)
+        return body.indices.contains { body[$0...].starts(with: needle) }
+    }
+
+    private func ask(_ machine: Machine, _ path: String) -> ReceivedResponse? {
+        var reader = PipeReader()
+        let pipe = open(path, at: machine)
+        reader.bytes = pipe.written
+        pipe.hasClientEnded = true
+        machine.iterate { pipe.notify(&$0.frontend) }
+        return try? reader.next()
+    }
+
+    /// A request without the network's delay, whose connection ends with its response.
+    private func open(_ path: String, at machine: Machine) -> MemoryPipe {
+        let pipe = MemoryPipe()
+        pipe.unread = Array("GET \(path) HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n".utf8)
+        machine.iterate { pipe.notify(&$0.frontend) }
+        return pipe
+    }
+}

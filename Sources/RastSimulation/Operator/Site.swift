@@ -1,0 +1,196 @@
+// The site of a run with an operator: machines, their names, and a network with bandwidth and a proxy.
+internal import RaftCore
+internal import RastFrontend
+internal import RastHTTP
+
+/// A connection of a node or a client to a machine. Bytes stay in their sender's pipe until they arrive.
+final class TCPConnection {
+    let dialer: Machine?
+    let acceptor: Machine
+    /// The dialer's end and the acceptor's.
+    let ends = [MemoryPipe(), MemoryPipe()]
+    /// The link that it serves; nil for a single request.
+    fileprivate var link: Int?
+    fileprivate var onResponse: ((ReceivedResponse?) -> Void)?
+    fileprivate var reader = PipeReader()
+    /// By sending end: whether bytes are in transit.
+    fileprivate var isSending = [false, false]
+
+    init(from dialer: Machine?, to acceptor: Machine) { (self.dialer, self.acceptor) = (dialer, acceptor) }
+
+    var isOver: Bool { ends[0].hasNodeEnded && ends[1].hasNodeEnded }
+}
+
+/// Everything that an operator does not control.
+final class Site {
+    private(set) var now = millisecond
+    var random: Random
+    var trace: Trace
+    var counts = FaultCounts()
+    private(set) var machines: [Machine] = []
+    private(set) var violation: Violation?
+    let snapshotEntries: UInt64
+
+    /// By number: the machine to which a name leads instead of its own.
+    var staleNames: [Int?] = []
+    /// It reaches no other machine.
+    var isolated: Machine?
+    /// Of each connection between machines.
+    var bytesPerSecond = Site.fullBandwidth
+    /// Of a million forwarded requests, a proxy answers this many with an error after it has passed them on.
+    var proxyErrors: UInt64 = 0
+
+    static let fullBandwidth: UInt64 = 100 << 20
+    private static let windowBytes = 256 << 10
+    private var queue = EventQueue<() -> Void>()
+    private let latency: UInt64
+
+    init(seed: UInt64, machines count: Int, trace: Trace) {
+        (random, self.trace) = (Random(seed: seed), trace)
+        latency = random.draw(50_000...3_000_000)
+        snapshotEntries = random.happens(500_000) ? random.draw(40...300) : 1_000_000
+        machines = (0..<count).map { Machine($0, at: self) }
+    }
+
+    var clock: Instant { Instant(nanoseconds: now) }
+
+    func after(_ time: UInt64, _ event: @escaping () -> Void) { queue.add(event, at: now + time) }
+
+    /// Runs events until a check fails, or the condition holds. Afterwards no machine runs.
+    func run(until isOver: () -> Bool) {
+        while violation == nil, !isOver(), let (time, event) = queue.next() {
+            now = time
+            event()
+        }
+        for machine in machines { machine.kill() }
+        queue = EventQueue()
+    }
+
+    func fail(_ text: String) {
+        guard violation == nil else { return }
+        violation = Violation(text)
+        violation?.time = now
+    }
+
+    func note(_ machine: Machine? = nil, _ text: @autoclosure () -> String) {
+        guard trace.isEnabled else { return }
+        trace.begin(now)
+        trace.text((machine.map { "n\($0.number) " } ?? "") + text())
+        trace.end()
+    }
+
+    // Network -----------------------------------------------------------------------------------------------
+
+    func resolve(_ url: String) -> Machine? {
+        guard let number = machines.firstIndex(where: { $0.url == url }) else { return nil }
+        return machines[(staleNames.isEmpty ? nil : staleNames[number]) ?? number]
+    }
+
+    func isCut(_ from: Machine?, _ to: Machine?) -> Bool {
+        from != nil && to != nil && (from === isolated) != (to === isolated)
+    }
+
+    func dial(_ url: String, for attempt: LinkAttempt, from machine: Machine) {
+        let (target, generation) = (resolve(url), machine.generation)
+        let isSilent = isCut(machine, target)
+        after(isSilent ? machine.process?.exchanges.dialTime ?? 0 : 2 * latency) { [self] in
+            guard generation == machine.generation else { return }
+            machine.iterate { process in
+                guard !isSilent, let target, target.process != nil else {
+                    return process.exchanges.failed(attempt)
+                }
+                let connection = TCPConnection(from: machine, to: target)
+                guard process.exchanges.opened(attempt, connection.ends[0].transport, nil) else { return }
+                connection.link = attempt.link
+                connection.ends[0].capacity = Self.windowBytes
+                machine.connections.append(connection)
+                accept(connection)
+            }
+        }
+    }
+
+    private func accept(_ connection: TCPConnection) {
+        let generation = connection.acceptor.generation
+        after(0) { [self] in
+            guard generation == connection.acceptor.generation else {
+                connection.ends[1].hasNodeEnded = true
+                return transmit(connection)
+            }
+            if connection.acceptor !== connection.dialer {
+                connection.acceptor.connections.append(connection)
+            }
+            notify(1, of: connection)
+        }
+    }
+
+    /// Sends one request on a connection of its own. The response is nil if there is none within `patience`.
+    func request(
+        _ line: String, body: [UInt8] = [], from dialer: Machine? = nil, to machine: Machine?,
+        patience: UInt64 = 3_000 * millisecond, _ onResponse: @escaping (ReceivedResponse?) -> Void
+    ) {
+        guard let machine, machine.process != nil else { return after(latency) { onResponse(nil) } }
+        let connection = TCPConnection(from: dialer, to: machine)
+        let fields = "Host: node\r\nContent-Type: application/json\r\nContent-Length: \(body.count)"
+        connection.ends[0].written = Array("\(line) HTTP/1.1\r\n\(fields)\r\n\r\n".utf8) + body
+        connection.onResponse = onResponse
+        accept(connection)
+        after(patience) { [self] in finish(connection, nil) }
+    }
+
+    private func finish(_ connection: TCPConnection, _ response: ReceivedResponse?) {
+        guard let onResponse = connection.onResponse.take() else { return }
+        (connection.ends[0].written, connection.ends[0].hasNodeEnded) = ([], true)
+        transmit(connection)
+        onResponse(response)
+    }
+
+    /// Begins to carry the next bytes of each end, or its close.
+    func transmit(_ connection: TCPConnection) {
+        for end in 0...1 where !connection.isSending[end] {
+            let (source, sink) = (connection.ends[end], connection.ends[1 - end])
+            guard !source.written.isEmpty || source.hasNodeEnded && !sink.hasClientEnded else { continue }
+            let rate = connection.dialer == nil ? Self.fullBandwidth : bytesPerSecond
+            let count = min(source.written.count, Self.windowBytes, Int(rate / 10))
+            connection.isSending[end] = true
+            after(latency + UInt64(count) * 1_000_000_000 / rate) { [self] in
+                deliver(count, from: end, connection)
+            }
+        }
+    }
+
+    private func deliver(_ count: Int, from end: Int, _ connection: TCPConnection) {
+        if isCut(connection.dialer, connection.acceptor) {
+            return after(SimulatedNetwork.retransmissionTime) { [self] in
+                deliver(count, from: end, connection)
+            }
+        }
+        let (source, sink) = (connection.ends[end], connection.ends[1 - end])
+        let wasFull = source.written.count >= source.capacity
+        let isForwarding = connection.link.map(PeerExchanges.isForwarding) == true
+        if end == 1, count > 0, isForwarding, random.happens(proxyErrors) {
+            counts.count(.proxyFailed)
+            sink.unread += SimulatedNetwork.proxyError
+        } else {
+            sink.unread += source.written.prefix(count)
+        }
+        source.written.removeFirst(min(count, source.written.count))
+        sink.hasClientEnded = source.hasNodeEnded && source.written.isEmpty
+        connection.isSending[end] = false
+        notify(1 - end, of: connection)
+        if wasFull { notify(end, of: connection) }
+        transmit(connection)
+    }
+
+    private func notify(_ end: Int, of connection: TCPConnection) {
+        let pipe = connection.ends[end]
+        if pipe.hasNodeEnded { return }
+        if end == 1 { return connection.acceptor.iterate { pipe.notify(&$0.frontend) } }
+        if let link = connection.link {
+            connection.dialer?.iterate { $0.exchanges.take(pipe.event, of: link, for: &$0.service) }
+            return
+        }
+        connection.reader.bytes += exchange(&pipe.unread, with: [])
+        let response = try? connection.reader.next()
+        if response != nil || pipe.hasClientEnded { finish(connection, response) }
+    }
+}

@@ -1,0 +1,124 @@
+// Callers and `--join` URLs that belong to another cluster than a node's disk (rule 35).
+import RaftCore
+import RastKeyValue
+import RastReplica
+import RastWire
+import Testing
+
+@Suite("Callers of other clusters")
+struct CallerTests {
+    private static let other = ClusterID(high: 1, low: 2)
+
+    /// A report of node 2 in `cluster`, whose members have node 1 at this URL.
+    private func report(listing url: String? = nil, from peerURL: String = "http://2") -> NodeReport {
+        var members = Membership(voters: [1, 2, 3].map { NodeID($0) })
+        members.roster.format = .newest
+        for (id, url) in zip(members.voters, [url ?? "", "http://2", "http://3"]) {
+            members.roster[id] = MemberRecord(id: id, urls: MemberURLs(client: url, peer: url))
+        }
+        return NodeReport(
+            node: NodeID(2), incarnation: Incarnation(5), cluster: cluster, reads: .newest, allows: .newest,
+            urls: MemberURLs(client: peerURL, peer: peerURL), configuration: LogIndex(9),
+            members: url == nil ? nil : members)
+    }
+
+    /// Calls for a second, and answers each probe.
+    private func call(_ member: inout Member, listing url: String, from peerURL: String = "http://2") {
+        for _ in 0..<4 {
+            let (request, response) = (report(from: peerURL).encoded, report(listing: url).encoded)
+            member.replica.receivedRequest(.announce, body: request.span, exchange: Exchange(1))
+            member.advance(250)
+            for probe in member.replica.contacts.probes {
+                member.replica.receivedResponse(from: probe.id, route: .announce, body: response.span)
+            }
+        }
+    }
+
+    @Test("a new single node that nobody calls leads within a second")
+    func alone() {
+        var member = Member(1, of: [1], known: false)
+        member.advance(880)
+        #expect(member.replica.view.cluster == nil && member.replica.localReadObstacle == .election)
+        member.advance(140)
+        #expect(member.replica.isReady)
+    }
+
+    @Test("an empty node that a cluster lists at its address asks to be readmitted, and never founds one")
+    func rejoins() throws {
+        var member = Member(1, of: [1], known: false)
+        call(&member, listing: "http://1")
+        member.advance(10_000)
+        let hello = try #require(member.takeEffects().peerRequests(to: 3, .hello).last)
+        #expect(try Hello(hello.head.span).hasLostData)
+        #expect(member.replica.view.cluster == nil && member.replica.localReadObstacle == .lostData)
+    }
+
+    @Test("an empty node that a stranger calls says so, and founds its cluster when the calls end")
+    func stranger() {
+        var member = Member(1, of: [1], known: false)
+        for _ in 0..<3 { call(&member, listing: "http://elsewhere", from: "http://2/$(x)") }
+        #expect(member.replica.obstacle == .otherCluster)
+        #expect(member.replica.problems.map(\.command) == ["rast serve --join URL --listen 1 --data DIR"])
+        member.advance(3_600)
+        #expect(member.replica.isReady && member.replica.problems.isEmpty)
+    }
+
+    @Test(
+        "only a cluster of one stops for a leader of another cluster",
+        arguments: [[1], [1, 2, 3]] as [[UInt64]])
+    func foreignLeader(peers: [UInt64]) {
+        var member = Member(1, of: peers, in: Self.other)
+        member.advance(1_100)
+        member.request(by: 2, term: 1, .heartbeat(commit: .zero, round: 1))
+        #expect(member.replica.problems.map(\.code) == ["other_cluster"])
+        #expect(member.replica.localReadObstacle == (peers.count == 1 ? .otherCluster : nil))
+    }
+
+    @Test(
+        "a minority of the old cluster stops a founded node, but no restored one", arguments: [false, true])
+    func minority(isRestored: Bool) {
+        let index: UInt64 = isRestored ? 2_000_000_000 : 1
+        let store = Restoration(revision: .empty, clusterTime: .zero, appliedIndex: index, hash: 0)
+        let snapshot = StoredSnapshot(
+            id: EntryID(term: Term(1), index: LogIndex(index)), configuration: Restored.configuration, sum: 0,
+            bytes: 1)
+        var member = Member(1, of: [1], in: Self.other, store: store.finish(), snapshot: snapshot)
+        for _ in 0..<2 { call(&member, listing: "http://1") }
+        #expect(member.replica.isReady == isRestored)
+        member.request(by: 2, term: 1, .heartbeat(commit: .zero, round: 1))
+        #expect(!member.replica.isReady)
+        // The old cluster has lost its leader again.
+        for _ in 0..<5 { call(&member, listing: "http://1") }
+        #expect(member.replica.isReady == isRestored)
+        #expect(member.replica.problems.map(\.code) == ["other_cluster"])
+    }
+
+    @Test("a cluster of one serves while its --join is silent, and stops when that is another cluster")
+    func joinsOther() throws {
+        var member = Member(1, of: [1], in: Self.other) {
+            $0.joinURLs = ["http://2"]
+        }
+        member.advance(1_100)
+        #expect(member.replica.isReady)
+        let (probe, response) = (try #require(member.replica.contacts.probes.first), report().encoded)
+        member.replica.receivedResponse(from: probe.id, route: .announce, body: response.span)
+        member.advance(60_000)
+        member.put("a", "1", ticket: 1)
+        #expect(member.takeEffects().failure(of: 1) == .noLeader(.otherCluster))
+
+        // The name leads to the node itself again.
+        var own = report()
+        (own.node, own.incarnation) = (NodeID(1), member.replica.raft.incarnation)
+        let echo = own.encoded
+        member.replica.receivedResponse(from: probe.id, route: .announce, body: echo.span)
+        member.advance(1_100)
+        #expect(member.replica.isReady)
+    }
+
+    @Test("a node with --join whose log is empty does not campaign")
+    func emptiedLog() {
+        var member = Member(3, of: [3]) { $0.isJoining = true }
+        member.advance(5_000)
+        #expect(!member.takeEffects().storesVote && member.replica.obstacle == .lostData)
+    }
+}

@@ -23,7 +23,7 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     /// The text in logs and transcripts.
     public var description: String { "\(rawValue)" }
 
-    /// The format of the first release.
+    /// The format of 0.1.0.
     @inlinable public static var first: Self { Self(1) }
     /// The log holds the addresses of members, and the ids of removed ones.
     @inlinable public static var memberRecords: Self { Self(2) }

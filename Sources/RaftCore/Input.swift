@@ -45,7 +45,7 @@ public struct WriteID: Hashable, Comparable, Sendable, CustomStringConvertible {
     public let term: Term
     /// The number of the write in this incarnation.
     public let sequence: UInt64
-    /// Only the core chooses these numbers. A caller may need to rebuild an id from them.
+    /// Only `Raft` chooses these numbers. A caller may need to rebuild an id from them.
     @inlinable public init(term: Term, sequence: UInt64) {
         self.term = term
         self.sequence = sequence

@@ -15,7 +15,7 @@ public struct MemberURLs: Hashable, Sendable {
     /// The maximum length of each. The longest host name fits.
     public static let bytesMax = 300
 
-    /// The core stores the addresses, and never uses them.
+    /// `Raft` stores the addresses, and never uses them.
     public init(client: String, peer: String) {
         self.client = client
         self.peer = peer

@@ -137,7 +137,7 @@ extension Journal {
     private static func nextIncarnation(after highest: Incarnation, _ random: Incarnation) -> Incarnation {
         Incarnation(min(maxSafeInteger, highest.rawValue + 1 + (random.rawValue - 1) % incarnationStepMax))
     }
-    /// Leaders of the first release recognize later starts of a readmitted node only within 2^20
+    /// Leaders of 0.1.0 recognize later starts of a readmitted node only within 2^20
     /// incarnations.
     private static let incarnationStepMax: UInt64 = 1 << 14
 

@@ -146,6 +146,8 @@ public struct Contact: Sendable {
                 return [named]
             }
         }
+        // A node that starts at the member's address must be called at once (rule 35).
+        let named = lastAnsweredURL != nil && lastAnsweredURL == record?.urls.peer ? nil : named
         var urls: [String] = []
         for case let url? in [own, record?.urls.peer, named, lastAnsweredURL] where !urls.contains(url) {
             urls.append(url)

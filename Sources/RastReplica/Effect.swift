@@ -17,7 +17,7 @@ public enum PeerChannel: UInt8, Hashable, Sendable, CaseIterable {
     case appends, votes, quick
     /// Chunks of snapshots, which are large and not urgent.
     case snapshots
-    /// `announce`. The first release sends its `404` before the responses to earlier requests, so no other
+    /// `announce`. 0.1.0 sends its `404` before the responses to earlier requests, so no other
     /// request may share this connection.
     case announcements
 }

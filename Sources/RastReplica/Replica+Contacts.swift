@@ -106,9 +106,8 @@ extension Replica {
             let first = NodeID.caller.rawValue + 1
             wanted += zip(first..., settings.joinURLs).map { (NodeID($0), $1) }
         }
-        // A contact is asked anyway. But a caller may be a new member at the address of a named one.
-        return wanted.filter { id, url in
-            !contacts.all.contains { $0.peerURL == url && (id != .caller || $0.report != nil) }
+        // A contact is asked anyway. But a new member may have the address of an outdated one.
+        return wanted.filter { probe in !contacts.all.contains { $0.peerURL == probe.url && $0.report != nil }
         }
     }
 
@@ -210,7 +209,7 @@ extension Replica {
         proposeRosterIfDue()
     }
 
-    /// A peer has answered `announce` with `404`: it runs the first release.
+    /// A peer has answered `announce` with `404`: it runs 0.1.0.
     public mutating func announcementNotUnderstood(by peer: NodeID) {
         guard let at = contacts.position(of: peer) else { return }
         contacts.all[at].answered(with: nil)

@@ -82,7 +82,9 @@ extension Replica {
             if route == .announce {
                 let report = try NodeReport(body)
                 receivedReport(report, from: peer)
+                // A name in `--join` may lead to this node itself.
                 return report.cluster != nil && report.cluster == bootstrap.cluster
+                    && report.node != settings.node
             }
             guard isRunning, let cluster = bootstrap.cluster else { return true }
             let envelope = try Envelope.answer(route, body)

@@ -9,7 +9,7 @@ struct HealthRecord {
     /// Since when the node has had an obstacle or no vote, and since when an obstacle.
     fileprivate var troubledSince: Instant?
     fileprivate var obstructedSince: Instant?
-    fileprivate var wasBehind = false
+    fileprivate var wasLagging = false
     /// The problems that the log has.
     fileprivate var logged: [MemberWarning] = []
 
@@ -26,8 +26,8 @@ extension Service {
             health.nextReview = now + .milliseconds(250)
             let isTroubled = obstacle != nil || replica.raft.votingStatus != .healthy
             // Each node is behind for a moment when it finds its first leader.
-            if obstacle == .behind, !health.wasBehind { health.troubledSince = nil }
-            health.wasBehind = obstacle == .behind
+            if obstacle == .behind, !health.wasLagging { health.troubledSince = nil }
+            health.wasLagging = obstacle == .behind || obstacle == .stalled
             health.troubledSince = isTroubled ? health.troubledSince ?? now : nil
             let problems = isBrieflyTroubled ? health.logged : replica.problems
             for problem in problems where !health.logged.contains(problem) { log(.warning, problem.text) }

@@ -6,7 +6,7 @@ internal import RastReplica
 internal import RastWire
 
 extension Service {
-    /// Whether the leader runs the first release, which would not say why it cannot change the members.
+    /// Whether the leader runs 0.1.0, which would not say why it cannot change the members.
     var followsFirstRelease: Bool {
         replica.usableFormat == .first && recentLeader.flatMap { replica.contacts[$0]?.reads } == .first
     }

@@ -16,7 +16,7 @@ public struct BackupEncoder: ~Copyable, Sendable {
     ///   - metadata: cluster, last entry and members.
     ///   - store: a copy of the store.
     public init(_ metadata: SnapshotMetadata, of store: Store) {
-        // A restore ignores the members. Without their roster, the first release reads the backup too.
+        // A restore ignores the members. Without their roster, 0.1.0 reads the backup too.
         var members = metadata.configuration.membership
         members.roster = Roster()
         if let format = store.requiredFormat { members.roster.format = FormatVersion(format) }

@@ -5,7 +5,7 @@ internal import RastReplica
 internal import RastWire
 
 extension FaultInjector {
-    /// Whether all nodes begin with the first release.
+    /// Whether all nodes begin with 0.1.0.
     var mixesVersions: Bool {
         plan.faults.contains(.versionChanged) && (plan.seed % 8 == 4 || plan.seed % 32 == 3)
     }

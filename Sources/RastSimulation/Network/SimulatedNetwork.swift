@@ -167,7 +167,7 @@ final class SimulatedNetwork: SimulationPart {
         guard cluster.isAwake(node, generation: node.generation, else: event) else { return }
         cluster.updateClock(of: node)
         if row.route == .announce, node.installation.format == .first {
-            // An empty body stands for the `404` of the first release.
+            // An empty body stands for the `404` of 0.1.0.
             try answer(delivery.exchange, [], from: node)
             return try cluster.endIterationSoon(node)
         }

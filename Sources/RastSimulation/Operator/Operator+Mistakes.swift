@@ -196,6 +196,8 @@ extension Operator {
         // A corrupted byte that no start has needed must not meet the next mistake.
         then { [self] in rejoin(new) }
         heal()
+        // Until all members have applied the move, they may call the old address.
+        wait(1_000...1_000)
     }
 
     /// Removes a member that keeps running; sometimes by force, while another one is down.

@@ -169,6 +169,10 @@ final class PromiseChecker {
         if machine.flags.join.contains(where: { cluster != nil && site.resolve($0)?.cluster == cluster }) {
             return true
         }
+        // The members try such a URL in turn with the real one.
+        if leader.flags.peers.contains(where: { $0.id == machine.id && $0.url != machine.url }) {
+            return false
+        }
         return members?.roster.records.contains { $0.urls.peer == machine.url && $0.id == machine.id }
             ?? false
     }

@@ -167,7 +167,10 @@ final class Site {
         let (source, sink) = (connection.ends[end], connection.ends[1 - end])
         let wasFull = source.written.count >= source.capacity
         let isForwarding = connection.link.map(PeerExchanges.isForwarding) == true
-        if end == 1, count > 0, isForwarding, random.happens(proxyErrors) {
+        // A proxy cannot replace a response that it has begun to pass on.
+        if end == 1, count > 0, isForwarding, random.happens(proxyErrors),
+            source.written.starts(with: "HTTP/1.1 ".utf8)
+        {
             counts.count(.proxyFailed)
             sink.unread += SimulatedNetwork.proxyError
         } else {

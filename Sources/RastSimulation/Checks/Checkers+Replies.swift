@@ -17,6 +17,11 @@ extension Checkers {
                 case .timedOut(.notApplied) = failure
             else { return }
             try checkNotApplied(entry, by: node)
+        case .leases:
+            guard let process = node.process, let (lease, since) = process.keepAlives[ticket] else { return }
+            model.leases.note(
+                keepAliveOf: lease, since: since, applied: process.replica.applied,
+                in: process.replica.raft.term)
         default: return
         }
     }

@@ -39,15 +39,10 @@ struct ReceivedEvent {
             numbers = [record.revision.rawValue, record.createdRevision.rawValue, record.version]
         }
 
-        init?(_ members: JSONMembers, in parent: StaticString? = nil) {
-            guard let encoding = members.text("encoding", in: parent) else { return nil }
-            value =
-                encoding == "base64"
-                ? members.decoded(base64: "value", in: parent) : members.bytes("value", in: parent)
-            numbers = [
-                members.number("revision", in: parent), members.number("createdRevision", in: parent),
-                members.number("version", in: parent),
-            ]
+        init?(_ members: JSONMembers) {
+            guard let encoding = members.text("encoding") else { return nil }
+            value = encoding == "base64" ? members.decoded(base64: "value") : members.bytes("value")
+            numbers = ["revision", "createdRevision", "version"].map(members.number)
         }
     }
 
@@ -68,7 +63,7 @@ struct ReceivedEvent {
         let revision = Revision(numbers[0])
         id = numbers.count == 1 ? .end(of: revision) : EventID(revision, index: UInt32(clamping: numbers[1]))
         key = members.decoded(base64: "keyBase64") ?? members.bytes("key") ?? []
-        (record, previous) = (RecordMembers(members), RecordMembers(members, in: "previous"))
+        (record, previous) = (RecordMembers(members), RecordMembers(members["previous"]))
     }
 }
 

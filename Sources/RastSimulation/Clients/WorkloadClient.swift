@@ -1,8 +1,6 @@
 // Workload clients: each uses leases, transfers money, pages through lists, or reads from one node.
 internal import RaftCore
 internal import RastKeyValue
-internal import RastReplica
-internal import RastService
 
 /// A client that sends one request after the other, and repeats each until it has a reply.
 ///
@@ -14,9 +12,8 @@ final class WorkloadClient {
     var node: Int
     /// The number of its current request. It becomes the idempotency key.
     var requestNumber: UInt64 = 0
-    /// The current request, and the number of its current attempt.
     var request: WorkloadRequest?
-    var workloadAttempt: Int?
+    var connection: SimulatedConnection?
     var tries = 0
     /// The request has an idempotency key, so it can be repeated after an unknown outcome.
     var hasIdempotencyKey = true
@@ -40,13 +37,6 @@ final class WorkloadClient {
         self.workload = workload ?? [.leases, .accounts, .lists, .localReads][index % 4]
     }
 
-    var idempotencyKey: IdempotencyKey? {
-        guard hasIdempotencyKey else { return nil }
-        return IdempotencyKey(
-            key: Array("\(index)/\(requestNumber)".utf8), request: .init(high: requestNumber, low: 0))
-    }
-    /// The key that is bound to its lease.
-    var key: [UInt8] { Array("~lease/\(index)".utf8) }
     /// The key that it writes with a TTL.
     var ttlKey: [UInt8] { ReferenceModel.ttlPrefix + Array("\(index)".utf8) }
 }
@@ -55,6 +45,14 @@ final class WorkloadClient {
 struct Account: Hashable {
     let money: Int
     let revision: Revision
+
+    init(money: Int, revision: Revision) { (self.money, self.revision) = (money, revision) }
+
+    /// Reads an entry of a response; nil if the key is absent.
+    init?(_ entry: JSONMembers) {
+        guard let money = entry.text("value") else { return nil }
+        self.init(money: Int(money) ?? -1_000_000, revision: entry.revision())
+    }
 }
 
 enum WorkloadRequest {
@@ -84,40 +82,4 @@ enum WorkloadRequest {
     case localRead(key: Int, atLeast: Revision, age: Interval?)
     /// Puts a key with a TTL.
     case putWithTTL(ttlMilliseconds: UInt64)
-}
-
-/// One attempt of a workload client: a request to one node.
-struct WorkloadAttempt {
-    let client: Int
-    let node: Int
-    /// When it reached the node, by the node's clock.
-    var arrival = Instant(nanoseconds: 0)
-    var isDone = false
-}
-
-/// A response that reaches a workload client.
-enum SimulatedResponse {
-    case replied(Reply, Revision)
-    case read(ObservedRecord?, at: Revision)
-    case failed(ServiceFailure)
-    /// Whether the lease exists.
-    case keepAlive(Bool)
-    case accounts([Account?], Revision)
-    /// A page of a list, as an HTTP response.
-    case page([UInt8])
-    /// The node is down.
-    case unreachable
-    /// There will be no response.
-    case lost
-    /// A result that answers another kind of request.
-    case unexpected
-
-    init(_ result: ServiceResult) {
-        switch result {
-        case .written(let reply, let revision): self = .replied(reply, revision)
-        case .record(let record, let revision, _): self = .read(record.map(ObservedRecord.init), at: revision)
-        case .failed(let failure): self = .failed(failure)
-        default: self = .unexpected
-        }
-    }
 }

@@ -32,6 +32,12 @@ extension Workloads {
     /// The keys of a lock end with their leases.
     private static let lockName = Array("~lease/lock".utf8)
 
+    static func base64(_ bytes: [UInt8]) -> String {
+        var text: [UInt8] = []
+        text.append(base64: bytes.span)
+        return String(decoding: text, as: UTF8.self)
+    }
+
     /// Adds three clients to every fourth run.
     func drawEtcdClients() {
         guard plan.seed >> 2 & 3 == 1 else { return }
@@ -40,20 +46,14 @@ extension Workloads {
 
     func step(_ client: EtcdClient) {
         guard now < cluster.runEnd else { return }
-        var (name, key) = ([UInt8](), [UInt8]())
-        let own = Array("~own/\(client.index)".utf8)
-        name.append(base64: Self.lockName.span)
-        key.append(base64: own.span)
-        let (nameText, keyText) = (
-            String(decoding: name, as: UTF8.self), String(decoding: key, as: UTF8.self)
-        )
+        let (name, key) = (Self.base64(Self.lockName), Self.base64(Array("~own/\(client.index)".utf8)))
         if case .grant = client.step { client.node = faults.anyNode(&client.random) }
         let (path, body) =
             switch client.step {
             case .grant: ("lease/grant", #"{"TTL":2}"#)
-            case .lock(let lease): ("lock/lock", #"{"name":"\#(nameText)","lease":\#(lease)}"#)
-            case .put: ("kv/put", #"{"key":"\#(keyText)","value":"eA=="}"#)
-            case .read: ("kv/range", #"{"key":"\#(keyText)","serializable":true}"#)
+            case .lock(let lease): ("lock/lock", #"{"name":"\#(name)","lease":\#(lease)}"#)
+            case .put: ("kv/put", #"{"key":"\#(key)","value":"eA=="}"#)
+            case .read: ("kv/range", #"{"key":"\#(key)","serializable":true}"#)
             case .revoke(let lease): ("lease/revoke", #"{"ID":\#(lease)}"#)
             }
         client.revisionAtStart = highestReceived
@@ -70,7 +70,7 @@ extension Workloads {
         let step = exchange(&client.step, with: .grant)
         guard case .response(let response) = end, response.status == 200 else { return }
         let members = JSONMembers(response.body)
-        let revision = Revision(members.number("revision", in: "header") ?? 0)
+        let revision = members["header"].revision()
         switch step {
         case .grant:
             guard let lease = members.number("ID") else {

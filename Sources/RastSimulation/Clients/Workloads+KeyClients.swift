@@ -136,7 +136,7 @@ extension Workloads {
         return true
     }
 
-    private static let paths = ["a", "b/1", "b/2", "key%20%22quoted%22%0A", "%D0%BA%D0%BB%D1%8E%D1%87"]
+    static let paths = ["a", "b/1", "b/2", "key%20%22quoted%22%0A", "%D0%BA%D0%BB%D1%8E%D1%87"]
 
     private func request(for call: RecordedCall, number: Int, _ client: KeyClient) -> [UInt8] {
         var target = "/kv/\(Self.paths[call.key])?timeout=\(client.random.draw(300...3_000))ms"
@@ -208,7 +208,7 @@ extension Workloads {
         if let pendingViolation = cluster.pendingViolation { throw pendingViolation }
     }
 
-    private static func outcome(of action: CallAction, _ response: ReceivedResponse) -> CallOutcome? {
+    static func outcome(of action: CallAction, _ response: ReceivedResponse) -> CallOutcome? {
         guard let revision = response.number("rast-revision").map({ Revision($0) }) else { return nil }
         let own = response.number("etag").map { Revision($0) }
         switch (action, response.status) {
@@ -238,10 +238,14 @@ extension Workloads {
         }
     }
 
-    private func failed(_ client: KeyClient, _ response: ReceivedResponse) {
-        if let url = response.field("location") {
-            return retry(client, at: nodes.firstIndex { url.hasPrefix("http://node-\($0.id):") } ?? 0)
+    func redirect(in response: ReceivedResponse) -> Int? {
+        response.field("location").map { url in
+            nodes.firstIndex { url.hasPrefix("http://node-\($0.id):") } ?? 0
         }
+    }
+
+    private func failed(_ client: KeyClient, _ response: ReceivedResponse) {
+        if let leader = redirect(in: response) { return retry(client, at: leader) }
         guard response.status == 504 else { return retry(client, at: faults.anyNode(&client.random)) }
         if cluster.bug == .claimApplied { return claimApplied(client) }
         guard JSONMembers(response.body).text("outcome") == "unknown" else {

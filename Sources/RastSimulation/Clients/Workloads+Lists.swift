@@ -14,10 +14,6 @@ extension Workloads {
         return .page
     }
 
-    static func range(ofTens tens: Int) -> KeyRange {
-        KeyRange(prefix: ListTraversal.prefix + Array("\(tens)".utf8))
-    }
-
     /// A range delete must report the number of keys that existed, and leave none.
     func checkRangeDelete(_ count: Int, tens: Int, at revision: Revision) throws(Violation) {
         let before = count > 0 ? Revision(revision.rawValue - 1) : revision
@@ -31,17 +27,14 @@ extension Workloads {
     }
 
     /// Checks a page: no key may be missing or repeated.
-    func check(page bytes: [UInt8], for client: WorkloadClient) throws(Violation) {
-        guard let traversal = client.traversal, let page = ReceivedPage(bytes) else {
-            throw Violation("list: \(String(decoding: bytes, as: UTF8.self)) is not a page")
-        }
-        try checkOrder(of: page.revision, seenBy: client, isChange: false)
-        if let problem = traversal.problem(with: page, of: try listKeys(at: page.revision)) {
+    func check(page: JSONMembers, for client: WorkloadClient) throws(Violation) {
+        try checkOrder(of: page.revision(), seenBy: client, isChange: false)
+        if let problem = client.traversal?.problem(with: page, of: try listKeys(at: page.revision())) {
             throw Violation("list: \(problem)")
         }
-        client.traversal?.last = page.keys.last
-        client.traversal?.cursor = page.next
-        if page.next == nil { client.traversal = nil }
+        client.traversal?.last = page["entries"].elements.last?.bytes("key")
+        client.traversal?.cursor = page.text("next")
+        if page.text("next") == nil { client.traversal = nil }
     }
 
     private func listKeys(at revision: Revision) throws(Violation) -> [[UInt8]] {

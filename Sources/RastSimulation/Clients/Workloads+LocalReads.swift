@@ -20,10 +20,10 @@ extension Workloads {
     }
 
     /// A local read must return the key as the log defines it at the returned revision.
-    func check(
-        localRead found: ObservedRecord?, at revision: Revision, _ request: WorkloadRequest
-    ) throws(Violation) {
-        guard case .localRead(let key, let least, _) = request else {
+    func check(localRead response: ReceivedResponse, _ request: WorkloadRequest) throws(Violation) {
+        guard case .localRead(let key, let least, _) = request,
+            case .read(let found, let revision)? = Self.outcome(of: .read, response)
+        else {
             throw Violation("workload: a response to another request")
         }
         model.advance(through: table)

@@ -1,12 +1,10 @@
 // Requests of format 3 on the accounts: counters, previous values, past revisions and compaction.
 internal import RaftCore
 internal import RastKeyValue
-internal import RastReplica
 
 extension Workloads {
-    private static let bankRange = KeyRange(prefix: bank)
     /// A key that is not UTF-8, as etcd's clients may write.
-    private static let auditKey = Array("~audit/".utf8) + [0xFF]
+    private static let auditKey = base64(Array("~audit/".utf8) + [0xFF])
 
     func nextThirdFormatRequest(_ client: WorkloadClient, from: Int, to: Int) -> WorkloadRequest {
         let latest = highestReceived.rawValue
@@ -17,42 +15,42 @@ extension Workloads {
     }
 
     /// Moves money without reading it first.
-    func addition(_ from: Int, _ to: Int, _ money: Int64) -> Transaction {
-        Transaction(
-            comparisons: [Comparison(range: Self.bankRange, .exists(true))],
-            then: [
-                .withPrevious(.add(key: Self.accountKeys[from], amount: -money)),
-                .withPrevious(.add(key: Self.accountKeys[to], amount: money)), .count(Self.bankRange),
-            ])
+    func addition(_ from: Int, _ to: Int, _ money: Int64) -> String {
+        let additions = [(from, -money), (to, money)].map { #"{"add":{"key":"~bank/\#($0)","by":\#($1)}}"# }
+        let note = #"{"put":{"key":"~audit/last","value":"\#(money)","previous":true}}"#
+        return transaction(
+            if: [#"{"prefix":"~bank/","exists":true}"#],
+            then: additions + [note, #"{"count":{"prefix":"~bank/"}}"#])
     }
 
     /// Reads the accounts at a past revision, and writes a key. A member that cannot read there would
     /// diverge.
-    func audit(at past: Revision) -> Transaction {
-        var query = RangeQuery(Self.bankRange)
-        query.revision = past
-        let note = Transaction.Step.update(
-            key: Self.auditKey, value: Array("\(past)".utf8), lifetime: .unbounded)
-        return Transaction(then: [.select(query), .nested(Transaction(then: [note]))])
+    func audit(at past: Revision) -> String {
+        let bounds = ["~bank/", "~bank0"].map { Self.base64(Array($0.utf8)) }
+        let range =
+            #"{"request_range":{"key":"\#(bounds[0])","range_end":"\#(bounds[1])","revision":\#(past)}}"#
+        let note = #"{"request_put":{"key":"\#(Self.auditKey)","value":"eA=="}}"#
+        return #"{"success":[\#(range),{"request_txn":{"success":[\#(note)]}}]}"#
     }
 
-    func check(addition done: TransactionReply, of money: Int64) throws(Violation) {
-        var differences: [Int64] = []
-        for case .withPrevious(.added(let record), let previous) in done.results {
-            guard model.record(of: record.key, at: Revision(done.revision.rawValue - 1)) == previous.first
-            else { break }
-            let numbers = ([record] + previous).compactMap { $0.withValue { counterValue($0) } }
-            if numbers.count == 2 { differences.append(numbers[0] - numbers[1]) }
+    func check(addition body: JSONMembers, of money: Int64, between accounts: [Int]) throws(Violation) {
+        let (results, before) = (body["results"].elements, Revision(body.revision().rawValue - 1))
+        let differences = zip(results, accounts).compactMap { result, account -> Int64? in
+            let old = model.record(of: Self.accountKeys[account], at: before)??.withValue { counterValue($0) }
+            return result["add"].text("value").flatMap { Int64($0) }.map { $0 - (old ?? 0) }
         }
-        guard differences == [-money, money], done.results.last == .counted(Self.accountsCount) else {
-            throw Violation("counter: moving \(money) at revision \(done.revision) changed \(differences)")
-        }
+        let note = model.record(of: Array("~audit/last".utf8), at: before)??.revision
+        guard differences == [-money, money], results.count == 4,
+            results[2]["put"]["previous"].number("revision") == note?.rawValue,
+            results[3]["count"].number("count") == UInt64(Self.accountsCount)
+        else { throw Violation("counter: moving \(money) after revision \(before) changed \(differences)") }
     }
 
-    func check(audit done: TransactionReply, at past: Revision) throws(Violation) {
+    func check(audit body: JSONMembers, at past: Revision) throws(Violation) {
         let expected = Self.accountKeys.compactMap { model.record(of: $0, at: past).flatMap(\.self) }
-        guard case .selected(let selection) = done.results.first, selection.records == expected else {
-            throw Violation("past revision: the accounts at \(past) are not those of that time")
-        }
+        let found = body["responses"].elements.first?["response_range"]["kvs"].elements ?? []
+        guard found.map({ $0.decoded(base64: "value") }) == expected.map(\.value),
+            found.map({ $0.revision("mod_revision") }) == expected.map(\.revision)
+        else { throw Violation("past revision: the accounts at \(past) are not those of that time") }
     }
 }

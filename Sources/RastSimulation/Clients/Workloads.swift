@@ -1,12 +1,6 @@
-// Workload clients: their requests for leases, transactions, lists and local reads, and checks of the
-// replies.
+// Workload clients over HTTP: their requests for leases, transactions, lists and local reads, and the checks.
 internal import RaftCore
-internal import RastAPI
-internal import RastIO
 internal import RastKeyValue
-internal import RastReplica
-internal import RastService
-internal import RastWire
 
 /// All clients of a run.
 final class Workloads: SimulationPart {
@@ -15,7 +9,6 @@ final class Workloads: SimulationPart {
     var workloadClients: [WorkloadClient] = []
     var watchers: [SimulatedWatcher] = []
     var history = CallHistory()
-    var workloadAttempts: [WorkloadAttempt] = []
     /// In the order in which clients learned of them.
     var leasesSeen: [UInt64] = []
     /// The highest revision that any client has received.
@@ -26,12 +19,13 @@ final class Workloads: SimulationPart {
     var logicalTime: UInt64 = 0
 
     static let accountsCount = 4
-    static let accountKeys = (0..<accountsCount).map { Array("~bank/\($0)".utf8) }
+    private static let accounts = 0..<accountsCount
+    static let accountKeys = accounts.map { Array("~bank/\($0)".utf8) }
     private static let moneyAtFirst = 100
 
     /// Sends the client's next request, or repeats the last one.
     func workloadStep(_ client: WorkloadClient) {
-        guard client.workloadAttempt == nil, now < cluster.runEnd else { return }
+        guard client.connection?.isWaiting != true, now < cluster.runEnd else { return }
         if client.request == nil {
             client.request = nextRequest(client)
             client.requestNumber += 1
@@ -39,7 +33,12 @@ final class Workloads: SimulationPart {
             client.hasIdempotencyKey = client.random.happens(700_000)
             client.revisionAtStart = highestReceived
         }
-        run(client)
+        guard let request = client.request else { return }
+        client.tries += 1
+        if client.random.happens(100_000) { client.node = client.random.index(nodes.count) }
+        network.send(
+            bytes(of: request, client), on: &client.connection, to: client.node,
+            for: .workloadClient(client.index), patience: client.random.draw(800...3_000) * millisecond)
     }
 
     private func nextRequest(_ client: WorkloadClient) -> WorkloadRequest {
@@ -71,181 +70,93 @@ final class Workloads: SimulationPart {
         return .grant(ttlMilliseconds: client.random.draw(1_000...3_000))
     }
 
-    private func run(_ client: WorkloadClient) {
-        client.tries += 1
-        if client.random.happens(100_000) { client.node = client.random.index(nodes.count) }
-        let number = workloadAttempts.count
-        workloadAttempts.append(WorkloadAttempt(client: client.index, node: client.node))
-        client.workloadAttempt = number
-        let patience = client.random.draw(800 * millisecond...3_000 * millisecond)
-        queue.add(.workloadResponse(number, .lost), at: after(patience))
-        guard !isClientMessageLost else { return }
-        queue.add(.workloadRequest(number), at: after(client.random.longTailed(profile.messageTime)))
-    }
-
-    /// The request reaches the node.
-    func arrive(workloadAttempt number: Int, _ event: SimulationEvent) throws(Violation) {
-        let node = nodes[workloadAttempts[number].node]
-        guard node.isUp else {
-            queue.add(.workloadResponse(number, .unreachable), at: after(profile.messageTime))
-            return
+    private func bytes(of request: WorkloadRequest, _ client: WorkloadClient) -> [UInt8] {
+        let lease = client.lease ?? 1
+        let options = "timeout=\(client.random.draw(300...3_000))ms&redirect=\(client.requestNumber % 2)"
+        func read(_ line: String, _ body: String? = nil) -> [UInt8] {
+            network.request(line + options, body: body.map { Array($0.utf8) })
         }
-        guard cluster.isAwake(node, generation: node.generation, else: event) else { return }
-        cluster.updateClock(of: node)
-        let client = workloadClients[workloadAttempts[number].client]
-        guard client.workloadAttempt == number, let request = client.request else { return }
-        workloadAttempts[number].arrival = node.clock(at: now)
-        let operation = operation(request, of: client, arrival: workloadAttempts[number].arrival)
-        try cluster.execute(operation, for: TicketOwner.workloadClient.ticket(number), on: node)
-        try cluster.endIterationSoon(node)
-    }
-
-    private func operation(
-        _ request: WorkloadRequest, of client: WorkloadClient, arrival: Instant
-    ) -> ServiceOperation {
-        let (key, lease) = (client.idempotencyKey, client.lease ?? 1)
-        func write(_ name: [UInt8], _ lifetime: Lifetime) -> ServiceOperation {
-            .put(
-                PutOperation(
-                    key: ByteSlice(name), value: ByteSlice(client.key), lifetime: lifetime,
-                    idempotencyKey: key))
+        func write(_ line: String, _ body: String? = nil, as token: String = "app") -> [UInt8] {
+            let key = "Idempotency-Key: \(client.index)/\(client.requestNumber)\r\n"
+            return network.request(
+                line + options, client.hasIdempotencyKey ? key : "", body: body.map { Array($0.utf8) },
+                as: token)
         }
-        let onFollower = client.requestNumber % 2 == 0
         switch request {
-        case .grant(let id, let ttl): return .grant(LeaseRequest(id: id, ttlMilliseconds: ttl), key)
-        case .putWithLease: return write(client.key, .lease(lease))
-        // Every other client uses the command of format 2, with the prefix of all leased keys.
-        case .revoke:
-            return .revoke(lease: lease, within: client.index % 2 == 1 ? [Array("~".utf8)] : nil, key)
-        case .keepAlive:
-            return .read(
-                .keepAlive(lease: lease, since: arrival),
-                .linearizable(atLeast: .empty, requestsReadIndex: false))
-        case .readAccounts: return .query(Self.accountsQuery, requestsReadIndex: onFollower)
-        case .localRead(let number, let least, let age):
-            return .read(
-                .record(key: ByteSlice(Self.keys[number])),
-                age.map { .bounded(atLeast: least, age: $0) } ?? .local(atLeast: least))
-        case .putWithTTL(let ttl): return write(client.ttlKey, .ttl(milliseconds: ttl))
-        case .page: return .read(.store, .linearizable(atLeast: .empty, requestsReadIndex: onFollower))
-        case .putListKey(let number): return write(ListTraversal.key(number), .unbounded)
-        case .deleteListRange(let tens): return .deleteRange(Self.range(ofTens: tens), key)
-        case .add(let from, let to, let money): return .transact(addition(from, to, money), key)
-        case .audit(let past): return .transact(audit(at: past), nil)
-        case .compact(let first): return .compact(before: first)
+        case .grant(let id, let ttl):
+            return write("POST /leases?", #"{"ttl":"\#(ttl)ms"\#(id.map { #","id":"\#($0)""# } ?? "")}"#)
+        case .putWithLease: return write("PUT /kv/~lease/\(client.index)?lease=\(lease)&", "held")
+        // A token with a prefix needs the command of format 2.
+        case .revoke: return write("DELETE /leases/\(lease)?", as: client.index % 2 == 1 ? "tenant" : "app")
+        case .keepAlive: return read("POST /leases/\(lease)/keepalive?", "")
+        case .localRead(let key, let least, let age):
+            let limit = age.map { "max-staleness=\($0.milliseconds)ms&" } ?? ""
+            return read("GET /kv/\(Self.paths[key])?consistency=local&min-revision=\(least)&\(limit)")
+        case .putWithTTL(let ttl): return write("PUT /kv/~passing/\(client.index)?ttl=\(ttl)ms&", "passing")
+        case .page: return read("GET /kv?\(client.traversal?.query ?? "")&")
+        case .putListKey(let number): return write("PUT /kv/~list/\(number / 10)\(number % 10)?", "listed")
+        case .deleteListRange(let tens): return write("DELETE /kv?prefix=~list/\(tens)&")
+        case .audit(let past): return network.request("POST /v3/kv/txn", body: Array(audit(at: past).utf8))
+        case .compact(let first):
+            return network.request(
+                "POST /v3/kv/compaction", body: Array(#"{"revision":\#(first)}"#.utf8), as: "root")
+        case .add(let from, let to, let money): return write("POST /txn?", addition(from, to, money))
+        case .readAccounts: return read("POST /txn?", transaction(then: Self.accounts.map(get)))
         case .openAccounts:
-            let missing = Self.accountKeys.map { Comparison(key: $0, .exists(false)) }
-            let money = Self.accountKeys.map { put($0, Self.moneyAtFirst) }
-            return .transact(
-                Transaction(
-                    comparisons: missing, then: money, otherwise: [.list(prefix: Self.bank, limit: 9)]), key)
-        case .transfer(let from, let to, let money): return .transact(transfer(from, to, money, client), key)
+            let missing = Self.accounts.map { #"{"key":"~bank/\#($0)","exists":false}"# }
+            let money = Self.accounts.map { put($0, Self.moneyAtFirst) }
+            return write("POST /txn?", transaction(if: missing, then: money, else: [Self.listOfAccounts]))
+        case .transfer(let from, let to, let money):
+            return write("POST /txn?", transfer(from, to, money, client))
         }
     }
 
-    static let bank = Array("~bank/".utf8)
-    /// A transaction that cannot write. A reply from the log would not match its request.
-    private static let accountsQuery = Transaction(then: accountKeys.map { .get(key: $0) })
+    private static let listOfAccounts = #"{"list":{"prefix":"~bank/","limit":9}}"#
 
-    private func put(_ key: [UInt8], _ money: Int) -> Transaction.Step {
-        .put(key: key, value: Array("\(money)".utf8), contentType: [])
+    func get(_ account: Int) -> String { #"{"get":{"key":"~bank/\#(account)"}}"# }
+
+    private func put(_ account: Int, _ money: Int) -> String {
+        #"{"put":{"key":"~bank/\#(account)","value":"\#(money)"}}"#
     }
 
-    private func transfer(_ from: Int, _ to: Int, _ money: Int, _ client: WorkloadClient) -> Transaction {
-        let (giver, taker) = (client.accounts[from], client.accounts[to])
-        let asSeen = [(from, giver), (to, taker)].map { index, account in
-            Comparison(
-                key: Self.accountKeys[index],
-                .number(.revision, [.init(.eq, account?.revision.rawValue ?? 0)]))
+    func transaction(if conditions: [String] = [], then: [String], else otherwise: [String] = []) -> String {
+        let lists = [conditions, then, otherwise].map { $0.joined(separator: ",") }
+        return #"{"if":[\#(lists[0])],"then":[\#(lists[1])],"else":[\#(lists[2])]}"#
+    }
+
+    private func transfer(_ from: Int, _ to: Int, _ money: Int, _ client: WorkloadClient) -> String {
+        let asSeen = [from, to].map {
+            #"{"key":"~bank/\#($0)","revision":\#(client.accounts[$0]?.revision.rawValue ?? 0)}"#
         }
-        let list = Transaction.Step.list(prefix: Self.bank, limit: 9)
-        var steps = [put(Self.accountKeys[from], (giver?.money ?? 0) - money)]
+        var steps = [put(from, (client.accounts[from]?.money ?? 0) - money)]
         // Only some replies are large, because the store and its snapshots keep them.
-        if money < 8 { steps.append(list) }
-        steps.append(put(Self.accountKeys[to], (taker?.money ?? 0) + money))
-        steps.append(list)
-        return Transaction(comparisons: asSeen, then: steps, otherwise: [list])
-    }
-
-    /// The service has replied to a workload client.
-    func answer(workloadAttempt number: Int, with result: ServiceResult, _ node: SimulatedNode) {
-        let client = workloadClients[workloadAttempts[number].client]
-        guard client.workloadAttempt == number, let request = client.request, let process = node.process
-        else { return }
-        switch (request, result) {
-        case (.readAccounts, .store(let store, _)):
-            send(.accounts(accounts(store), store.revision), to: number)
-        case (.page, .store(let store, _)):
-            send(.page(client.traversal?.answer(from: store) ?? []), to: number)
-        case (.keepAlive, .leases):
-            model.leases.note(
-                keepAliveOf: client.lease ?? 1, since: workloadAttempts[number].arrival,
-                applied: process.replica.applied, in: process.replica.raft.term)
-            send(.keepAlive(true), to: number)
-        case (.keepAlive, .leaseNotFound): send(.keepAlive(false), to: number)
-        default: send(SimulatedResponse(result), to: number)
-        }
-    }
-
-    func send(_ response: SimulatedResponse, to workloadAttempt: Int) {
-        guard !isClientMessageLost else { return }
-        queue.add(
-            .workloadResponse(workloadAttempt, response), at: after(random.longTailed(profile.messageTime)))
-    }
-
-    private func accounts(_ store: Store) -> [Account?] {
-        let reply = store.evaluate(Self.accountsQuery, answerBytesMax: .max, scansMax: .max)
-        guard case .transacted(let done) = reply else { return [] }
-        return done.results.map { if case .got(let record?) = $0 { account(record) } else { nil } }
-    }
-
-    private func account(_ record: Record) -> Account {
-        let money = Int(String(decoding: record.value, as: UTF8.self))
-        return Account(money: money ?? -1_000_000, revision: record.revision)
+        if money < 8 { steps.append(Self.listOfAccounts) }
+        steps += [put(to, (client.accounts[to]?.money ?? 0) + money), Self.listOfAccounts]
+        return transaction(if: asSeen, then: steps, else: [Self.listOfAccounts])
     }
 
     // Responses --------------------------------------------------------------------------------------------
 
-    func respond(workloadAttempt number: Int, _ response: SimulatedResponse) throws(Violation) {
-        guard !workloadAttempts[number].isDone else { return }
-        workloadAttempts[number].isDone = true
-        let client = workloadClients[workloadAttempts[number].client]
-        guard client.workloadAttempt == number, let request = client.request else { return }
-        client.workloadAttempt = nil
-        switch response {
-        case .lost, .failed(.timedOut(.unknown)):
-            if client.hasIdempotencyKey {
-                retry(client, at: client.random.index(nodes.count))
-            } else {
-                abandon(client)
+    func take(_ end: RequestEnd, for client: WorkloadClient) throws(Violation) {
+        guard let request = client.request else { return }
+        switch end {
+        case .lost: outcomeIsUnknown(client)
+        case .unreachable: retry(client)
+        case .response(let response):
+            let body = JSONMembers(response.body)
+            if body.text("outcome") == "unknown" { return outcomeIsUnknown(client) }
+            if [307, 429, 503, 504, 507].contains(response.status) {
+                return retry(client, at: redirect(in: response))
             }
-        case .unreachable: retry(client, at: client.random.index(nodes.count))
-        case .failed(.notLeader(let leader, _, _)): retry(client, at: Int(leader.rawValue) - 1)
-        case .failed(.refused(let refusal)) where refusal.code == .formatNotActive:
-            scheduleNextRequest(client)
-        case .failed: retry(client, at: client.random.index(nodes.count))
-        case .unexpected: throw Violation("workload: \(request) gets the result of another request")
-        case .replied(let reply, let revision): try complete(client, request, reply, revision)
-        case .accounts(let accounts, let revision):
-            try checkOrder(of: revision, seenBy: client, isChange: false)
-            try check(accounts, at: revision)
-            client.accounts = accounts
-            scheduleNextRequest(client)
-        case .page(let bytes):
-            try check(page: bytes, for: client)
-            scheduleNextRequest(client)
-        case .keepAlive(let isAlive):
-            if !isAlive { forgetLease(client) }
-            scheduleNextRequest(client)
-        case .read(let found, let revision):
-            try check(localRead: found, at: revision, request)
+            if response.field("idempotency-replayed") != nil { counts.count(.writeReplayed) }
+            if body.text("code") != "format_not_active" { try complete(client, request, response, body) }
             scheduleNextRequest(client)
         }
     }
 
     /// Repeats the request with the same idempotency key, so it takes effect once.
-    private func retry(_ client: WorkloadClient, at node: Int) {
-        client.node = node
+    private func retry(_ client: WorkloadClient, at node: Int? = nil) {
+        client.node = node ?? client.random.index(nodes.count)
         if client.tries > 30 {
             scheduleNextRequest(client)
         } else {
@@ -253,8 +164,9 @@ final class Workloads: SimulationPart {
         }
     }
 
-    /// The request may have taken effect, or may still do so. Forgets everything that it may have changed.
-    private func abandon(_ client: WorkloadClient) {
+    /// Without an idempotency key, the client forgets everything that the request may have changed.
+    private func outcomeIsUnknown(_ client: WorkloadClient) {
+        if client.hasIdempotencyKey { return retry(client) }
         switch client.request {
         case .revoke: forgetLease(client)
         case .openAccounts, .transfer: client.accounts = Self.accountKeys.map { _ in nil }
@@ -278,78 +190,68 @@ final class Workloads: SimulationPart {
         client.holdsKey = false
     }
 
-    /// Takes the reply to a write. A replayed reply has the same meaning.
+    /// Checks a final response. A replayed one has the same meaning.
     private func complete(
-        _ client: WorkloadClient, _ request: WorkloadRequest, _ reply: Reply, _ revision: Revision
+        _ client: WorkloadClient, _ request: WorkloadRequest, _ response: ReceivedResponse,
+        _ body: JSONMembers
     ) throws(Violation) {
-        switch (request, reply) {
-        case (_, .replayed(let first, let then)):
-            counts.count(.writeReplayed)
-            try complete(client, request, first, then)
-            return
-        case (.grant(let id, let ttl), .granted(let lease, let its)):
+        let revision = body.revision()
+        switch (request, response.status < 300 ? nil : body.text("code") ?? "") {
+        case (.grant(let id, let ttl), nil):
             // An id that the server chooses must be new.
-            guard its == ttl, id.map({ $0 == lease }) ?? !leasesSeen.contains(lease) else {
-                throw Violation("lease: \(lease) is granted twice, or with another TTL")
-            }
+            guard let lease = body.number("id"), id.map({ $0 == lease }) ?? !leasesSeen.contains(lease),
+                body.text("ttl").flatMap(Double.init) == Double(ttl) / 1_000
+            else { throw Violation("lease: \(response.text) is granted twice, or with another TTL") }
             leasesSeen.append(lease)
-            client.lease = lease
-            client.holdsKey = false
-        case (.putWithLease, .written(_, let own, _, _)):
-            try checkOrder(of: own, seenBy: client, isChange: true)
-            client.holdsKey = true
-        case (.putListKey, .written(_, let own, _, _)), (.putWithTTL, .written(_, let own, _, _)):
-            try checkOrder(of: own, seenBy: client, isChange: true)
-        case (.deleteListRange(let tens), .deleted(let count, let own)):
-            try checkOrder(of: own, seenBy: client, isChange: count > 0)
-            try checkRangeDelete(count, tens: tens, at: own)
-        case (.grant(.some, _), .leaseExists): break
-        case (.putWithLease, .leaseNotFound), (.revoke, .leaseNotFound): forgetLease(client)
-        case (.revoke, .revoked(_, let deleted, let own)):
-            try checkOrder(of: own, seenBy: client, isChange: deleted > 0)
+            (client.lease, client.holdsKey) = (lease, false)
+        case (.putWithLease, nil), (.putListKey, nil), (.putWithTTL, nil):
+            try checkOrder(of: revision, seenBy: client, isChange: true)
+            if case .putWithLease = request { client.holdsKey = true }
+        case (.deleteListRange(let tens), nil):
+            try checkOrder(of: revision, seenBy: client, isChange: body.number("deleted") != 0)
+            try checkRangeDelete(Int(body.number("deleted") ?? 0), tens: tens, at: revision)
+        case (.putWithLease, "lease_not_found"), (.revoke, "lease_not_found"),
+            (.keepAlive, "lease_not_found"):
             forgetLease(client)
-        case (.openAccounts, .transacted(let done)), (.transfer, .transacted(let done)):
-            try checkOrder(of: done.revision, seenBy: client, isChange: done.succeeded)
-            try complete(client, done)
-        case (.add(_, _, let money), .transacted(let done)):
-            try checkOrder(of: done.revision, seenBy: client, isChange: true)
-            try check(addition: done, of: money)
-        case (.audit(let past), .transacted(let done)): try check(audit: done, at: past)
-        case (.audit, .failed(.compacted, _)), (.compact, .failed(.compacted, _)), (.compact, .none): break
-        default: throw Violation("workload: \(request) is answered with \(reply)")
+        case (.revoke, nil):
+            try checkOrder(of: revision, seenBy: client, isChange: body.number("deleted") != 0)
+            forgetLease(client)
+        case (.openAccounts, nil), (.transfer, nil):
+            try checkOrder(of: revision, seenBy: client, isChange: body.isTrue("succeeded"))
+            try complete(transfer: body, client)
+        case (.readAccounts, nil):
+            try checkOrder(of: revision, seenBy: client, isChange: false)
+            client.accounts = body["results"].elements.map { Account($0["get"]) }
+            try check(client.accounts, at: revision)
+        case (.add(let from, let to, let money), nil):
+            try checkOrder(of: revision, seenBy: client, isChange: true)
+            try check(addition: body, of: money, between: [from, to])
+        case (.page, nil): try check(page: body, for: client)
+        case (.localRead, nil), (.localRead, "key_not_found"): try check(localRead: response, request)
+        case (.audit(let past), nil): try check(audit: body, at: past)
+        case (.grant(.some, _), "lease_exists"), (.keepAlive, nil), (.compact, nil): break
+        // etcd's codes: the revision is compacted, or the format is not active.
+        case (.audit, "11"), (.compact, "11"), (.audit, "9"), (.compact, "9"): break
+        default: throw Violation("workload: \(request) is answered with \(response.status) \(response.text)")
         }
-        scheduleNextRequest(client)
     }
 
-    private func complete(_ client: WorkloadClient, _ done: TransactionReply) throws(Violation) {
-        var lists = 0
-        for result in done.results {
-            guard case .listed(let records, _) = result else { continue }
-            lists += 1
-            // The first list of a transfer runs between its two writes, so the sum is lower.
-            let isHalfway = done.succeeded && lists == 1 && done.results.count > 3
-            var accounts: [Account?] = Array(repeating: nil, count: Self.accountsCount)
-            for record in records {
-                if let index = Self.accountKeys.firstIndex(of: record.key) {
-                    accounts[index] = account(record)
-                }
-            }
-            if !isHalfway { try check(accounts, at: done.revision) }
-            client.accounts = accounts
+    private func complete(transfer body: JSONMembers, _ client: WorkloadClient) throws(Violation) {
+        let opened =
+            body.isTrue("succeeded") ? Account(money: Self.moneyAtFirst, revision: body.revision()) : nil
+        // An earlier list runs between the two writes of a transfer, so only the last one has the full sum.
+        let entries = body["results"].elements.last?["list"]["entries"].elements ?? []
+        client.accounts = Self.accountKeys.map { key in
+            entries.isEmpty ? opened : entries.first { $0.bytes("key") == key }.flatMap(Account.init)
         }
-        if lists == 0 { client.accounts = Self.accountKeys.map { _ in nil } }
-        if lists == 0, done.succeeded {
-            client.accounts = Self.accountKeys.map { _ in
-                Account(money: Self.moneyAtFirst, revision: done.revision)
-            }
-        }
+        try check(client.accounts, at: body.revision())
     }
 
     /// Transfers must not change the sum of all accounts.
     private func check(_ accounts: [Account?], at revision: Revision) throws(Violation) {
         let open = accounts.compactMap { $0 }
         let sum = open.reduce(0) { $0 + $1.money }
-        guard open.isEmpty || open.count == accounts.count && sum == Self.moneyAtFirst * accounts.count else {
+        guard open.isEmpty || open.count == Self.accountsCount && sum == Self.moneyAtFirst * open.count else {
             throw Violation("transaction: at revision \(revision) the accounts are \(accounts)")
         }
     }

@@ -45,8 +45,6 @@ enum SimulationEvent {
     case etcdStep(Int)
     /// A workload client sends its next request, or repeats the last one.
     case workloadStep(Int)
-    case workloadRequest(Int)
-    case workloadResponse(Int, SimulatedResponse)
     /// A watcher receives events, or connects to another node.
     case watcherStep(Int)
     /// The other nodes are added, if the first one is ready.

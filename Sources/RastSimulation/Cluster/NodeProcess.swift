@@ -19,6 +19,8 @@ final class NodeProcess {
     var peerRequests: [PeerRequestNumber: PeerExchange] = [:]
     /// The entry of each write that waits for its reply.
     var proposals: [SlotToken: EntryID] = [:]
+    /// The lease and the arrival of each keepalive that waits for its reply.
+    var keepAlives: [SlotToken: (lease: UInt64, since: Instant)] = [:]
     /// By node: when its last message arrived, by this node's clock.
     var heardAt = [Instant?](repeating: nil, count: 9)
 

@@ -10,8 +10,8 @@ internal import RastWire
 
 /// The senders of requests that have no connection. Their tickets have slots that no connection gets.
 enum TicketOwner: UInt32 {
-    case workloadClient = 0xFF_FF00
-    case admin, peer
+    case admin = 0xFF_FF00
+    case peer
 
     func ticket(_ number: Int) -> SlotToken { SlotToken(slot: rawValue, generation: UInt32(number)) }
 }
@@ -48,6 +48,10 @@ extension SimulatedCluster {
         }
         let (before, replyCount) = (process.replica.raft.log.lastIndex, process.service.replies[0].count)
         process.service.execute(request)
+        process.keepAlives[request.ticket] = nil
+        if case .read(.keepAlive(let lease, let since), _) = request.operation {
+            process.keepAlives[request.ticket] = (lease, since)
+        }
         if case .read(_, .bounded(_, let age)) = request.operation,
             process.service.replies[0].count > replyCount
         {
@@ -68,7 +72,6 @@ extension SimulatedCluster {
             try checkers.check(result, for: reply.ticket, by: node)
             let number = Int(reply.ticket.generation)
             switch TicketOwner(rawValue: reply.ticket.slot) {
-            case .workloadClient: workloads.answer(workloadAttempt: number, with: result, node)
             case .admin: if case .failed = result { try faults.answered(reply.ticket, nil) }
             case .peer:
                 if case .peerResponse(let body, _) = result {

@@ -159,10 +159,6 @@ final class SimulatedCluster {
             if connection.isWaiting, connection.requestCount == request { try network.end(connection, .lost) }
         case .etcdStep(let index): workloads.step(workloads.etcdClients[index])
         case .workloadStep(let index): workloads.workloadStep(workloads.workloadClients[index])
-        case .workloadRequest(let workloadAttempt):
-            try workloads.arrive(workloadAttempt: workloadAttempt, event)
-        case .workloadResponse(let workloadAttempt, let response):
-            try workloads.respond(workloadAttempt: workloadAttempt, response)
         case .watcherStep(let index): try workloads.take(workloads.watchers[index])
         case .outlivedLeader: faults.continueOutlivedLeader()
         case .grow: grow()

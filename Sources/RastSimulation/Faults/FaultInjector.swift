@@ -138,7 +138,7 @@ final class FaultInjector: SimulationPart {
                 isKept = true
             case .tick, .request, .answer, .lost, .crash, .restart, .pause, .wake, .heal, .nodeFault,
                 .stepLastingFault, .startCalls, .repeatCall, .etcdStep, .clientTimeout,
-                .workloadStep, .workloadRequest, .workloadResponse, .watcherStep, .outlivedLeader, .grow,
+                .workloadStep, .watcherStep, .outlivedLeader, .grow,
                 .operatorStep:
                 break
             }

@@ -124,10 +124,12 @@ public final class MemoryHost: FrontendHost, Clocks {
 
     public func release(_ source: any ChunkSource, on queue: BackgroundQueue) { source.cancel() }
 
-    /// Credentials with a token for each of these grants. Its name is also its secret.
-    public func credentials(_ grants: [(name: String, Grant)]) -> AccessCredentials {
+    /// Credentials with a token for each of these grants, or else an admin. Its name is also its secret.
+    public func credentials(_ grants: [(name: String, Grant?)]) -> AccessCredentials {
         let tokens = grants.map {
-            AccessToken(name: $0, hash: sha256(Array($0.utf8)), grants: [$1], isAdmin: false, expires: nil)
+            AccessToken(
+                name: $0, hash: sha256(Array($0.utf8)), grants: $1.map { [$0] } ?? [], isAdmin: $1 == nil,
+                expires: nil)
         }
         var credentials = AccessCredentials()
         credentials.tokens = try? TokenFile(TokenFile.text(of: tokens))

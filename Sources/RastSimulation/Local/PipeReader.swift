@@ -1,6 +1,7 @@
 // Reads a node's responses as a client does: heads, bodies, and the members of JSON objects.
 public import RastHTTP
 internal import RastJSON
+internal import RastKeyValue
 
 /// A response, as far as it has arrived.
 public struct ReceivedResponse {
@@ -55,58 +56,64 @@ public struct PipeReader {
     }
 }
 
-/// The strings and numbers of a JSON object, and of the objects directly in it. Invalid text has none.
+/// The members of a JSON object, or the elements of an array. Invalid text has none.
 struct JSONMembers {
     private let bytes: [UInt8]
-    private var members: [(parent: JSONString?, name: JSONString, value: JSONToken)] = []
+    /// An object or an array has the token of its end, and the range of its text.
+    private var members: [(name: JSONString?, value: JSONToken, text: Range<Int>)] = []
 
     init(_ bytes: [UInt8]) {
         self.bytes = bytes
         var scanner = JSONScanner()
-        var (parent, name, depth) = (JSONString?.none, JSONString?.none, 0)
+        var (name, start, depth) = (JSONString?.none, 0, 0)
         while let token = try? scanner.next(in: bytes.span) {
             switch token {
-            case .name(let text): name = text
+            case .name(let text): if depth == 1 { name = text }
             case .objectStart, .arrayStart:
                 depth += 1
-                if depth == 2 { parent = name }
-            case .objectEnd, .arrayEnd: depth -= 1
-            case .string, .number:
-                if let name, depth <= 2 { members.append((depth == 2 ? parent : nil, name, token)) }
-            case .boolean, .null: continue
+                if depth == 2 { start = scanner.position - 1 }
+            case .objectEnd, .arrayEnd:
+                depth -= 1
+                if depth == 1 { members.append((name, token, start..<scanner.position)) }
+            case .string, .number, .boolean: if depth == 1 { members.append((name, token, 0..<0)) }
+            case .null: continue
             case .end: return
             }
         }
         members = []
     }
 
-    func bytes(_ name: StaticString, in parent: StaticString? = nil) -> [UInt8]? {
-        let span = bytes.span
-        for member in members where member.name.equals(name, in: span) {
-            if let parent {
-                guard member.parent?.equals(parent, in: span) == true else { continue }
-            } else if member.parent != nil {
-                continue
-            }
-            if case .number(let range) = member.value { return Array(bytes[range]) }
-            var value: [UInt8] = []
-            if case .string(let text) = member.value { text.append(from: span, to: &value) }
-            return value
-        }
-        return nil
+    /// The objects in an array.
+    var elements: [JSONMembers] { members.map { JSONMembers(Array(bytes[$0.text])) } }
+
+    /// The object or array with this name; empty if there is none.
+    subscript(name: StaticString) -> JSONMembers { JSONMembers(Array(bytes[member(name)?.text ?? 0..<0])) }
+
+    private func member(_ name: StaticString) -> (name: JSONString?, value: JSONToken, text: Range<Int>)? {
+        members.first { $0.name?.equals(name, in: bytes.span) == true }
     }
 
-    func text(_ name: StaticString, in parent: StaticString? = nil) -> String? {
-        bytes(name, in: parent).map { String(decoding: $0, as: UTF8.self) }
+    func isTrue(_ name: StaticString) -> Bool { member(name)?.value == .boolean(true) }
+
+    func bytes(_ name: StaticString) -> [UInt8]? {
+        switch member(name)?.value {
+        case .number(let range): Array(bytes[range])
+        case .string(let text): text.unescaped(in: bytes.span)
+        default: nil
+        }
     }
+
+    func text(_ name: StaticString) -> String? { bytes(name).map { String(decoding: $0, as: UTF8.self) } }
 
     /// A number, also one in a string.
-    func number(_ name: StaticString, in parent: StaticString? = nil) -> UInt64? {
-        bytes(name, in: parent).flatMap { unsignedInteger($0.indices, in: $0.span) }
+    func number(_ name: StaticString) -> UInt64? {
+        bytes(name).flatMap { unsignedInteger($0.indices, in: $0.span) }
     }
 
-    func decoded(base64 name: StaticString, in parent: StaticString? = nil) -> [UInt8]? {
-        guard let text = bytes(name, in: parent) else { return nil }
+    func revision(_ name: StaticString = "revision") -> Revision { Revision(number(name) ?? 0) }
+
+    func decoded(base64 name: StaticString) -> [UInt8]? {
+        guard let text = bytes(name) else { return nil }
         var decoded: [UInt8] = []
         return decoded.append(base64Decoding: text.span) ? decoded : nil
     }

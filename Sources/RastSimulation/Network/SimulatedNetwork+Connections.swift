@@ -11,6 +11,7 @@ final class SimulatedConnection {
     enum ConnectionOwner {
         case keyClient(Int)
         case etcdClient(Int)
+        case workloadClient(Int)
         /// It takes its bytes when it wants to.
         case watcher
         /// A request that must be refused.
@@ -55,7 +56,8 @@ extension SimulatedNetwork {
     /// In these runs, clients need tokens.
     var hasTokens: Bool { plan.seed % 5 == 1 }
     static let credentials = MemoryHost().credentials([
-        ("app", Grant(prefix: [], mayRead: true, mayWrite: true)),
+        ("root", nil), ("app", Grant(prefix: [], mayRead: true, mayWrite: true)),
+        ("tenant", Grant(prefix: Array("~".utf8), mayRead: true, mayWrite: true)),
         ("guest", Grant(prefix: Array("b/".utf8), mayRead: true, mayWrite: false)),
     ])
 
@@ -202,6 +204,7 @@ extension SimulatedNetwork {
         switch connection.owner {
         case .keyClient(let index): try workloads.take(end, for: workloads.clients[index])
         case .etcdClient(let index): try workloads.take(end, for: workloads.etcdClients[index])
+        case .workloadClient(let index): try workloads.take(end, for: workloads.workloadClients[index])
         case .intruder(let line):
             close(connection)
             guard case .response(let response) = end, response.status != 401, response.status != 403 else {

@@ -103,6 +103,7 @@ let package = Package(
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
                 "RastKeyValue", "RastJSON", "RastService", "RastIO", "RastFrontend", "RastAccess",
+                .product(name: "HeapModule", package: "swift-collections"),
             ],
             settings: deterministic + [unchecked]),
         // The shell: system calls, server and command line.
@@ -125,7 +126,12 @@ let package = Package(
             ["RastServer", "RastNetwork", "RaftCore", .product(name: "Logging", package: "swift-log")]),
         target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastNetwork", "RastTLS"]),
         target("RastImport", ["RastBlockingClient", "RastJSON", "RastNetwork"]),
-        target("RastLoad", ["RastBlockingClient", "RastHTTP", "RastIO", "RastNetwork", "RastTLS"]),
+        target(
+            "RastLoad",
+            [
+                "RastBlockingClient", "RastHTTP", "RastIO", "RastNetwork", "RastTLS",
+                .product(name: "DequeModule", package: "swift-collections"),
+            ]),
         // Embedded files.
         .target(name: "CRastAssets"),
         .executableTarget(

@@ -1,5 +1,6 @@
 // A request to the cluster: method, target, header fields and body (RFC 9110 §9, RFC 9112 §3).
 internal import RastHTTP
+internal import RastJSON
 
 /// A request that ``ClusterClient`` sends to whichever node can serve it.
 public struct ClientRequest: Sendable {
@@ -89,11 +90,9 @@ public struct ClientRequest: Sendable {
 
     /// Adds a random `Idempotency-Key` of 128 bits.
     public mutating func addIdempotencyKey() {
-        let key = [UInt64.random(in: 0 ... .max), .random(in: 0 ... .max)].map {
-            let digits = String($0, radix: 16)
-            return String(repeating: "0", count: 16 - digits.count) + digits
-        }
-        addField("Idempotency-Key", key.joined().utf8)
+        var key: [UInt8] = []
+        for _ in 0..<2 { key.append(hexadecimal16: .random(in: 0 ... .max)) }
+        addField("Idempotency-Key", key)
         isRepeatable = true
     }
 

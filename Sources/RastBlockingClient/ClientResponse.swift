@@ -8,14 +8,7 @@ public struct ClientResponse: Sendable {
     /// The endpoint that responded, after redirects.
     public let endpoint: Endpoint
     /// The status line and header fields, as received.
-    private let head: [UInt8]
-
-    init(status: Int, head: [UInt8], body: [UInt8], from endpoint: Endpoint) {
-        self.status = status
-        self.head = head
-        self.body = body
-        self.endpoint = endpoint
-    }
+    let head: [UInt8]
 
     public var isSuccess: Bool { (200..<300).contains(status) }
 

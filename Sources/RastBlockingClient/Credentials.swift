@@ -1,5 +1,6 @@
 // The token and certificates of a client, which follow changes of their files.
 internal import Glibc
+internal import RastNetwork
 public import RastTLS
 internal import Synchronization
 
@@ -22,7 +23,7 @@ public final class Credentials: Sendable {
     private let tokenFile: String?
     private let files: (ca: String?, certificate: String?, key: String?)
     private let currentToken: Mutex<[UInt8]?>
-    private let tls: Mutex<(context: TLSContext?, versions: [[Int]?])>
+    private let tls: Mutex<(context: TLSContext?, versions: [FileVersion?])>
 
     private static let tokenBytesMax = 4_096
 
@@ -46,7 +47,7 @@ public final class Credentials: Sendable {
             (tokenFile, secret) = (nil, try Self.token(in: Array(value.utf8)[...], from: name))
         case nil: (tokenFile, secret) = (nil, nil)
         }
-        let versions = [ca, certificate, key].compactMap { $0 }.map(Self.version)
+        let versions = [ca, certificate, key].compactMap { $0 }.map(FileVersion.init)
         var context: TLSContext?
         do throws(TLSError) {
             // Without files it is created on demand, because plain HTTP must not wait for the system's CAs.
@@ -66,7 +67,8 @@ public final class Credentials: Sendable {
     /// The value of the Authorization field; nil without a token.
     public func authorization() -> [UInt8]? {
         currentToken.withLock { token in
-            if let tokenFile, Self.version(tokenFile) != nil {
+            // A pipe can be read only once.
+            if let tokenFile, FileVersion(of: tokenFile) != nil {
                 token = (try? Self.token(inFile: tokenFile)) ?? token
             }
             return token.map { Array("Bearer ".utf8) + $0 }
@@ -75,7 +77,7 @@ public final class Credentials: Sendable {
 
     /// Begins TLS on a connected socket; nil if no certificate can name `host`, or without memory.
     public func session(on descriptor: Int32, host: String) -> TLSSession? {
-        let versions = [files.ca, files.certificate, files.key].compactMap { $0 }.map(Self.version)
+        let versions = [files.ca, files.certificate, files.key].compactMap { $0 }.map(FileVersion.init)
         let context = tls.withLock { tls in
             if tls.context == nil || versions != tls.versions && !versions.contains(nil) {
                 let new = try? TLSContext.client(ca: files.ca, certificate: files.certificate, key: files.key)
@@ -84,15 +86,6 @@ public final class Credentials: Sendable {
             return tls.context
         }
         return context.flatMap { TLSSession(connecting: descriptor, host: host, context: $0, asPeer: false) }
-    }
-
-    /// Numbers that change with a regular file. Nil for others, as a pipe can be read only once.
-    private static func version(_ path: String) -> [Int]? {
-        var file = stat()
-        guard stat(path, &file) == 0, file.st_mode & S_IFMT == S_IFREG else { return nil }
-        return [
-            Int(truncatingIfNeeded: file.st_ino), file.st_size, file.st_ctim.tv_sec, file.st_ctim.tv_nsec,
-        ]
     }
 
     private static func token(inFile path: String) throws(CredentialsError) -> [UInt8] {

@@ -14,16 +14,10 @@ public func keyPath(_ key: [UInt8]) -> [UInt8] {
         return !segment.isEmpty && !segment.elementsEqual(".".utf8) && !segment.elementsEqual("..".utf8)
     }
     for (index, segment) in segments.enumerated() {
-        if index > 0 {
-            if isOrdinary(index - 1) && isOrdinary(index) {
-                path.append(UInt8(ascii: "/"))
-            } else {
-                path.append(contentsOf: "%2F".utf8)
-            }
-        }
+        if index > 0 { path += (isOrdinary(index - 1) && isOrdinary(index) ? "/" : "%2F").utf8 }
         // The keys `.` and `..` have no slash to escape.
         let isLoneDots = segments.count == 1 && !isOrdinary(index)
-        appendEscaped(segment, keepingDots: !isLoneDots, to: &path)
+        appendEscaped(segment, keeping: isLoneDots ? "" : ".", to: &path)
     }
     return path
 }
@@ -34,33 +28,20 @@ public func appendParameter(_ name: StaticString, _ value: [UInt8]? = nil, to qu
     query.append(contentsOf: String(describing: name).utf8)
     guard let value else { return }
     query.append(UInt8(ascii: "="))
-    for (index, part) in value.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-        .enumerated()
-    {
-        if index > 0 { query.append(UInt8(ascii: "/")) }
-        appendEscaped(part, keepingDots: true, to: &query)
-    }
+    appendEscaped(value[...], keeping: "./", to: &query)
 }
 
-private func appendEscaped(_ bytes: ArraySlice<UInt8>, keepingDots: Bool, to out: inout [UInt8]) {
+/// Escapes all bytes except letters, digits, `-`, `_`, `~` and `marks`.
+private func appendEscaped(_ bytes: ArraySlice<UInt8>, keeping marks: String, to out: inout [UInt8]) {
     for byte in bytes {
-        switch byte {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-            UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "_"), UInt8(ascii: "~"):
-            out.append(byte)
-        case UInt8(ascii: ".") where keepingDots:
-            out.append(byte)
-        default:
-            out.append(UInt8(ascii: "%"))
-            out.append(hexadecimalDigit(byte >> 4))
-            out.append(hexadecimalDigit(byte & 0xF))
+        switch Unicode.Scalar(byte) {
+        case "a"..."z", "A"..."Z", "0"..."9", "-", "_", "~": out.append(byte)
+        default: out += marks.utf8.contains(byte) ? [byte] : Array("%\(hexadecimal(byte).uppercased())".utf8)
         }
     }
 }
 
-private func hexadecimalDigit(_ nibble: UInt8) -> UInt8 {
-    nibble < 10 ? UInt8(ascii: "0") + nibble : UInt8(ascii: "A") + nibble - 10
-}
+private func hexadecimal(_ byte: UInt8) -> String { (byte < 16 ? "0" : "") + String(byte, radix: 16) }
 
 /// Formats bytes as one line that is safe to print on a terminal. Control characters, backslashes and invalid
 /// UTF-8 are escaped as in C.
@@ -96,10 +77,7 @@ public func printable(_ bytes: [UInt8], charactersMax: Int = .max) -> String {
     return text
 }
 
-private func escape(_ byte: UInt8) -> String {
-    let digits = [hexadecimalDigit(byte >> 4), hexadecimalDigit(byte & 0xF)]
-    return "\\x" + String(decoding: digits, as: UTF8.self).lowercased()
-}
+private func escape(_ byte: UInt8) -> String { "\\x" + hexadecimal(byte) }
 
 /// Control characters can move the cursor, and directional marks can reorder a line.
 private func isUnsafe(_ scalar: Unicode.Scalar) -> Bool {
@@ -112,16 +90,12 @@ private func isUnsafe(_ scalar: Unicode.Scalar) -> Bool {
 /// The text as a quoted JSON string.
 public func jsonString(_ text: String) -> [UInt8] {
     var out: [UInt8] = []
-    out.append(jsonString: Array(text.utf8).span)
+    out.append(jsonText: text)
     return out
 }
 
 /// A JSON object of encoded values, without the members that are nil.
 public func jsonObject(_ members: KeyValuePairs<String, [UInt8]?>) -> [UInt8] {
-    var object = [UInt8(ascii: "{")]
-    for case (let name, let value?) in members {
-        if object.count > 1 { object.append(UInt8(ascii: ",")) }
-        object += jsonString(name) + [UInt8(ascii: ":")] + value
-    }
-    return object + [UInt8(ascii: "}")]
+    let pairs = members.compactMap { name, value in value.map { jsonString(name) + ":".utf8 + $0 } }
+    return Array("{".utf8) + pairs.joined(separator: ",".utf8) + "}".utf8
 }

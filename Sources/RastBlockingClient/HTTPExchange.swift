@@ -154,14 +154,8 @@ final class HTTPExchange {
         while true {
             socket = .none
             let now = MonotonicTime.now
-            guard let address = addresses.popFirst() else {
-                fail(.unreachable, lastError)
-                return
-            }
-            guard now < connectBy else {
-                fail(.unreachable, "no answer")
-                return
-            }
+            guard let address = addresses.popFirst() else { return fail(.unreachable, lastError) }
+            guard now < connectBy else { return fail(.unreachable, "no answer") }
             // Split the remaining time evenly between the addresses that are left.
             addressDeadline = now.advanced(by: connectBy.since(now) / UInt64(addresses.count + 1))
             state = .connecting
@@ -274,7 +268,7 @@ final class HTTPExchange {
 
     private func succeed() {
         result = .success(
-            ClientResponse(status: reader.status, head: reader.head, body: reader.body, from: endpoint))
+            ClientResponse(status: reader.status, body: reader.body, endpoint: endpoint, head: reader.head))
     }
 
     private func fail(_ cause: NodeFailure.Cause, _ reason: String) {

@@ -77,12 +77,7 @@ func base64String(_ bytes: [UInt8]) -> [UInt8] {
 func integerString(_ number: Int64) -> [UInt8] { Array("\"\(number)\"".utf8) }
 
 func jsonArray(_ elements: [[UInt8]]) -> [UInt8] {
-    var text = [UInt8(ascii: "[")]
-    for element in elements {
-        if text.count > 1 { text.append(UInt8(ascii: ",")) }
-        text += element
-    }
-    return text + [UInt8(ascii: "]")]
+    Array("[".utf8) + elements.joined(separator: ",".utf8) + "]".utf8
 }
 
 /// As `key` it is the first possible key, and as `range_end` it means no end.

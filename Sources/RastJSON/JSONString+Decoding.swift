@@ -35,10 +35,9 @@ extension JSONString {
     ///
     /// - Returns: whether the string is valid; if not, `out` is unchanged.
     public func appendBase64Decoded(from bytes: Span<UInt8>, to out: inout [UInt8]) -> Bool {
+        // Some writers escape the slash, which is in the alphabet.
         if isEscaped {
-            // Some writers escape the slash, which is in the alphabet.
-            var plain: [UInt8] = []
-            appendUnescaped(from: bytes, to: &plain)
+            let plain = unescaped(in: bytes)
             return out.append(base64Decoding: plain.span)
         }
         return out.append(base64Decoding: bytes.extracting(range))
@@ -48,13 +47,8 @@ extension JSONString {
     func equalsUnescaped(_ literal: StaticString, in bytes: Span<UInt8>) -> Bool {
         // An escape has at most six bytes for one byte of text, so a longer string cannot be equal.
         guard range.count <= 6 * literal.utf8CodeUnitCount else { return false }
-        var plain: [UInt8] = []
-        appendUnescaped(from: bytes, to: &plain)
-        guard plain.count == literal.utf8CodeUnitCount else { return false }
-        for index in 0..<plain.count {
-            guard unsafe plain[index] == literal.utf8Start[index] else { return false }
-        }
-        return true
+        let plain = unescaped(in: bytes)
+        return plain.count == literal.utf8CodeUnitCount && matches(literal, in: plain.span, at: 0)
     }
 
     @usableFromInline

@@ -37,7 +37,8 @@ struct DirectoryContents {
         self.allowsMisnamedSegments = allowsMisnamedSegments
         try readIdentity(storage, node: node)
         try readSegments(storage, node: node)
-        try readSnapshots(storage)
+        snapshots = try RecoveryError.reading(storage.snapshotFiles()).map(\.file)
+        snapshots.sort { $0.description < $1.description }
         try readVote(storage)
         try readLogEnd(storage)
         if let bytes = try Self.read(storage, .corruption, count: pageBytes + 1) {
@@ -49,11 +50,7 @@ struct DirectoryContents {
     private static func read(
         _ storage: some Storage, _ file: File, count: Int
     ) throws(RecoveryError) -> [UInt8]? {
-        do throws(DiskFailure) {
-            return try storage.read(file, offset: 0, count: count)
-        } catch {
-            throw .disk(error)
-        }
+        try RecoveryError.reading(storage.read(file, offset: 0, count: count))
     }
 
     /// The page at `offset` with new padding after its line, because no reader needs the padding.
@@ -99,21 +96,10 @@ struct DirectoryContents {
     }
 
     private mutating func readSegments(_ storage: some Storage, node: NodeID) throws(RecoveryError) {
-        var files: [(file: File, bytes: UInt64)]
-        do throws(DiskFailure) {
-            files = try storage.logFiles()
-        } catch {
-            throw .disk(error)
-        }
         var found: [(number: UInt64, bytes: UInt64)] = []
-        for (file, bytes) in files {
-            switch file {
-            case .segment(let number): found.append((number, bytes))
-            case .spare(let number): spares.append(number)
-            case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .snapshot,
-                .snapshotDraft, .incoming:
-                break
-            }
+        for (file, bytes) in try RecoveryError.reading(storage.logFiles()) {
+            if case .segment(let number) = file { found.append((number, bytes)) }
+            if case .spare(let number) = file { spares.append(number) }
         }
         spares.sort()
         found.sort { $0.number < $1.number }
@@ -123,15 +109,6 @@ struct DirectoryContents {
             segments.append((file.number, file.bytes, head))
         }
         mustStoreIdentity = cluster != nil && (stored == nil || unneededCorruption.first?.file == .identity)
-    }
-
-    private mutating func readSnapshots(_ storage: some Storage) throws(RecoveryError) {
-        do throws(DiskFailure) {
-            snapshots = try storage.snapshotFiles().map(\.file)
-        } catch {
-            throw .disk(error)
-        }
-        snapshots.sort { $0.description < $1.description }
     }
 
     /// A node with a term had a log. If there is none now, all of it is missing.

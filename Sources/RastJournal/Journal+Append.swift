@@ -114,9 +114,7 @@ extension Journal {
         if let active = files.active, active.end + needed > active.bytes {
             chooseSpare()
             files.pool.demand = .renewed
-            activateSpare(
-                after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, mustFit: needed,
-                into: &operations)
+            openSegment(fitting: needed, into: &operations)
         }
         guard let active = files.active else { preconditionFailure("a batch needs a segment") }
         batches.sequence += 1

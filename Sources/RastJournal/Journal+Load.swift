@@ -49,13 +49,7 @@ extension Journal {
         var begin = 0
         var index = extent.stored
         while index <= extent.last {
-            let entry: EntryLine
-            do throws(WireError) {
-                entry = try EntryLine.read(span, at: offset)
-            } catch {
-                throw corruption(of: .entry, in: extent, at: offset, index: index)
-            }
-            guard entry.id.index == index else {
+            guard let entry = try? EntryLine.read(span, at: offset), entry.id.index == index else {
                 throw corruption(of: .entry, in: extent, at: offset, index: index)
             }
             if index == extent.first { begin = offset }
@@ -63,11 +57,7 @@ extension Journal {
             offset = entry.line.upperBound
             index = index.next
         }
-        if begin == 0, offset == bytes.count {
-            block.bytes = bytes
-        } else {
-            block.bytes = Array(bytes[begin..<offset])
-        }
+        block.bytes = begin == 0 && offset == bytes.count ? bytes : Array(bytes[begin..<offset])
         return block
     }
 

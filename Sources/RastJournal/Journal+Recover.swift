@@ -109,12 +109,7 @@ extension Journal {
         var delivered = LogIndex.zero
         var attempt = 1
         while true {
-            let found: [EntryID]
-            do throws(DiskFailure) {
-                found = try snapshots(in: storage)
-            } catch {
-                throw .disk(error)
-            }
+            let found = try RecoveryError.reading(snapshots(in: storage))
             let directory = try DirectoryContents(storage, node: node)
             var log = LogRecovery(snapshot: found.first ?? .zero, delivered: delivered)
             try log.read(directory, from: storage, isSnapshotLost: false, onEntry: onEntry)

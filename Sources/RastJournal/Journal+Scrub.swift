@@ -59,8 +59,7 @@ extension Journal {
         if isMissing { replaceSpares(into: &operations) }
         if number == files.active?.number {
             chooseSpare()
-            activateSpare(
-                after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, into: &operations)
+            openSegment(into: &operations)
         }
         // The log cannot begin with a segment whose header the start could not read.
         let next = files.segments[(position + 1)...].first { $0.base != LogIndex(maxSafeInteger) }

@@ -98,8 +98,7 @@ extension Journal {
         base = id.index
         end = id
         chooseSpare()
-        activateSpare(
-            after: batches.sequence, durable: batches.sequence, base: id, bytes: 0, into: &operations)
+        openSegment(into: &operations)
         enqueue(.syncFolder(.log), reaching: .persisted(write), to: &operations)
     }
 }

@@ -86,18 +86,20 @@ extension Journal {
     /// Opens a segment for pending writes if the start has kept a log with a gap.
     mutating func replaceKeptLog(into operations: inout [DiskOperation]) {
         guard isStarted, files.active == nil, !pendingWrites.isEmpty else { return }
-        openSegmentAfterGap(into: &operations)
+        openSegment(into: &operations)
     }
 
-    /// The leader replaces the log from the gap on, so the batches behind the gap become invalid.
-    mutating func openSegmentAfterGap(into operations: inout [DiskOperation]) {
+    /// Continues the log after its end in the spare. If the start has kept a log with a gap, the batches behind
+    /// the gap become invalid: the leader replaces them.
+    mutating func openSegment(fitting bytes: UInt64 = 0, into operations: inout [DiskOperation]) {
         activateSpare(
-            after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, into: &operations)
+            after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, mustFit: bytes,
+            into: &operations)
     }
 
     /// Makes the spare the active segment (rule 6): writes its header and first batches, renames it, and
     /// syncs the folder.
-    mutating func activateSpare(
+    private mutating func activateSpare(
         after: UInt64, durable: UInt64, base: EntryID, _ firstBatches: [ByteSlice] = [], bytes: UInt64,
         mustFit: UInt64 = 0, into operations: inout [DiskOperation]
     ) {

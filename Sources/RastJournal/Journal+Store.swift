@@ -22,8 +22,7 @@ extension Journal {
         self.cluster = cluster
         writeIdentity(cluster, files.active == nil ? .intermediate : .storedIdentity, into: &operations)
         guard files.active == nil else { return }
-        activateSpare(
-            after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, into: &operations)
+        openSegment(into: &operations)
         enqueue(.syncFolder(.log), reaching: .storedIdentity, to: &operations)
     }
 
@@ -48,7 +47,7 @@ extension Journal {
     public mutating func clearCorruption(into operations: inout [DiskOperation]) {
         precondition(plan == nil, "a journal is started first")
         guard failure == nil else { return }
-        if files.active == nil { openSegmentAfterGap(into: &operations) }
+        if files.active == nil { openSegment(into: &operations) }
         enqueue(.remove(.corruption), to: &operations)
         enqueue(.syncFolder(.root), reaching: .clearedCorruption, to: &operations)
     }

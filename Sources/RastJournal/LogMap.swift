@@ -72,12 +72,16 @@ struct LogMap: Sendable {
     }
 
     /// The position of the row that contains `index`; if there is none, the number of rows before it.
-    func position(of index: LogIndex) -> Int {
-        var lower = 0
-        var upper = ranges.count
+    func position(of index: LogIndex) -> Int { ranges.partitionPoint { $0.last < index } }
+}
+
+extension Array {
+    /// The position of the first element from `start` on that is not before the one sought, by binary search.
+    func partitionPoint(from start: Int = 0, isBefore: (Element) -> Bool) -> Int {
+        var (lower, upper) = (start, count)
         while lower < upper {
             let middle = (lower + upper) / 2
-            if ranges[middle].last < index { lower = middle + 1 } else { upper = middle }
+            if isBefore(self[middle]) { lower = middle + 1 } else { upper = middle }
         }
         return lower
     }

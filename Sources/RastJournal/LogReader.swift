@@ -25,11 +25,8 @@ struct LogReader<Source: Storage> {
     mutating func load(_ offset: UInt64, count: Int) throws(RecoveryError) -> Int {
         let wanted = min(offset + UInt64(count), max(end, offset))
         if offset >= base, wanted <= base + UInt64(bytes.count) { return Int(offset - base) }
-        do throws(DiskFailure) {
-            bytes = try storage.read(file, offset: offset, count: max(count, readBytes)) ?? []
-        } catch {
-            throw .disk(error)
-        }
+        let count = max(count, readBytes)
+        bytes = try RecoveryError.reading(storage.read(file, offset: offset, count: count)) ?? []
         base = offset
         return 0
     }

@@ -320,11 +320,9 @@ extension LogRecovery {
 
     /// The terms of the log after `base`, run-length encoded.
     var runs: [Message.Run] {
-        var runs: [Message.Run] = []
-        for (index, run) in terms.enumerated() {
+        terms.enumerated().map { index, run in
             let end = index + 1 < terms.count ? terms[index + 1].first : last.index.next
-            runs.append(Message.Run(term: run.term, count: end - run.first))
+            return Message.Run(term: run.term, count: end - run.first)
         }
-        return runs
     }
 }

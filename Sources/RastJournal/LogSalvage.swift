@@ -155,14 +155,7 @@ public struct LogSalvage {
     }
 
     /// The position of the first run that ends at or after `index`.
-    private func position(of index: LogIndex) -> Int {
-        var (lower, upper) = (0, runs.count)
-        while lower < upper {
-            let middle = (lower + upper) / 2
-            if runs[middle].last < index { lower = middle + 1 } else { upper = middle }
-        }
-        return lower
-    }
+    private func position(of index: LogIndex) -> Int { runs.partitionPoint { $0.last < index } }
 }
 
 extension LogReader {

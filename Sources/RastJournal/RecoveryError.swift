@@ -85,6 +85,13 @@ extension RecoveryError {
             + "--join. Otherwise `rast recover` reports and keeps the readable data"
     }
 
+    /// The result of a read from the data directory, whose failure ends the recovery.
+    public static func reading<Value>(
+        _ read: @autoclosure () throws(DiskFailure) -> Value
+    ) throws(Self) -> Value {
+        do { return try read() } catch { throw .disk(error) }
+    }
+
     /// A second read of a file has found other bytes.
     static func changed(_ file: File) -> RecoveryError {
         .disk(DiskFailure(reason: .failed, message: "\(file) has changed while it was read"))

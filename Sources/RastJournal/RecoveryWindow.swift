@@ -15,12 +15,8 @@ struct RecoveryWindow {
         /// The group without its first entry.
         var rest: EntryGroup {
             guard block.count > 1 else { return EntryGroup(sequence: sequence, block: block, lines: []) }
-            let start = block.starts[1]
-            let rest = EntryBlock(
-                first: block.first.next, bytes: Array(block.bytes[Int(start)...]),
-                starts: block.starts[1...].map { $0 - start })
-            return EntryGroup(
-                sequence: sequence, block: rest, lines: lines[1...].map { $0.moved(by: -Int(start)) })
+            let lines = lines[1...].map { $0.moved(by: -Int(block.starts[1])) }
+            return EntryGroup(sequence: sequence, block: block.suffix(from: block.first.next), lines: lines)
         }
     }
     private var groups: [EntryGroup] = []
@@ -63,7 +59,7 @@ struct RecoveryWindow {
         from first: LogIndex, through last: LogIndex,
         _ body: (Span<UInt8>, EntryLine) throws(RecoveryError) -> Void
     ) throws(RecoveryError) {
-        var position = position(of: first)
+        var position = groups.partitionPoint(from: begin) { $0.block.last < first }
         var index = first
         while index <= last, position < groups.count {
             let lines = groups[position].lines
@@ -80,36 +76,22 @@ struct RecoveryWindow {
 
     /// The entries after `index`.
     func blocks(after index: LogIndex) -> [EntryBlock] {
-        var blocks: [EntryBlock] = []
-        for group in groups[begin...] where group.block.last > index {
-            if group.block.first > index {
-                blocks.append(group.block)
-            } else {
-                let skipped = Int(index - group.block.first) + 1
-                let start = Int(group.block.starts[skipped])
-                blocks.append(
-                    EntryBlock(
-                        first: index.next, bytes: Array(group.block.bytes[start...]),
-                        starts: group.block.starts[skipped...].map { $0 - UInt32(start) }))
-            }
-        }
-        return blocks
+        groups[begin...].filter { $0.block.last > index }.map { $0.block.suffix(from: index.next) }
     }
 
     /// The entries of all batches after `sequence`.
     func blocks(afterSequence sequence: UInt64) -> [EntryBlock] {
-        var blocks: [EntryBlock] = []
-        for group in groups[begin...] where group.sequence > sequence { blocks.append(group.block) }
-        return blocks
+        groups[begin...].filter { $0.sequence > sequence }.map(\.block)
     }
 
-    private func position(of index: LogIndex) -> Int {
-        var lower = begin
-        var upper = groups.count
-        while lower < upper {
-            let middle = (lower + upper) / 2
-            if groups[middle].block.last < index { lower = middle + 1 } else { upper = middle }
-        }
-        return lower
+}
+
+extension EntryBlock {
+    /// The entries from `index` on, which is at most the last one.
+    fileprivate func suffix(from index: LogIndex) -> EntryBlock {
+        guard index > first else { return self }
+        let kept = starts[Int(index - first)...]
+        let start = kept[kept.startIndex]
+        return EntryBlock(first: index, bytes: Array(bytes[Int(start)...]), starts: kept.map { $0 - start })
     }
 }

@@ -57,35 +57,9 @@ struct LoadConnection: ~Copyable {
     /// Backoff after a timeout of the leader. It ends early when the leader is known again.
     static let silentLeaderBackoff: UInt64 = 2_000_000_000
 
-    init(destination: Int) { self.destination = destination }
-
     /// Starts the backoff, and doubles the next one.
     mutating func backOff(from now: UInt64) {
         resumeAt = now + backoff
         backoff = min(backoff * 2, Self.backoffMax)
-    }
-}
-
-/// A first-in, first-out queue of fixed capacity.
-struct RingBuffer {
-    private var elements: [UInt32]
-    private var head = 0
-    private(set) var count = 0
-
-    init(capacity: Int) { elements = [UInt32](repeating: 0, count: max(1, capacity)) }
-
-    mutating func append(_ element: UInt32) {
-        var index = head + count
-        if index >= elements.count { index -= elements.count }
-        elements[index] = element
-        count += 1
-    }
-
-    mutating func removeFirst() -> UInt32 {
-        let element = elements[head]
-        head += 1
-        if head == elements.count { head = 0 }
-        count -= 1
-        return element
     }
 }

@@ -1,4 +1,5 @@
 // Reads and counts responses, handles errors, checks timeouts, and publishes progress.
+internal import DequeModule
 internal import RastBlockingClient
 internal import RastIO
 internal import RastNetwork

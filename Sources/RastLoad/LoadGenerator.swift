@@ -1,5 +1,5 @@
 // The load of one thread: its clients, their connections, and the event loop.
-internal import Glibc
+internal import DequeModule
 internal import RastBlockingClient
 internal import RastIO
 internal import RastNetwork
@@ -54,7 +54,7 @@ struct LoadGenerator: ~Copyable {
     var isSearchingLeader = false
 
     /// Clients with a free slot in their pipeline; a client appears once for each slot.
-    var idleClients: RingBuffer
+    var idleClients: Deque<UInt32>
     var random: SplitMix64
     let sampler: KeySampler
     var nextKey = 0
@@ -109,7 +109,7 @@ struct LoadGenerator: ~Copyable {
         destinations =
             [Destination(knownLeader.leader, version: 0, isLeader: true, plan)]
             + context.readTargets.map { Destination($0, version: 0, isLeader: false, plan) }
-        idleClients = RingBuffer(capacity: clients * plan.pipeline)
+        idleClients = Deque(minimumCapacity: clients * plan.pipeline)
         for _ in 0..<plan.pipeline { for client in 0..<clients { idleClients.append(UInt32(client)) } }
         random = SplitMix64(seed: plan.seed &+ UInt64(threadIndex) &* 0x1_0000_0001)
         sampler = KeySampler(plan.distribution, count: plan.keys)
@@ -148,24 +148,20 @@ struct LoadGenerator: ~Copyable {
     // The loop --------------------------------------------------------------------------------------------
 
     /// Runs until the end of the measurement, until all keys are written, or until the run is cancelled.
-    mutating func run() throws(LoadFailure) -> LoadStatistics {
+    mutating func run() throws(SystemError) -> LoadStatistics {
         var now = monotonicNanoseconds()
         lastResponse = now
         let startBy = now + plan.timeoutNanoseconds
-        do throws(SystemError) {
-            while !isDone(at: now) {
-                let count = try poller.wait(preciselyUntil: nextDeadline(now))
-                now = monotonicNanoseconds()
-                for index in 0..<count {
-                    becameReady(poller[index], &now)
-                    sendDue(now)
-                }
-                if measuredFrom == .max, untriedCount == 0 || now >= startBy { try begin(at: now) }
-                tick(now)
+        while !isDone(at: now) {
+            let count = try poller.wait(preciselyUntil: nextDeadline(now))
+            now = monotonicNanoseconds()
+            for index in 0..<count {
+                becameReady(poller[index], &now)
                 sendDue(now)
             }
-        } catch {
-            throw .system(error)
+            if measuredFrom == .max, untriedCount == 0 || now >= startBy { try begin(at: now) }
+            tick(now)
+            sendDue(now)
         }
         finish(at: now)
         return statistics

@@ -1,4 +1,5 @@
 // A load run: finds the leader, writes the keys, and starts the threads.
+internal import Glibc
 public import RastBlockingClient
 internal import RastNetwork
 internal import Synchronization
@@ -74,7 +75,6 @@ public struct LoadRun {
     public init(_ plan: LoadPlan, endpoints: [Endpoint]) throws(LoadFailure) {
         self.plan = plan
         let start = monotonicNanoseconds()
-        let pauses = Mailbox<Int>()
         var search = LeaderSearch()
         while true {
             let view = ClusterView(
@@ -95,8 +95,7 @@ public struct LoadRun {
                 }
                 throw .unreachable(view.rows.map { "\($0.url): \($0.errorText ?? "not asked")" })
             }
-            var nothing: [Int] = []
-            _ = pauses.take(into: &nothing, until: monotonicNanoseconds() + Self.pollNanoseconds)
+            usleep(UInt32(Self.pollNanoseconds / 1_000))
         }
     }
 
@@ -224,10 +223,11 @@ public struct LoadRun {
         do throws(SystemError) {
             try Thread(named: "load \(threadIndex)") {
                 Thread.reduceTimerSlack()
-                do throws(LoadFailure) {
-                    results.put(.success(try generate(context, plan, phase, threadIndex)))
+                do throws(SystemError) {
+                    var generator = try LoadGenerator(context, plan, phase, threadIndex: threadIndex)
+                    results.put(.success(try generator.run()))
                 } catch {
-                    results.put(.failure(error))
+                    results.put(.failure(.system(error)))
                 }
             }.detach()
             return true
@@ -236,15 +236,4 @@ public struct LoadRun {
         }
     }
 
-    private static func generate(
-        _ context: RunContext, _ plan: LoadPlan, _ phase: LoadPhase, _ threadIndex: Int
-    ) throws(LoadFailure) -> LoadStatistics {
-        var generator: LoadGenerator
-        do throws(SystemError) {
-            generator = try LoadGenerator(context, plan, phase, threadIndex: threadIndex)
-        } catch {
-            throw .system(error)
-        }
-        return try generator.run()
-    }
 }

@@ -75,9 +75,9 @@ public struct LoadStatistics: Sendable {
         if isRead { reads.record(nanoseconds) } else { writes.record(nanoseconds) }
     }
 
-    mutating func record(_ error: RequestError, count: UInt64 = 1) {
-        failed += count
-        add(error, count)
+    mutating func record(_ error: RequestError) {
+        failed += 1
+        add(error, 1)
     }
 
     /// Counts a failed connection attempt, which is not a failed request.

@@ -44,11 +44,8 @@ public struct Listener: ~Copyable, Sendable {
     /// Listens on `address`. `backlog` is the maximum number of connections that wait to be accepted.
     public init(at address: SocketAddress, backlog: Int32 = 4096) throws(SystemError) {
         let socket = try Self.listen(at: address, backlog, isOneOfMany: false)
-        addresses = [socket.ownAddress() ?? address]
-        missing = []
-        sockets = []
-        descriptor = socket
-        reserve = Self.openReserve()
+        let own = socket.ownAddress() ?? address
+        self.init(sharing: socket, [], at: [own], missing: [])
     }
 
     /// Listens on all of `addresses` that this machine has.

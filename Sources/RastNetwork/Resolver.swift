@@ -77,14 +77,8 @@ public final class Resolver: Sendable {
         var list: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(hostPort.host, String(hostPort.port), &hints, &list) == 0 else { return [] }
         defer { freeaddrinfo(list) }
-        var addresses: [SocketAddress] = []
-        var next = list
-        while let row = next {
-            if let pointer = row.pointee.ai_addr, let address = SocketAddress(pointer) {
-                addresses.append(address)
-            }
-            next = row.pointee.ai_next
-        }
-        return addresses
+        guard let list else { return [] }
+        return sequence(first: list.pointee) { $0.ai_next?.pointee }
+            .compactMap { $0.ai_addr.flatMap { SocketAddress($0) } }
     }
 }

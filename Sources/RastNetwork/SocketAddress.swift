@@ -63,7 +63,7 @@ public struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
         var low: UInt64
     }
     private let ipAddress: IPAddress
-    public let port: UInt16
+    public private(set) var port: UInt16
 
     /// Parses an IPv4 or IPv6 address; nil if the text is neither.
     public init?(ip: String, port: UInt16) {
@@ -97,12 +97,11 @@ public struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    private init(ipAddress: IPAddress, port: UInt16) {
-        self.ipAddress = ipAddress
-        self.port = port
+    public func with(port: UInt16) -> SocketAddress {
+        var address = self
+        address.port = port
+        return address
     }
-
-    public func with(port: UInt16) -> SocketAddress { SocketAddress(ipAddress: ipAddress, port: port) }
 
     var family: Int32 {
         switch ipAddress {
@@ -131,28 +130,26 @@ public struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     public func hasSameFamily(as other: SocketAddress) -> Bool { family == other.family }
 
     func withSockaddr<R>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> R) -> R {
+        func call<Address>(_ address: Address) -> R {
+            withUnsafePointer(to: address) {
+                let length = socklen_t(MemoryLayout<Address>.size)
+                return body(UnsafeRawPointer($0).assumingMemoryBound(to: sockaddr.self), length)
+            }
+        }
         switch ipAddress {
         case .v4(let number):
             var four = sockaddr_in()
             four.sin_family = sa_family_t(AF_INET)
             four.sin_port = port.bigEndian
             four.sin_addr.s_addr = number
-            return withUnsafePointer(to: four) {
-                body(
-                    UnsafeRawPointer($0).assumingMemoryBound(to: sockaddr.self),
-                    socklen_t(MemoryLayout.size(ofValue: four)))
-            }
+            return call(four)
         case .v6(let bytes, let scope):
             var six = sockaddr_in6()
             six.sin6_family = sa_family_t(AF_INET6)
             six.sin6_port = port.bigEndian
             six.sin6_scope_id = scope
             withUnsafeMutableBytes(of: &six.sin6_addr) { $0.storeBytes(of: bytes, as: IPv6Bytes.self) }
-            return withUnsafePointer(to: six) {
-                body(
-                    UnsafeRawPointer($0).assumingMemoryBound(to: sockaddr.self),
-                    socklen_t(MemoryLayout.size(ofValue: six)))
-            }
+            return call(six)
         }
     }
 

@@ -1,7 +1,8 @@
-// The trace's text for messages, disk operations, calls and outcomes.
+// The trace's text for messages, disk operations, calls, outcomes and the events of a node.
 internal import RaftCore
 internal import RastJournal
 internal import RastKeyValue
+internal import RastReplica
 internal import RastWire
 
 extension Trace {
@@ -160,6 +161,50 @@ extension Trace {
             text(" of revision ", found.revision.rawValue)
             text(" at ", revision.rawValue)
         case .read(nil, let revision): text(" read nothing at ", revision.rawValue)
+        }
+    }
+}
+
+extension OperatorEvent {
+    func traceText(on node: NodeID) -> String {
+        switch self {
+        case .became(_, let term, let leader?) where leader != node: "follower of \(leader) in term \(term)"
+        case .became(let role, let term, _): "\(role) in term \(term)"
+        case .waitingFor(let peers): "waits for nodes \(peers)"
+        case .joinedCluster: "has joined the cluster"
+        case .otherCluster(let peer, _): "finds data of another cluster on node \(peer)"
+        case .conflictingClusters(let others): "finds data of other clusters on nodes \(others)"
+        case .clustersMatch: "finds no data of other clusters any more"
+        case .readmitsRolledBack(let peer): "readmits, with an older disk, node \(peer)"
+        case .setsDataAside(let leader, let commit):
+            "has committed entries that its leader lacks: leader \(leader) up to \(commit)"
+        case .lostData: "has lost its data"
+        case .transferred(let isDone): isDone ? "transferred leadership" : "keeps leadership"
+        case .recovered: "has repaired its log"
+        case .refusedPeer(let peer, let why): "refused \(peer.map { "\($0)" } ?? "a peer"): \(why)"
+        case .diskStalls: "waits for its disk"
+        case .majorityDiskFull(let lack): "has \(lack ? "" : "no ")followers with full disks"
+        case .storeNearsLimit(let bytes, _): "has a store of \(bytes)"
+        case .storeFull: "has a full store"
+        case .storeBelowLimit: "has capacity in its store again"
+        case .corruptedEntry(let index): "has read a corrupted entry \(index)"
+        case .snapshotTaken(let id, _): "has a snapshot at \(id)"
+        case .sendsSnapshot(let id, let peer): "sends \(peer) the snapshot at \(id)"
+        case .receivesSnapshot(let id, let peer, _): "receives from \(peer) the snapshot at \(id)"
+        case .installedSnapshot(let id, _): "has installed the snapshot at \(id)"
+        case .invalidSnapshot(let id): "cannot use the snapshot at \(id)"
+        case .admits(let peer, _): "admits \(peer)"
+        case .admitted: "was admitted as learner"
+        case .rejoined: "has its vote back"
+        case .divergedState(let index): "has a diverged state at \(index)"
+        case .stateRepaired: "has the majority's state again"
+        case .divergedPeer(let peer): "learns of a diverged state from \(peer)"
+        case .noStateMajority(let index): "finds no majority with equal states at \(index)"
+        case .members(.formatActive(let format)): "activates format \(format.rawValue)"
+        case .members(.removed): "knows that it was removed"
+        case .membership(let members, let isCommitted):
+            "\(isCommitted ? "commits" : "has") voters \(members.voters) \(members.outgoing) "
+                + "\(members.learners)"
         }
     }
 }

@@ -65,8 +65,7 @@ struct Trace {
 
     /// The last lines, in order.
     var last: [String] {
-        guard kept.count == keptMax else { return kept.map { String(decoding: $0, as: UTF8.self) } }
-        let start = count % keptMax
+        let start = kept.count == keptMax ? count % keptMax : 0
         return (kept[start...] + kept[..<start]).map { String(decoding: $0, as: UTF8.self) }
     }
 }

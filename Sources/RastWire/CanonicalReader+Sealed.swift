@@ -29,7 +29,8 @@ extension CanonicalReader {
     }
 
     /// Reads the number of a format; throws if a newer version wrote it.
-    mutating func format(in bytes: Span<UInt8>) throws(WireError) -> FormatVersion {
+    mutating func format(_ name: StaticString, in bytes: Span<UInt8>) throws(WireError) -> FormatVersion {
+        try expect(name, in: bytes)
         let offset = position
         let found = FormatVersion(try number(from: 1, in: bytes))
         guard found <= .newest else { throw WireError(offset: offset, problem: .format) }

@@ -114,12 +114,10 @@ extension Message.Append {
     fileprivate func encode(into out: inout [UInt8]) {
         out.append(",\"after\":", after)
         out.append(literal: ",\"runs\":[")
-        var isFirst = true
-        for run in runs {
-            out.append(isFirst ? "[" : ",[", run.term.rawValue)
+        out.append(separated: runs) { run, out in
+            out.append("[", run.term.rawValue)
             out.append(",", run.count)
             out.append(0x5D)
-            isFirst = false
         }
         out.append("],\"commit\":", commit.rawValue)
         out.append(",\"whole\":[", recoveryIncarnation.rawValue)

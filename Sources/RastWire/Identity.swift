@@ -34,8 +34,7 @@ public struct Identity: Hashable, Sendable {
     public init(_ bytes: Span<UInt8>) throws(WireError) {
         var reader = try CanonicalReader(page: "{\"sum\":\"", bytes, at: 0)
         guard bytes.count == pageBytes else { throw WireError(offset: pageBytes, problem: .syntax) }
-        try reader.expect(",\"format\":", in: bytes)
-        format = try reader.format(in: bytes)
+        format = try reader.format(",\"format\":", in: bytes)
         cluster = try reader.clusterID(",\"cluster\":\"", in: bytes)
         node = NodeID(try reader.number("\",\"node\":", from: 1, in: bytes))
         try reader.expectEnd("}", in: bytes)

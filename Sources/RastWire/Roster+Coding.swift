@@ -37,7 +37,7 @@ extension CanonicalReader {
     /// Reads `,"format":N` if it comes next. Format 1 has no such member.
     mutating func optionalFormat(in bytes: Span<UInt8>) throws(WireError) -> FormatVersion {
         guard accept(",\"format\":", in: bytes) else { return .first }
-        let format = try format(in: bytes)
+        let format = try format("", in: bytes)
         guard format > .first else { throw error(.number) }
         return format
     }

@@ -66,8 +66,7 @@ public struct SegmentHead: Hashable, Sendable {
     /// - Throws: `WireError`; `.format` only if a newer version wrote the segment.
     public init(_ bytes: Span<UInt8>, at start: Int) throws(WireError) {
         var reader = try CanonicalReader(page: "{\"segment\":{\"sum\":\"", bytes, at: start)
-        try reader.expect(",\"format\":", in: bytes)
-        format = try reader.format(in: bytes)
+        format = try reader.format(",\"format\":", in: bytes)
         cluster = try reader.clusterID(",\"cluster\":\"", in: bytes)
         node = NodeID(try reader.number("\",\"node\":", from: 1, in: bytes))
         incarnation = Incarnation(try reader.number(",\"boot\":", in: bytes))

@@ -114,8 +114,7 @@ public struct SnapshotHead: Hashable, Sendable {
     public init(_ line: Span<UInt8>) throws(WireError) {
         var reader = CanonicalReader(0..<line.count)
         try reader.expectSealed("{\"snapshot\":{\"sum\":\"", in: line)
-        try reader.expect(",\"format\":", in: line)
-        let format = try reader.format(in: line)
+        let format = try reader.format(",\"format\":", in: line)
         cluster = try reader.clusterID(",\"cluster\":\"", in: line)
         last = try reader.entryID("\",\"last\":", in: line)
         let index = LogIndex(try reader.number(",\"configuration\":{\"index\":", in: line))

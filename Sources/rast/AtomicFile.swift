@@ -8,21 +8,20 @@ internal import RastServer
 final class AtomicFile {
     let path: String
     private let temporaryPath: String
-    private let descriptor: Int32
+    private let file: Descriptor
+    private var descriptor: Int32 { file.raw }
 
     /// - Throws: `StartFailure` if it cannot be created. An existing file stays unchanged.
     init(_ path: String, waitsForLock: Bool = false) throws(StartFailure) {
         self.path = try Self.target(path)
         let temporaryPath = self.path + ".part"
         self.temporaryPath = temporaryPath
-        descriptor = try TemporaryFileCleanup.begin(temporaryPath) { () throws(StartFailure) in
+        file = try TemporaryFileCleanup.begin(temporaryPath) { () throws(StartFailure) in
             try Self.open(temporaryPath, waitsForLock: waitsForLock)
         }
         // Report `ulimit -f` as an error, like a full disk. By default SIGXFSZ kills the process.
         _ = signal(SIGXFSZ, SIG_IGN)
     }
-
-    deinit { _ = close(descriptor) }
 
     /// Writes a small file. A new one gets `mode`, and an existing one keeps its own.
     static func replace(_ path: String, with text: String, mode: mode_t) throws(StartFailure) {
@@ -100,30 +99,24 @@ final class AtomicFile {
     }
 
     /// Creates the temporary file, and locks it against other processes.
-    private static func open(_ temporaryPath: String, waitsForLock: Bool) throws(StartFailure) -> Int32 {
+    private static func open(_ temporaryPath: String, waitsForLock: Bool) throws(StartFailure) -> Descriptor {
         while true {
             let raw = Glibc.open(temporaryPath, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o600)
             if raw < 0 { throw failure("Cannot write \(temporaryPath)", errno) }
-            if flock(raw, waitsForLock ? LOCK_EX : LOCK_EX | LOCK_NB) != 0 {
+            let file = Descriptor(owning: raw)
+            if flock(file.raw, waitsForLock ? LOCK_EX : LOCK_EX | LOCK_NB) != 0 {
                 let code = errno
-                _ = close(raw)
-                if code == EWOULDBLOCK {
-                    throw StartFailure("\(temporaryPath) is being written by another process.")
-                }
-                throw failure("Cannot lock \(temporaryPath)", code)
+                guard code == EWOULDBLOCK else { throw failure("Cannot lock \(temporaryPath)", code) }
+                throw StartFailure("\(temporaryPath) is being written by another process.")
             }
             // Another process may have renamed or removed it between open and lock.
             var opened = stat()
             var named = stat()
-            if fstat(raw, &opened) == 0, stat(temporaryPath, &named) == 0, opened.st_ino == named.st_ino,
-                opened.st_dev == named.st_dev
-            {
-                if ftruncate(raw, 0) == 0 { return raw }
-                let code = errno
-                _ = close(raw)
-                throw failure("Cannot write \(temporaryPath)", code)
-            }
-            _ = close(raw)
+            guard fstat(file.raw, &opened) == 0, stat(temporaryPath, &named) == 0,
+                opened.st_ino == named.st_ino, opened.st_dev == named.st_dev
+            else { continue }
+            if ftruncate(file.raw, 0) != 0 { throw failure("Cannot write \(temporaryPath)", errno) }
+            return file
         }
     }
 

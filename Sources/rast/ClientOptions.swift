@@ -8,10 +8,7 @@ internal import RastServer
 
 /// The options that select a cluster.
 struct ClientOptions: ParsableArguments {
-    @Option(
-        help: .value(
-            "url,url", "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(Self.endpointDefault))."
-        ))
+    @Option(help: Self.endpointsHelp)
     var endpoints: String?
     @Option(
         name: .customLong("timeout"),
@@ -20,6 +17,9 @@ struct ClientOptions: ParsableArguments {
     @OptionGroup var credentials: CredentialOptions
 
     static let endpointDefault = "http://127.0.0.1:8001"
+    static var endpointsHelp: ArgumentHelp {
+        .value("url,url", "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(endpointDefault)).")
+    }
     private static let timeoutDefault = "5s"
 
     var timeout: String { givenTimeout ?? Self.timeoutDefault }
@@ -100,6 +100,11 @@ func argumentBytes(_ text: String, _ what: String) throws(UsageError) -> [UInt8]
         throw UsageError("\(what) is not UTF-8. Pass other bytes as a value on standard input.")
     }
     return Array(text.utf8)
+}
+
+/// Refuses two arguments that exclude each other, if both are given.
+func refuse(_ one: String, with other: String, if areGiven: Bool) throws(UsageError) {
+    if areGiven { throw UsageError("\(one) and \(other) exclude each other: give one of them.") }
 }
 
 /// The key in an argument.

@@ -34,11 +34,8 @@ struct CredentialOptions: ParsableArguments {
             option ?? environmentValue("RAST_ENDPOINTS")
             ?? ClientOptions.endpointDefault.replacing("http:", with: scheme)
         let credentials = try load()
-        do throws(Endpoint.InvalidURL) {
-            return try Endpoint.list(text, credentials: credentials)
-        } catch {
-            throw UsageError("\(option != nil ? "--endpoints" : "RAST_ENDPOINTS") expects \(error).")
-        }
+        let name = option != nil ? "--endpoints" : "RAST_ENDPOINTS"
+        return try checkedURL(in: name, Endpoint.list(text, credentials: credentials))
     }
 
     func load() throws(UsageError) -> Credentials {
@@ -65,4 +62,11 @@ struct CredentialOptions: ParsableArguments {
 /// The value of an environment variable; nil if it is unset or empty.
 func environmentValue(_ name: String) -> String? {
     getenv(name).flatMap { $0.pointee == 0 ? nil : String(cString: $0) }
+}
+
+/// Reports an invalid URL as a wrong use of the argument that has it.
+func checkedURL<Value>(
+    in argument: String, _ parse: @autoclosure () throws(Endpoint.InvalidURL) -> Value
+) throws(UsageError) -> Value {
+    do { return try parse() } catch { throw UsageError("\(argument) expects \(error).") }
 }

@@ -1,5 +1,6 @@
 // Removes an incomplete file if a signal ends the process.
 internal import Glibc
+internal import RastNetwork
 internal import RastServer
 
 /// The path of this process's incomplete file, global because a signal handler has no context.
@@ -14,8 +15,8 @@ enum TemporaryFileCleanup {
     ///
     /// - Returns: the file descriptor that `make` returns.
     static func begin(
-        _ temporaryPath: String, _ make: () throws(StartFailure) -> Int32
-    ) throws(StartFailure) -> Int32 {
+        _ temporaryPath: String, _ make: () throws(StartFailure) -> Descriptor
+    ) throws(StartFailure) -> Descriptor {
         var (held, before) = (sigset_t(), sigset_t())
         sigemptyset(&held)
         for number in signals { sigaddset(&held, number) }

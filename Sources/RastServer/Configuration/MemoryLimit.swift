@@ -8,11 +8,6 @@ public struct MemoryLimit: Hashable, Sendable, CustomStringConvertible {
     /// A part of a sentence: `the machine has`, `/sys/fs/cgroup/rast/memory.max allows`.
     public let reason: String
 
-    public init(bytes: UInt64, reason: String) {
-        self.bytes = bytes
-        self.reason = reason
-    }
-
     public var description: String { "\(bytes) bytes, which is what \(reason)" }
 
     /// The limit of memory in use: the machine's memory, or less if this process's cgroup or one above it has

@@ -90,10 +90,6 @@ public struct NodeConfiguration: Sendable {
     public struct Peer: Hashable, Sendable {
         public let id: NodeID
         public let url: BaseURL
-        public init(id: NodeID, url: BaseURL) {
-            self.id = id
-            self.url = url
-        }
     }
 
     /// - Throws: ``UsageError`` if the parts do not fit together.

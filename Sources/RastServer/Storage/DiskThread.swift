@@ -109,16 +109,10 @@ final class DiskThread: Sendable {
             }
         }
         var outcome = DiskOutcome(id: operation.id, failure: failure)
-        if operation.isSyncedWrite {
+        if case .write(_, _, _, isSynced: true) = operation.action {
             outcome.syncNanoseconds = monotonicNanoseconds() - began
             synced.add(1, ordering: .relaxed)
         }
         return outcome
-    }
-}
-
-extension DiskOperation {
-    fileprivate var isSyncedWrite: Bool {
-        if case .write(_, _, _, isSynced: true) = action { true } else { false }
     }
 }

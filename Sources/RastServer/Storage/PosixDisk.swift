@@ -80,11 +80,8 @@ package final class PosixDisk {
         if result < 0 { throw failure("rename \(path)/\(file) to \(path)/\(to)", -result) }
         forget(to)
         guard to.isLog else { return forget(file) }
-        for slot in 0..<open.limit where open.isTaken(slot) && open[slot].file == file {
-            guard let moved = open.remove(open.token(at: slot)) else { continue }
-            remember(to, moved.intoDescriptor())
-            return
-        }
+        guard let token = token(of: file), let moved = open.remove(token) else { return }
+        remember(to, moved.intoDescriptor())
     }
 
     /// Refuses a file with a hard link, or behind a symbolic one: its content may be somebody's copy.
@@ -193,6 +190,8 @@ package final class PosixDisk {
 
     // Open files ------------------------------------------------------------------------------------------
 
+    private func token(of file: File) -> SlotToken? { open.tokens.first { open[$0].file == file } }
+
     private func descriptor(of file: File) throws(DiskFailure) -> Int32 {
         for slot in 0..<open.limit where open.isTaken(slot) && open[slot].file == file {
             return open[slot].descriptor.raw
@@ -221,29 +220,18 @@ package final class PosixDisk {
             guard SystemError("open", code: code).isShortageOfDescriptors,
                 monotonicNanoseconds() < deadline
             else { throw failure("open \(path)/\(file)", code) }
-            if let slot = (0..<open.limit).first(where: { open.isTaken($0) }) {
-                _ = open.remove(open.token(at: slot))
-            } else {
-                usleep(5_000)
-            }
+            if let token = open.tokens.first { _ = open.remove(token) } else { usleep(5_000) }
         }
     }
     private static let shortageNanosecondsMax: UInt64 = 30_000_000_000
 
     private func remember(_ file: File, _ descriptor: consuming Descriptor) {
-        if open.count >= Self.openMax {
-            for slot in 0..<open.limit where open.isTaken(slot) {
-                _ = open.remove(open.token(at: slot))
-                break
-            }
-        }
+        if open.count >= Self.openMax { _ = open.remove(open.tokens[0]) }
         _ = open.insert(OpenFile(file: file, descriptor: descriptor))
     }
 
     private func forget(_ file: File) {
-        for slot in 0..<open.limit where open.isTaken(slot) && open[slot].file == file {
-            _ = open.remove(open.token(at: slot))
-        }
+        while let token = token(of: file) { _ = open.remove(token) }
     }
 
     // Space -----------------------------------------------------------------------------------------------

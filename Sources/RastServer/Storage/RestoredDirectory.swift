@@ -44,11 +44,7 @@ public final class RestoredDirectory {
         let content = try Self.content(of: path, calls)
         // An interrupted restore stays as it is if this one may not write to it.
         isClaimed = content != .interrupted
-        let raw = calls.open(
-            DataDirectory.restoringName, in: directory.root.raw, O_WRONLY | O_CREAT,
-            mode: directory.access.file)
-        if raw < 0 { throw DataDirectory.failure("write \(path)/\(DataDirectory.restoringName)", -raw) }
-        draft = Descriptor(owning: raw)
+        try openMark()
         isClaimed = true
         if content == .interrupted { created = Self.files }
         do throws(DiskFailure) {
@@ -68,11 +64,7 @@ public final class RestoredDirectory {
         hasCreatedFolder = false
         self.directory = directory
         disk = PosixDisk(directory)
-        let name = DataDirectory.restoringName
-        let raw = directory.calls.open(
-            name, in: directory.root.raw, O_WRONLY | O_CREAT, mode: directory.access.file)
-        if raw < 0 { throw DataDirectory.failure("write \(directory.path)/\(name)", -raw) }
-        draft = Descriptor(owning: raw)
+        try openMark()
         do throws(DiskFailure) {
             try disk.carryOut(.syncFolder(.root))
             for file in files { try disk.carryOut(.remove(file)) }
@@ -120,6 +112,13 @@ public final class RestoredDirectory {
     }
 
     // Steps -----------------------------------------------------------------------------------------------
+
+    private func openMark() throws(StartFailure) {
+        let (name, mode) = (DataDirectory.restoringName, directory.access.file)
+        let raw = directory.calls.open(name, in: directory.root.raw, O_WRONLY | O_CREAT, mode: mode)
+        if raw < 0 { throw DataDirectory.failure("write \(directory.path)/\(name)", -raw) }
+        draft = Descriptor(owning: raw)
+    }
 
     private func writeSmallFiles(_ files: [(file: File, bytes: [UInt8])]) throws(DiskFailure) {
         for (file, bytes) in files {

@@ -73,12 +73,7 @@ public final class SurvivorDirectory {
         _ source: DataDirectory, of owner: NodeID
     ) throws(RecoveryError) -> (Survivor, MovedSnapshot?) {
         let contents = try Survivor(node: owner, from: source)
-        let moved: MovedSnapshot?
-        do throws(DiskFailure) {
-            moved = try MovedSnapshot(in: source, of: contents.cluster)
-        } catch {
-            throw .disk(error)
-        }
+        let moved = try RecoveryError.reading(MovedSnapshot(in: source, of: contents.cluster))
         guard let moved else { return (contents, nil) }
         return (try Survivor(node: owner, from: moved), moved)
     }

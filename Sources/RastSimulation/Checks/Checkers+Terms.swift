@@ -82,10 +82,7 @@ extension Checkers {
             // A restored older disk is detected with the next heartbeat response.
             guard count > 0, peer.forgottenIncarnation == nil || progress.incarnation == its.incarnation
             else { return }
-            let written = peer.durable.written
-            guard count <= written.count, count <= node.log.count,
-                written[count - 1] == node.log[count - 1]
-            else {
+            guard peer.durable.holds(count, of: node.log) else {
                 throw Violation(
                     "match: node \(node.id) counts \(progress.match) on node \(peer.id), whose "
                         + "disk holds \(peer.durable)")
@@ -108,11 +105,7 @@ extension Checkers {
     /// Entries that RaftCore counts as durable are on the disk.
     func checkDurable(_ node: SimulatedNode) throws(Violation) {
         guard node.isStarted, let index = node.process?.replica.raft.durable, index > .zero else { return }
-        let count = Int(index.rawValue)
-        let written = node.durable.written
-        guard count <= written.count, count <= node.log.count,
-            written[count - 1] == node.log[count - 1]
-        else {
+        guard node.durable.holds(Int(index.rawValue), of: node.log) else {
             throw Violation(
                 "durable: node \(node.id) counts entry \(index) as durable, and its disk holds "
                     + "\(node.durable)")

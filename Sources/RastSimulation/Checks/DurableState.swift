@@ -62,6 +62,11 @@ struct DurableState {
         logInSegments = nil
     }
 
+    /// Whether the segment files have the first `count` entries of a log, at least one.
+    func holds(_ count: Int, of log: [LogRecord]) -> Bool {
+        count <= min(written.count, log.count) && written[count - 1] == log[count - 1]
+    }
+
     static func bytes(of slices: [ByteSlice]) -> [UInt8] {
         var bytes: [UInt8] = []
         for slice in slices { bytes += slice.bytes[slice.range] }
@@ -89,7 +94,7 @@ struct DurableState {
 
     private mutating func take(_ bytes: [UInt8], _ range: Range<Int>) throws(WireError) -> Int? {
         do throws(Violation) {
-            if logInSegments != nil { try logInSegments?.appendLines(bytes.span, range) }
+            try logInSegments?.appendLines(bytes.span, range)
             let first = try log.appendLines(bytes.span, range)
             // Equal records imply equal logs before them.
             if let logInSegments, logInSegments.count == log.count, logInSegments.last == log.last {

@@ -124,10 +124,8 @@ struct EntryTable {
 
     mutating func applied(hash: UInt64, through index: Int, on node: Int) throws(Violation) {
         while hashes.count <= index { hashes.append(nil) }
-        if let known = hashes[index] {
-            guard known == hash else {
-                throw Violation("stores differ: node \(node + 1) at applied index \(index)")
-            }
+        if let known = hashes[index], known != hash {
+            throw Violation("stores differ: node \(node + 1) at applied index \(index)")
         }
         hashes[index] = hash
     }

@@ -8,7 +8,7 @@ internal import RastKeyValue
 public struct RevisionChecker {
     private let calls: [RecordedCall]
     /// The call that created each revision, from revision 0 on.
-    private var writers: [Int?]
+    private var writers: [Int?] = []
     /// Revisions without a known writer, and the unknown writes that may have created them.
     private var gaps: [Int] = []
     private var unknown: [Int] = []
@@ -26,7 +26,6 @@ public struct RevisionChecker {
     private init(_ history: CallHistory, _ others: Set<Int>) {
         self.others = others
         calls = history.calls
-        writers = []
     }
 
     /// Returns why the history is not linearizable; nil if it is.
@@ -238,7 +237,7 @@ public struct RevisionChecker {
         case .unknown:
             // A put whose value was read later. That read shows its effect.
             guard isOpen || holds(call.condition, current: state.found?.revision) else { throw wrong() }
-            state = ReplayedKey(found: firstReading(of: call, revision), since: revision)
+            state = ReplayedKey(found: firstReading(of: call), since: revision)
         case .refused:
             throw wrong()
         }
@@ -260,7 +259,7 @@ public struct RevisionChecker {
             value: value, revision: Revision(UInt64(revision)), createdRevision: created, version: version)
     }
 
-    private func firstReading(of call: RecordedCall, _ revision: Int) -> ObservedRecord? {
+    private func firstReading(of call: RecordedCall) -> ObservedRecord? {
         guard case .put(let value) = call.action else { return nil }
         for reader in calls {
             if case .read(let found?, _) = reader.outcome, found.value == value { return found }

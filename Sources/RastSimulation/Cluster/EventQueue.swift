@@ -1,4 +1,5 @@
 // Scheduled events, in order of time.
+internal import HeapModule
 internal import RaftCore
 internal import RastJournal
 internal import RastReplica
@@ -8,21 +9,11 @@ internal import RastWire
 /// node's process: events of an ended process are ignored.
 enum SimulationEvent {
     case tick(Int)
-    case endIteration(Int, generation: Int)
+    case process(Int, generation: Int, ProcessEvent)
     case request(Delivery)
     case answer(exchange: Int, body: [UInt8], generation: Int)
     /// `from` learns that a request to `to` was lost.
     case lost(from: Int, generation: Int, to: Int, PeerChannel)
-    /// The current disk operation is complete.
-    case disk(Int, generation: Int)
-    case load(Int, generation: Int, [Extent], after: LogIndex, peer: NodeID)
-    /// The worker's next operation is complete.
-    case work(Int, generation: Int)
-    case loadChunk(ChunkRead, generation: Int)
-    /// The received snapshot has been read back.
-    case open(Int, generation: Int)
-    /// A part of a file has been read for the scrub.
-    case scrub(Int, generation: Int, ScrubRead)
     case crash(Int, generation: Int, isPower: Bool)
     case restart(Int)
     case pause(Int)
@@ -55,6 +46,22 @@ enum SimulationEvent {
     case operatorStep
 }
 
+/// An event within a node's process. It waits while the process is paused, and is never lost.
+enum ProcessEvent {
+    case endIteration
+    /// The current disk operation is complete.
+    case disk
+    case load([Extent], after: LogIndex, peer: NodeID)
+    /// The worker's next operation is complete.
+    case work
+    /// A chunk of the node's own snapshot has been read for a peer.
+    case loadChunk(of: EntryID, offset: UInt64, count: Int, peer: NodeID)
+    /// The received snapshot has been read back.
+    case open
+    /// A part of a file has been read for the scrub.
+    case scrub(ScrubRead)
+}
+
 /// A request to a peer in transit.
 struct Delivery {
     let exchange: Int
@@ -63,22 +70,20 @@ struct Delivery {
     let isCorrupted: Bool
 }
 
-private struct HeapItem {
+private struct HeapItem: Comparable {
     let time: UInt64
     /// The insertion order, and in the lower bits the index of the event.
     let key: UInt64
     static let slotBits: UInt64 = 24
     var slot: Int { Int(key & ((1 << Self.slotBits) - 1)) }
-    func isBefore(_ other: HeapItem) -> Bool {
-        time < other.time || time == other.time && key < other.key
-    }
+    static func < (one: HeapItem, other: HeapItem) -> Bool { (one.time, one.key) < (other.time, other.key) }
 }
 
 /// A priority queue of events. Events at the same time keep the order in which they were added.
 ///
 /// The heap holds only times and indexes, because events are large to move.
 struct EventQueue<Event> {
-    private var heap: [HeapItem] = []
+    private var heap = Heap<HeapItem>()
     private var events: [Event?] = []
     private var free: [Int] = []
     private var count: UInt64 = 0
@@ -94,36 +99,13 @@ struct EventQueue<Event> {
         }
         precondition(
             slot < 1 << Int(HeapItem.slotBits), "more pending events than the queue's index has bits for")
-        let row = HeapItem(time: time, key: count << HeapItem.slotBits | UInt64(slot))
+        heap.insert(HeapItem(time: time, key: count << HeapItem.slotBits | UInt64(slot)))
         count += 1
-        heap.append(row)
-        var at = heap.count - 1
-        while at > 0, row.isBefore(heap[(at - 1) / 2]) {
-            heap[at] = heap[(at - 1) / 2]
-            at = (at - 1) / 2
-        }
-        heap[at] = row
     }
 
     mutating func next() -> (time: UInt64, event: Event)? {
-        guard let first = heap.first else { return nil }
-        let last = heap.removeLast()
-        if !heap.isEmpty { sink(last) }
+        guard let first = heap.popMin() else { return nil }
         free.append(first.slot)
         return events[first.slot].take().map { (first.time, $0) }
-    }
-
-    /// Inserts `row` at the root, and moves it down to its position.
-    private mutating func sink(_ row: HeapItem) {
-        var at = 0
-        while true {
-            var least = 2 * at + 1
-            guard least < heap.count else { break }
-            if least + 1 < heap.count, heap[least + 1].isBefore(heap[least]) { least += 1 }
-            guard heap[least].isBefore(row) else { break }
-            heap[at] = heap[least]
-            at = least
-        }
-        heap[at] = row
     }
 }

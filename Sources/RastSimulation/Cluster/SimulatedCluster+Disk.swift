@@ -22,20 +22,15 @@ extension SimulatedCluster {
             time = node.random.draw(20 * millisecond...1_500 * millisecond)
         }
         if node.diskStalledUntil > now { time += node.diskStalledUntil - now }
-        queue.add(.disk(node.index, generation: node.generation), at: after(time))
+        schedule(.disk, on: node, after: time)
         if node.crashesInOperation {
             node.crashesInOperation = false
-            let isPower = node.random.happens(600_000) && plan.faults.contains(.powerLost)
-            queue.add(
-                .crash(node.index, generation: node.generation, isPower: isPower),
-                at: after(node.random.next(below: time + 1)))
+            scheduleCrash(of: node, within: time)
         }
     }
 
-    func diskOperationEnded(
-        _ node: SimulatedNode, _ generation: Int, _ event: SimulationEvent
-    ) throws(Violation) {
-        guard isAwake(node, generation: generation, else: event), node.isDiskBusy else { return }
+    func diskOperationEnded(_ node: SimulatedNode) throws(Violation) {
+        guard node.isDiskBusy else { return }
         node.isDiskBusy = false
         let operation = node.operations.removeFirst()
         if !node.hasDiskFailed { try faults.checkMark(before: operation.action, on: node) }
@@ -43,7 +38,7 @@ extension SimulatedCluster {
         if let failure {
             fail(operation, by: failure, node)
         } else {
-            perform(operation.action, node)
+            node.disk.perform(operation.action, bug)
             try recordDurable(operation.action, node)
         }
         trace.begin(now)
@@ -95,19 +90,11 @@ extension SimulatedCluster {
         case .write(let file, let offset, let slices, _):
             guard !node.hasDiskFailed else { return }
             node.hasDiskFailed = true
-            node.unconfirmed = node.durable
-            // The state that the next start finds if it reads these bytes.
-            _ = try? node.unconfirmed?.apply(operation.action)
-            if let id = node.unconfirmed?.snapshot { node.unconfirmed?.useSnapshot(id, table) }
+            node.noteUnconfirmed(operation.action, table)
             node.disk.write(file, at: Int(offset), slices)
             node.disk.failSync(file)
         case .prepare, .rename, .remove, .keep, .syncFolder: return
         }
-    }
-
-    /// Applies a complete operation to the disk.
-    func perform(_ action: DiskAction, _ node: SimulatedNode) {
-        node.disk.perform(action, bug)
     }
 
     /// Derives the durable state from the bytes of the completed operation.

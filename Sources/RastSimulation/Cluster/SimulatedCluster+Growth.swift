@@ -19,9 +19,7 @@ extension SimulatedCluster {
             return queue.add(.grow, at: after(100 * millisecond))
         }
         isGrown = true
-        trace.begin(now)
-        trace.text("the other nodes are configured")
-        trace.end()
+        line(nil, "the other nodes are configured")
         crash(nodes[0], isPower: false)
         for node in nodes.dropFirst() {
             queue.add(.restart(node.index), at: after(random.draw(0...3_000 * millisecond)))

@@ -47,15 +47,7 @@ extension SimulatedCluster {
         guard node.random.happens(400_000) else { return try endIteration(node) }
         guard !node.isIterationDue else { return }
         node.isIterationDue = true
-        queue.add(
-            .endIteration(node.index, generation: node.generation),
-            at: after(node.random.draw(10_000...300_000)))
-    }
-
-    func iterationIsDue(_ node: SimulatedNode, _ generation: Int, _ event: SimulationEvent) throws(Violation)
-    {
-        guard isAwake(node, generation: generation, else: event), node.isIterationDue else { return }
-        try endIteration(node)
+        schedule(.endIteration, on: node, after: node.random.draw(10_000...300_000))
     }
 
     func endIteration(_ node: SimulatedNode) throws(Violation) {
@@ -129,13 +121,11 @@ extension SimulatedCluster {
         switch task {
         case .send(let request): try network.send(request, from: node)
         case .readEntries(let extents, let after, let peer):
-            finishRead(
-                .load(node.index, generation: node.generation, extents, after: after, peer: peer), on: node)
+            scheduleAfterDiskTime(.load(extents, after: after, peer: peer), on: node)
         case .readChunk(let id, let offset, let count, let peer):
-            let chunk = ChunkRead(node: node.index, snapshot: id, offset: offset, count: count, peer: peer)
-            finishRead(.loadChunk(chunk, generation: node.generation), on: node)
+            scheduleAfterDiskTime(.loadChunk(of: id, offset: offset, count: count, peer: peer), on: node)
         case .writeSnapshot(let metadata, let store, _): take(metadata, of: store, on: node)
-        case .openSnapshot: finishRead(.open(node.index, generation: node.generation), on: node)
+        case .openSnapshot: scheduleAfterDiskTime(.open, on: node)
         case .scrub(let event): try take(event, node)
         case .report(let event): note(event, node)
         case .forward(let request):
@@ -147,64 +137,40 @@ extension SimulatedCluster {
         }
     }
 
-    /// Schedules the end of a read from the node's disk.
-    func finishRead(_ event: SimulationEvent, on node: SimulatedNode) {
-        queue.add(event, at: after(node.random.longTailed(profile.diskTime)))
+    /// Schedules the end of a read from the node's disk, or of the worker's next operation.
+    func scheduleAfterDiskTime(_ event: ProcessEvent, on node: SimulatedNode) {
+        schedule(event, on: node, after: node.random.longTailed(profile.diskTime))
     }
 
-    private func note(_ operatorEvent: OperatorEvent, _ node: SimulatedNode) {
-        trace.begin(now)
-        trace.node(node.index)
-        switch operatorEvent {
-        case .became(let role, let term, let leader):
-            if role == .leader, faults.availability.isActive { faults.availability.elections += 1 }
-            if let leader, leader != node.id {
-                trace.text("follower of ", leader.rawValue)
-            } else {
-                trace.text("\(role)")
+    /// Checks an event about the node's vote or state, and traces all events.
+    private func note(_ event: OperatorEvent, _ node: SimulatedNode) {
+        switch event {
+        case .became(.leader, _, _): if faults.availability.isActive { faults.availability.elections += 1 }
+        case .rejoined:
+            node.isRegainingVote = true
+            let count = node.durable.written.count
+            if count <= node.committedAtLoss {
+                pendingViolation = Violation(
+                    "readmission: node \(node.id) gets its vote back with \(count) entries, and "
+                        + "\(node.committedAtLoss) were committed when it lost its disk")
             }
-            trace.text(" in term ", term.rawValue)
-        case .waitingFor(let peers): trace.text("waits for nodes \(peers)")
-        case .joinedCluster: trace.text("has joined the cluster")
-        case .otherCluster(let peer, _): trace.text("finds data of another cluster on node ", peer.rawValue)
-        case .conflictingClusters(let others): trace.text("finds data of other clusters on nodes \(others)")
-        case .clustersMatch: trace.text("finds no data of other clusters any more")
-        case .readmitsRolledBack(let peer): trace.text("readmits, with an older disk, node ", peer.rawValue)
-        case .setsDataAside(let leader, let commit):
-            trace.text("has committed entries that its leader lacks: leader ", leader.rawValue)
-            trace.text(" up to ", commit.rawValue)
-        case .lostData: trace.text("has lost its data")
-        case .transferred(let isDone): trace.text(isDone ? "transferred leadership" : "keeps leadership")
-        case .recovered: trace.text("has repaired its log")
-        case .refusedPeer(let peer, let why):
-            trace.text("refused \(peer.map { "\($0)" } ?? "a peer"): \(why)")
-        case .diskStalls: trace.text("waits for its disk")
-        case .majorityDiskFull(let lack):
-            trace.text(lack ? "has followers with full disks" : "has no followers with full disks")
-        case .storeNearsLimit(let bytes, _): trace.text("has a store of ", UInt64(bytes))
-        case .storeFull: trace.text("has a full store")
-        case .storeBelowLimit: trace.text("has capacity in its store again")
-        case .corruptedEntry(let index): trace.text("has read a corrupted entry ", index.rawValue)
-        case .snapshotTaken, .sendsSnapshot, .receivesSnapshot, .installedSnapshot, .invalidSnapshot, .admits,
-            .admitted, .rejoined, .membership, .members, .divergedState, .stateRepaired, .divergedPeer,
-            .noStateMajority:
-            noteProgress(operatorEvent, node)
+        case .divergedState:
+            node.hasDivergedState = true
+            if !stateWasChanged {
+                pendingViolation = Violation("state: node \(node.id) differs without a fault")
+            }
+        case .stateRepaired: node.hasDivergedState = false
+        default: break
         }
-        trace.end()
+        line(node, event.traceText(on: node.id))
     }
 
     /// Reads entries from the log for a peer that lacks them.
-    func load(
-        _ node: SimulatedNode, _ generation: Int, _ extents: [Extent], _ after: LogIndex, _ peer: NodeID,
-        _ event: SimulationEvent
-    ) throws(Violation) {
-        guard isAwake(node, generation: generation, else: event), let process = node.process else { return }
+    func load(_ extents: [Extent], after: LogIndex, for peer: NodeID, _ node: SimulatedNode) throws(Violation)
+    {
+        guard let process = node.process else { return }
         updateClock(of: node)
-        trace.begin(now)
-        trace.node(node.index)
-        trace.text("reads for ", peer.rawValue)
-        trace.text(" after ", after.rawValue)
-        trace.end()
+        line(node, "reads for \(peer) after \(after)")
         do throws(LoadError) {
             var blocks: [EntryBlock] = []
             for extent in extents { blocks.append(try Journal.load(extent, from: node.disk)) }

@@ -21,10 +21,7 @@ extension SimulatedCluster {
     /// Ends the process at once. A power loss (`isPower`) also affects unsynced data.
     func crash(_ node: SimulatedNode, isPower: Bool) {
         guard node.isUp else { return }
-        trace.begin(now)
-        trace.node(node.index)
-        trace.text(isPower ? "loses power" : "is killed")
-        trace.end()
+        line(node, isPower ? "loses power" : "is killed")
         counts.count(isPower ? .powerLost : .processKilled)
         if node.isDiskBusy, let operation = node.operations.first, !node.hasDiskFailed {
             counts.count(.crashedInOperation)
@@ -58,16 +55,18 @@ extension SimulatedCluster {
             at: after(node.random.draw(10 * millisecond...2_000 * millisecond)))
     }
 
+    /// Schedules a crash, which is a power loss in six of ten cases.
+    func scheduleCrash(of node: SimulatedNode, within time: UInt64) {
+        let isPower = node.random.happens(600_000) && plan.faults.contains(.powerLost)
+        let moment = after(node.random.draw(0...time))
+        queue.add(.crash(node.index, generation: node.generation, isPower: isPower), at: moment)
+    }
+
     /// The crash interrupts the operation: part of it has reached the page cache.
     func interrupt(_ action: DiskAction, _ node: SimulatedNode, isPower: Bool) {
         switch action {
         case .write(let file, let offset, let slices, _):
-            if node.isStarted, file.folder != .snapshot {
-                var unconfirmed = node.durable
-                _ = try? unconfirmed.apply(action)
-                if let id = unconfirmed.snapshot { unconfirmed.useSnapshot(id, table) }
-                node.unconfirmed = unconfirmed
-            }
+            if node.isStarted, file.folder != .snapshot { node.noteUnconfirmed(action, table) }
             let total = slices.reduce(0) { $0 + $1.count }
             let limit = node.random.happens(600_000) ? total : node.random.index(total + 1)
             node.disk.write(file, at: Int(offset), slices, limit: limit)
@@ -75,7 +74,7 @@ extension SimulatedCluster {
             node.disk.writeZeros(file, at: Int(offset), count: node.random.index(Int(bytes) + 1))
         case .rename(let file, let other):
             if node.random.happens(500_000) {
-                _ = node.disk.rename(file, to: other)
+                node.disk.rename(file, to: other)
                 node.noteRenamed(to: other)
             }
         case .remove(let file):
@@ -105,10 +104,7 @@ extension SimulatedCluster {
                 throw Violation("recovery: node \(node.id) does not start: \(error)")
             }
             node.health = .unusable
-            trace.begin(now)
-            trace.node(node.index)
-            trace.text("does not start: \(error)")
-            return trace.end()
+            return line(node, "does not start: \(error)")
         }
         if read.recovered.cluster == nil, try faults.awaitsJoin(node) { return }
         try checkers.checkRecovered(node, read)
@@ -137,14 +133,12 @@ extension SimulatedCluster {
             network.hasTokens ? SimulatedNetwork.credentials : AccessCredentials())
         node.process?.host.nanosecondsPerReading = node.random.happens(200_000) ? 400_000 : 0
         describePeers(to: node)
-        trace.begin(now)
-        trace.node(node.index)
-        trace.text("starts, incarnation ", read.recovered.incarnation.rawValue)
-        trace.text(" last ", read.recovered.last)
-        trace.text(" commit ", read.recovered.commit.rawValue)
-        if read.recovered.corruption != nil { trace.text(" with a corrupted log") }
-        if read.recovered.hasLostData { trace.text(" without its data") }
-        trace.end()
+        let found = read.recovered
+        line(
+            node,
+            "starts, incarnation \(found.incarnation) last \(found.last) commit \(found.commit)"
+                + (node.knowsCorruption ? " with a corrupted log" : "")
+                + (found.hasLostData ? " without its data" : ""))
         try faults.checkFormat(of: replica.raft.membership, on: node)
         startDisk(node)
         tickSoon(node, within: 10 * millisecond)

@@ -23,7 +23,7 @@ extension SimulatedCluster {
 
     func take(_ event: ScrubEvent, _ node: SimulatedNode) throws(Violation) {
         switch event {
-        case .read(let read): finishRead(.scrub(node.index, generation: node.generation, read), on: node)
+        case .read(let read): scheduleAfterDiskTime(.scrub(read), on: node)
         case .found(let finding):
             guard node.flipped.all.contains(finding.file) else {
                 throw Violation("scrub: node \(node.id) finds without a fault that \(finding)")
@@ -35,15 +35,6 @@ extension SimulatedCluster {
         case .passCompleted: try checkScrubbed(node)
         case .replaceSnapshot, .replaceLog: return
         }
-    }
-
-    func readForScrub(
-        _ node: SimulatedNode, _ generation: Int, _ read: ScrubRead, _ event: SimulationEvent
-    ) throws(Violation) {
-        guard isAwake(node, generation: generation, else: event) else { return }
-        updateClock(of: node)
-        node.process?.service.take(.scrubbed(read.carryOut(on: node.disk)))
-        try endIterationSoon(node)
     }
 
     /// The second pass that ends after a flip has begun after it. Once its repairs are complete, the bad

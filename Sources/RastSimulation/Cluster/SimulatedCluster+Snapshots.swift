@@ -12,7 +12,7 @@ extension SimulatedCluster {
     func take(_ metadata: SnapshotMetadata, of store: Store, on node: SimulatedNode) {
         node.snapshotTask = SnapshotWriter(metadata, of: store)
         counts.count(.snapshotTaken)
-        workLater(node)
+        scheduleAfterDiskTime(.work, on: node)
         crashSoon(node, within: 8)
     }
 
@@ -20,23 +20,12 @@ extension SimulatedCluster {
     /// them.
     private func crashSoon(_ node: SimulatedNode, within milliseconds: UInt64) {
         guard hasFaults, node.random.happens(profile.crashInSnapshot) else { return }
-        let isPower = node.random.happens(600_000) && plan.faults.contains(.powerLost)
-        queue.add(
-            .crash(node.index, generation: node.generation, isPower: isPower),
-            at: after(node.random.draw(0...milliseconds * millisecond)))
-    }
-
-    private func workLater(_ node: SimulatedNode) {
-        queue.add(
-            .work(node.index, generation: node.generation),
-            at: after(node.random.longTailed(profile.diskTime)))
+        scheduleCrash(of: node, within: milliseconds * millisecond)
     }
 
     /// The worker has completed its next operation.
-    func work(_ node: SimulatedNode, _ generation: Int, _ event: SimulationEvent) throws(Violation) {
-        guard isAwake(node, generation: generation, else: event), var snapshotTask = node.snapshotTask else {
-            return
-        }
+    func work(_ node: SimulatedNode) throws(Violation) {
+        guard var snapshotTask = node.snapshotTask else { return }
         if snapshotTask.isWritten, try !verify(&snapshotTask, on: node) { return }
         let action = snapshotTask.next()
         node.snapshotTask = snapshotTask
@@ -45,18 +34,16 @@ extension SimulatedCluster {
             counts.count(.diskFull)
             node.snapshotTask = nil
             interrupt(action, node, isPower: false)
-            updateClock(of: node)
-            node.process?.service.take(.snapshotFailed(snapshotTask.id, reason: "a fault"))
-            return try endIterationSoon(node)
+            return try complete(.snapshotFailed(snapshotTask.id, reason: "a fault"), node)
         }
         trace.begin(now)
         trace.node(node.index)
         trace.text("worker did ")
         trace.operation(action)
         trace.end()
-        perform(action, node)
+        node.disk.perform(action, bug)
         try recordDurable(action, node)
-        workLater(node)
+        scheduleAfterDiskTime(.work, on: node)
     }
 
     private func finishTaking(_ snapshotTask: SnapshotWriter, _ node: SimulatedNode) throws(Violation) {
@@ -81,11 +68,9 @@ extension SimulatedCluster {
                 throw Violation(
                     "snapshot: node \(node.id) reads back a different snapshot than it wrote: \(error)")
             }
-            node.snapshotTask = nil
-            updateClock(of: node)
-            node.process?.service.take(.snapshotFailed(snapshotTask.id, reason: "a fault"))
         }
-        try endIterationSoon(node)
+        node.snapshotTask = nil
+        try complete(.snapshotFailed(snapshotTask.id, reason: "a fault"), node)
         return false
     }
 
@@ -96,25 +81,6 @@ extension SimulatedCluster {
         guard let action = snapshotTask.next() else { return }
         counts.count(.crashedInSnapshot)
         interrupt(action, node, isPower: isPower)
-    }
-
-    /// A chunk of a snapshot was read for a peer.
-    func loadChunk(_ chunk: ChunkRead, _ generation: Int, _ event: SimulationEvent) throws(Violation) {
-        let node = nodes[chunk.node]
-        guard isAwake(node, generation: generation, else: event) else { return }
-        updateClock(of: node)
-        let bytes = try? node.disk.read(.snapshot(chunk.snapshot), offset: chunk.offset, count: chunk.count)
-        node.process?.service.take(
-            .snapshotChunk(bytes ?? nil, of: chunk.snapshot, offset: chunk.offset, for: chunk.peer))
-        try endIterationSoon(node)
-    }
-
-    /// The received snapshot has been read back.
-    func open(_ node: SimulatedNode, _ generation: Int, _ event: SimulationEvent) throws(Violation) {
-        guard isAwake(node, generation: generation, else: event) else { return }
-        updateClock(of: node)
-        node.process?.service.take(.opened(node.disk.incomingSnapshot, reason: "a fault"))
-        try endIterationSoon(node)
     }
 
     /// The member has installed a snapshot, which now replaces the beginning of its log.
@@ -131,52 +97,6 @@ extension SimulatedCluster {
         try checkers.checkState(node, at: index)
     }
 
-    /// Traces and checks events about snapshots, membership and state hashes.
-    func noteProgress(_ operatorEvent: OperatorEvent, _ node: SimulatedNode) {
-        switch operatorEvent {
-        case .snapshotTaken(let id, _): trace.text("has a snapshot at ", id)
-        case .sendsSnapshot(let id, let peer):
-            trace.text("sends ", peer.rawValue)
-            trace.text(" the snapshot at ", id)
-        case .receivesSnapshot(let id, let peer, _):
-            trace.text("receives from ", peer.rawValue)
-            trace.text(" the snapshot at ", id)
-        case .installedSnapshot(let id, _): trace.text("has installed the snapshot at ", id)
-        case .invalidSnapshot(let id): trace.text("cannot use the snapshot at ", id)
-        case .admits(let peer, _): trace.text("admits ", peer.rawValue)
-        case .admitted: trace.text("was admitted as learner")
-        case .rejoined:
-            trace.text("has its vote back")
-            node.isRegainingVote = true
-            let count = node.durable.written.count
-            if count <= node.committedAtLoss {
-                pendingViolation = Violation(
-                    "readmission: node \(node.id) gets its vote back with \(count) entries, and "
-                        + "\(node.committedAtLoss) were committed when it lost its disk")
-            }
-        case .divergedState(let index):
-            trace.text("has a diverged state at ", index.rawValue)
-            node.hasDivergedState = true
-            if !stateWasChanged {
-                pendingViolation = Violation("state: node \(node.id) differs without a fault")
-            }
-        case .stateRepaired:
-            trace.text("has the majority's state again")
-            node.hasDivergedState = false
-        case .divergedPeer(let peer): trace.text("learns of a diverged state from ", peer.rawValue)
-        case .noStateMajority(let index):
-            trace.text("finds no majority with equal states at ", index.rawValue)
-        case .members(.formatActive(let format)): trace.text("activates format ", format.rawValue)
-        case .members(.removed): trace.text("knows that it was removed")
-        case .membership(let membership, let isCommitted):
-            trace.text(isCommitted ? "commits " : "has ")
-            trace.text("voters \(membership.voters) \(membership.outgoing) \(membership.learners)")
-        case .became, .waitingFor, .joinedCluster, .otherCluster, .conflictingClusters, .clustersMatch,
-            .readmitsRolledBack, .setsDataAside, .lostData, .transferred, .recovered, .refusedPeer,
-            .diskStalls, .majorityDiskFull, .storeNearsLimit, .storeFull, .storeBelowLimit, .corruptedEntry:
-            return
-        }
-    }
 }
 
 extension SimulatedDisk {
@@ -185,15 +105,6 @@ extension SimulatedDisk {
         guard let file = try? SnapshotReader.decode(.incoming, from: self) else { return nil }
         return OpenedSnapshot(head: file.head, store: file.store, sum: file.sum, bytes: file.bytes)
     }
-}
-
-/// A chunk that a leader reads from its own snapshot for a peer.
-struct ChunkRead {
-    let node: Int
-    let snapshot: EntryID
-    let offset: UInt64
-    let count: Int
-    let peer: NodeID
 }
 
 extension [LogRecord] {
@@ -225,6 +136,13 @@ extension SimulatedNode {
             .incoming:
             return
         }
+    }
+
+    /// An operation may or may not have reached the disk. Records the state that a start finds if it has.
+    func noteUnconfirmed(_ action: DiskAction, _ table: EntryTable) {
+        unconfirmed = durable
+        _ = try? unconfirmed?.apply(action)
+        if let id = unconfirmed?.snapshot { unconfirmed?.useSnapshot(id, table) }
     }
 
     /// The states that the next start may find: the durable state, with or without pending changes.

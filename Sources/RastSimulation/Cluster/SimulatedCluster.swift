@@ -3,6 +3,7 @@ internal import RaftCore
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
 internal import RastWire
 
 /// A simulated cluster: production members with simulated disks, clocks, a network and clients, all in one
@@ -118,30 +119,25 @@ final class SimulatedCluster {
 
     func after(_ time: UInt64) -> UInt64 { now + time }
 
-    func line(_ node: SimulatedNode, _ text: String) {
+    /// Adds a line to the trace.
+    func line(_ node: SimulatedNode?, _ text: @autoclosure () -> String) {
+        guard trace.isEnabled else { return }
         trace.begin(now)
-        trace.node(node.index)
-        trace.text(text)
+        if let node { trace.node(node.index) }
+        trace.text(text())
         trace.end()
     }
 
     private func handle(_ event: SimulationEvent) throws(Violation) {
         switch event {
         case .tick(let index): try tick(nodes[index])
-        case .endIteration(let index, let generation): try iterationIsDue(nodes[index], generation, event)
+        case .process(let index, let generation, let own):
+            if isAwake(nodes[index], generation: generation, else: event) { try handle(own, nodes[index]) }
         case .request(let delivery): try network.arrive(delivery, event)
         case .answer(let exchange, let body, let generation):
             try network.arrive(answerTo: exchange, body, generation, event)
         case .lost(let from, let generation, let to, let channel):
             try network.lost(nodes[from], generation, to, channel, event)
-        case .disk(let index, let generation): try diskOperationEnded(nodes[index], generation, event)
-        case .load(let index, let generation, let extents, let after, let peer):
-            try load(nodes[index], generation, extents, after, peer, event)
-        case .work(let index, let generation): try work(nodes[index], generation, event)
-        case .loadChunk(let chunk, let generation): try loadChunk(chunk, generation, event)
-        case .open(let index, let generation): try open(nodes[index], generation, event)
-        case .scrub(let index, let generation, let read):
-            try readForScrub(nodes[index], generation, read, event)
         case .crash(let index, let generation, let isPower):
             if nodes[index].generation == generation { crash(nodes[index], isPower: isPower) }
         case .restart(let index): try restart(nodes[index])
@@ -164,6 +160,31 @@ final class SimulatedCluster {
         case .grow: grow()
         case .operatorStep: try faults.operatorStep()
         }
+    }
+
+    private func handle(_ event: ProcessEvent, _ node: SimulatedNode) throws(Violation) {
+        switch event {
+        case .endIteration: if node.isIterationDue { try endIteration(node) }
+        case .disk: try diskOperationEnded(node)
+        case .load(let extents, let after, let peer): try load(extents, after: after, for: peer, node)
+        case .work: try work(node)
+        case .loadChunk(let id, let offset, let count, let peer):
+            let bytes = try? node.disk.read(.snapshot(id), offset: offset, count: count)
+            try complete(.snapshotChunk(bytes, of: id, offset: offset, for: peer), node)
+        case .open: try complete(.opened(node.disk.incomingSnapshot, reason: "a fault"), node)
+        case .scrub(let read): try complete(.scrubbed(read.carryOut(on: node.disk)), node)
+        }
+    }
+
+    /// Passes the result of a task to the service.
+    func complete(_ result: BackgroundResult, _ node: SimulatedNode) throws(Violation) {
+        updateClock(of: node)
+        node.process?.service.take(result)
+        try endIterationSoon(node)
+    }
+
+    func schedule(_ event: ProcessEvent, on node: SimulatedNode, after time: UInt64) {
+        queue.add(.process(node.index, generation: node.generation, event), at: after(time))
     }
 
     /// Events for a paused process wait, as in the kernel's buffers.

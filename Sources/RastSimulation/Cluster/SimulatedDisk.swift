@@ -61,7 +61,7 @@ struct SimulatedDisk {
             if offset == 0 { truncate(file, to: Int(bytes)) }
             writeZeros(file, at: Int(offset), count: Int(bytes))
             sync(file)
-        case .rename(let file, let other): _ = rename(file, to: other)
+        case .rename(let file, let other): rename(file, to: other)
         case .remove(let file): remove(file)
         case .keep(let file): keep(file)
         case .syncFolder(let folder): if bug != .skipFolderSync { sync(folder) }
@@ -104,8 +104,7 @@ struct SimulatedDisk {
         if let inode = inode(of: file) { return inode }
         inodes.append(Inode())
         if case .spare = file { inodes[inodes.count - 1].bytes.reserveCapacity(Self.segmentBytes) }
-        names.append(DirectoryEntry(file: file, inode: inodes.count - 1))
-        changes.append(.create(file, inodes.count - 1))
+        change(.create(file, inodes.count - 1))
         return inodes.count - 1
     }
 
@@ -147,33 +146,21 @@ struct SimulatedDisk {
         for at in inodes[inode].unsynced.indices { inodes[inode].unsynced[at].isStuck = true }
     }
 
-    mutating func rename(_ file: File, to other: File) -> Bool {
-        guard let inode = inode(of: file) else { return false }
-        names.removeAll { $0.file == file || $0.file == other }
-        names.append(DirectoryEntry(file: other, inode: inode))
-        changes.append(.rename(file, to: other, inode))
-        return true
+    mutating func rename(_ file: File, to other: File) {
+        if let inode = inode(of: file) { change(.rename(file, to: other, inode)) }
     }
 
-    mutating func remove(_ file: File) {
-        guard inode(of: file) != nil else { return }
-        names.removeAll { $0.file == file }
-        changes.append(.remove(file))
+    mutating func remove(_ file: File) { if inode(of: file) != nil { change(.remove(file)) } }
+
+    private mutating func change(_ change: DirectoryChange) {
+        change.apply(to: &names)
+        changes.append(change)
     }
 
     mutating func sync(_ folder: Folder) {
-        var kept: [DirectoryChange] = []
-        for change in changes {
-            if change.folder == folder {
-                change.apply(to: &syncedNames)
-            } else {
-                kept.append(change)
-            }
-        }
-        changes = kept
+        for change in changes where change.folder == folder { change.apply(to: &syncedNames) }
+        changes.removeAll { $0.folder == folder }
     }
-
-    mutating func eraseData() { self = SimulatedDisk() }
 
     /// Deletes all files of a directory at once.
     mutating func removeAll(in folder: Folder) {

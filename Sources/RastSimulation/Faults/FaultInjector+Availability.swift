@@ -56,14 +56,10 @@ extension FaultInjector {
             ? random.index(nodes.count) : availability.reachable[random.index(availability.reachable.count)]
     }
 
-    private var leaderNow: SimulatedNode? {
-        nodes.first { $0.isWorking && $0.process?.leads == true }
-    }
-
     func stepLastingFault(_ step: Int) throws(Violation) {
         guard let lastingFault else { return }
         guard now < lastingFaultEnd else { return try endLastingFault() }
-        guard let leader = leaderNow else {
+        guard let leader = workingLeader else {
             guard step > 0 || now < availability.refusedStartAt + 2 * lastingFaultStart else {
                 throw Violation("availability: no leader \(now / 1_000_000_000) s after the start")
             }
@@ -91,18 +87,12 @@ extension FaultInjector {
         var affected = [one]
         switch lastingFault {
         case .leaderKilled: affected = []
-        case .inboundCut: for other in nodes.indices where other != one { cutLink(other, one) }
-        case .outboundCut: for other in nodes.indices where other != one { cutLink(one, other) }
-        case .nodeIsolated:
-            for other in nodes.indices where other != one {
-                cutLink(other, one)
-                cutLink(one, other)
-            }
+        case .inboundCut: cutLinks { _, to in to == one }
+        case .outboundCut: cutLinks { from, _ in from == one }
+        case .nodeIsolated: cutLinks { $0 == one || $1 == one }
         case .pairCut:
-            let other = (one + 1 + random.index(nodes.count - 1)) % nodes.count
-            affected.append(other)
-            cutLink(one, other)
-            cutLink(other, one)
+            affected.append((one + 1 + random.index(nodes.count - 1)) % nodes.count)
+            cutLinks { affected.contains($0) && affected.contains($1) }
         }
         availability.reachable = nodes.indices.filter { !affected.contains($0) }
         for client in workloads.clients where !availability.reachable.contains(client.node) {
@@ -111,15 +101,13 @@ extension FaultInjector {
         traceCuts()
     }
 
-    private func cutLink(_ from: Int, _ to: Int) { network.cutLinks[from * nodes.count + to] = true }
-
     private func endLastingFault() throws(Violation) {
         try noteFailover()
         availability.isActive = false
         availability.reachable = []
         let isHealed = network.cutLinks.contains(true)
         endFaults()
-        if isHealed, leaderNow != nil { availability.termAtEnd = table.highestTerm }
+        if isHealed, workingLeader != nil { availability.termAtEnd = table.highestTerm }
     }
 
     /// Records the first write that a later leader acknowledges after a kill.

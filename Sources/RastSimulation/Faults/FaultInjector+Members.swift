@@ -91,7 +91,7 @@ extension FaultInjector {
             case .promote(let id): permit(id, joining: false, voting: true)
             case .replace, .demote, .remove, .join: break
             }
-            if trace.isEnabled { cluster.line(node, "is asked to \(request)") }
+            cluster.line(node, "is asked to \(request)")
             let ticket = TicketOwner.admin.ticket(admin.requests.count)
             admin.requests.append(.init(request: request, node: node.index, generation: node.generation))
             cluster.updateClock(of: node)

@@ -35,14 +35,13 @@ extension FaultInjector {
     private static let phaseCheckInterval: UInt64 = 20 * millisecond
 
     func startOutlivedLeader() {
-        guard outlivedLeader == nil, nodes.count >= 5,
-            let leader = nodes.first(where: { $0.isWorking && $0.process?.leads == true }),
+        guard outlivedLeader == nil, nodes.count >= 5, let leader = workingLeader,
             let term = leader.process?.replica.raft.term
         else { return }
         let witness = (leader.index + 1 + random.index(nodes.count - 1)) % nodes.count
         outlivedLeader = OutlivedLeader(
             leader: leader.index, witness: witness, term: term, end: after(1_500 * millisecond))
-        traceEvent("continues to lead, and reaches only node ", witness)
+        cluster.line(leader, "continues to lead, and reaches only node \(witness + 1)")
         leader.setClock(rate: random.draw(10...60), at: now)
         connect { from, to in Self.isWithin([leader.index, witness], from, to) }
         queue.add(.outlivedLeader, at: after(random.draw(50 * millisecond...500 * millisecond)))
@@ -56,6 +55,7 @@ extension FaultInjector {
             raft.term == outlivedLeader.term
         else { return endOutlivedLeader() }
         queue.add(.outlivedLeader, at: after(Self.phaseCheckInterval))
+        let leader = nodes[outlivedLeader.leader]
         switch outlivedLeader.phase {
         case .withWitness:
             let witness = raft.leadership?.peers.first { $0.id == nodes[outlivedLeader.witness].id }
@@ -63,7 +63,7 @@ extension FaultInjector {
             self.outlivedLeader?.replicated = replicated
             self.outlivedLeader?.phase = .alone
             self.outlivedLeader?.end = after(8_000 * millisecond)
-            traceEvent("reaches no node; its witness has entries up to ", Int(replicated.rawValue) - 1)
+            cluster.line(leader, "reaches no node; its witness has entries up to \(replicated)")
             connect { from, to in from != outlivedLeader.leader && to != outlivedLeader.leader }
         case .alone:
             guard let successor = nodes.first(where: { leads($0, after: outlivedLeader.term) }),
@@ -79,20 +79,12 @@ extension FaultInjector {
             guard nodes[third].wasReadmitted else { return }
             self.outlivedLeader?.phase = .thirdReadmitted
             // A normal clock again: the old leader soon steps down, and must commit nothing before.
-            nodes[outlivedLeader.leader].setClock(rate: 1_000, at: now)
-            traceEvent("reaches only node ", third)
+            leader.setClock(rate: 1_000, at: now)
+            cluster.line(leader, "reaches only node \(third + 1)")
             counts.count(.leaderOutlived)
             connect { from, to in Self.isWithin([outlivedLeader.leader, third], from, to) }
         case .thirdReadmitted: return
         }
-    }
-
-    private func traceEvent(_ text: String, _ index: Int) {
-        guard let leader = outlivedLeader?.leader else { return }
-        trace.begin(now)
-        trace.node(leader)
-        trace.text(text, UInt64(index + 1))
-        trace.end()
     }
 
     /// Whether the node leads a later term, and has committed an entry of that term.
@@ -117,11 +109,8 @@ extension FaultInjector {
     /// Cuts all links for which `reaches` is false.
     private func connect(_ reaches: (Int, Int) -> Bool) {
         partitionCount += 1
-        for from in nodes.indices {
-            for to in nodes.indices {
-                network.cutLinks[from * nodes.count + to] = from != to && !reaches(from, to)
-            }
-        }
+        restoreLinks()
+        cutLinks { !reaches($0, $1) }
         traceCuts()
     }
 }

@@ -4,9 +4,20 @@ internal import RastReplica
 
 /// A copy of a node's disk after a crash, and its durable state then.
 struct DiskCopy {
-    let disk: SimulatedDisk
-    let durable: DurableState
-    let unconfirmed: DurableState?
+    var disk = SimulatedDisk()
+    var durable = DurableState()
+    var unconfirmed: DurableState?
+}
+
+extension SimulatedNode {
+    /// The node gets another disk, and so forgets its votes.
+    func replaceDisk(by copy: DiskCopy) {
+        (disk, durable, unconfirmed) = (copy.disk, copy.durable, copy.unconfirmed)
+        diskCopy = nil
+        renamedSnapshots = []
+        newSegmentBase = nil
+        lostVotes = exchange(&votes, with: [])
+    }
 }
 
 extension FaultInjector {
@@ -28,15 +39,8 @@ extension FaultInjector {
         guard let copy = node.diskCopy, mayLoseNewestData(node) else { return }
         counts.count(.diskRolledBack)
         cluster.crash(node, isPower: false)
-        node.disk = copy.disk
-        node.durable = copy.durable
-        node.unconfirmed = copy.unconfirmed
-        node.diskCopy = nil
+        node.replaceDisk(by: copy)
         node.committedAtRollback = table.committed.count
-        node.renamedSnapshots = []
-        node.newSegmentBase = nil
-        node.lostVotes = node.votes
-        node.votes = []
         node.lastLed = (0, .zero)
         node.forgottenIncarnation = node.lastActiveIncarnation
         node.lastActiveIncarnation = Incarnation(0)

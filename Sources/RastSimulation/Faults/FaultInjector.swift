@@ -65,11 +65,9 @@ final class FaultInjector: SimulationPart {
     func endFaults() {
         cluster.hasFaults = false
         checkers.recoveryStart = now
-        trace.begin(now)
-        trace.text("faults end")
-        trace.end()
+        cluster.line(nil, "faults end")
         cluster.profile.disable()
-        for at in network.cutLinks.indices { network.cutLinks[at] = false }
+        restoreLinks()
         for node in nodes {
             node.crashesInOperation = false
             node.pausesInRound = false
@@ -79,10 +77,11 @@ final class FaultInjector: SimulationPart {
         }
     }
 
+    var workingLeader: SimulatedNode? { nodes.first { $0.isWorking && $0.process?.leads == true } }
+
     /// Chooses a node. The leader is chosen most often.
     private func victim() -> SimulatedNode {
-        let leader = nodes.first { $0.isWorking && $0.process?.leads == true }
-        if let leader, random.happens(350_000) { return leader }
+        if let leader = workingLeader, random.happens(350_000) { return leader }
         return nodes[random.index(nodes.count)]
     }
 
@@ -96,18 +95,14 @@ final class FaultInjector: SimulationPart {
         //
         // The others elect a new leader. It replaces entries that the stalled disk is still writing.
         guard plan.faults.contains(.partitioned), random.happens(400_000),
-            let leader = nodes.first(where: { $0.isWorking && $0.process?.leads == true }),
+            let leader = workingLeader,
             nodes.count > (leader === node ? 2 : 3)
         else { return }
         counts.count(.partitioned)
         let stall = random.draw(2_000 * millisecond...5_000 * millisecond)
         node.diskStalledUntil = after(stall)
         let pair = [leader.index, node.index]
-        for from in nodes.indices {
-            for to in nodes.indices where pair.contains(from) != pair.contains(to) {
-                network.cutLinks[from * nodes.count + to] = true
-            }
-        }
+        cutLinks { pair.contains($0) != pair.contains($1) }
         healLater(after: 800 * millisecond...stall)
     }
 
@@ -127,15 +122,12 @@ final class FaultInjector: SimulationPart {
         guard node.isPaused, node.isUp else { return }
         node.isPaused = false
         cluster.line(node, "continues")
-        var heldEvents: [SimulationEvent] = []
-        swap(&heldEvents, &node.heldEvents)
         let keepsMost = node.random.happens(700_000)
-        for event in heldEvents {
+        for event in exchange(&node.heldEvents, with: []) {
             var isKept = keepsMost || node.random.happens(300_000)
             // Events of its own disk and timers, and the bytes of connections, are never lost.
             switch event {
-            case .disk, .endIteration, .load, .work, .loadChunk, .open, .scrub, .toNode, .toClient, .dialed:
-                isKept = true
+            case .process, .toNode, .toClient, .dialed: isKept = true
             case .tick, .request, .answer, .lost, .crash, .restart, .pause, .wake, .heal, .nodeFault,
                 .stepLastingFault, .startCalls, .repeatCall, .etcdStep, .clientTimeout,
                 .workloadStep, .watcherStep, .outlivedLeader, .grow,
@@ -149,6 +141,17 @@ final class FaultInjector: SimulationPart {
 
     // Partitions -------------------------------------------------------------------------------------------
 
+    /// Cuts further links: those from one node to another for which `isCut` is true.
+    func cutLinks(where isCut: (_ from: Int, _ to: Int) -> Bool) {
+        for from in nodes.indices {
+            for to in nodes.indices where from != to && isCut(from, to) {
+                network.cutLinks[from * nodes.count + to] = true
+            }
+        }
+    }
+
+    func restoreLinks() { for at in network.cutLinks.indices { network.cutLinks[at] = false } }
+
     private func partition() {
         guard nodes.count > 1 else { return }
         counts.count(.partitioned)
@@ -159,12 +162,7 @@ final class FaultInjector: SimulationPart {
         }
         let isBridge = random.happens(300_000)
         let bridge = random.index(nodes.count)
-        for from in nodes.indices {
-            for to in nodes.indices where isInside[from] != isInside[to] {
-                if isBridge, from == bridge || to == bridge { continue }
-                network.cutLinks[from * nodes.count + to] = true
-            }
-        }
+        cutLinks { isInside[$0] != isInside[$1] && !(isBridge && ($0 == bridge || $1 == bridge)) }
         healLater()
     }
 
@@ -179,10 +177,7 @@ final class FaultInjector: SimulationPart {
         healLater()
     }
 
-    private func healLater(
-        after time: ClosedRange<UInt64> = 50 * millisecond...4_000
-            * millisecond
-    ) {
+    private func healLater(after time: ClosedRange<UInt64> = 50 * millisecond...4_000 * millisecond) {
         partitionCount += 1
         traceCuts()
         queue.add(.heal(partitionCount), at: after(random.draw(time)))
@@ -202,10 +197,8 @@ final class FaultInjector: SimulationPart {
 
     func heal(_ number: UInt64) {
         guard number == partitionCount else { return }
-        trace.begin(now)
-        trace.text("healed")
-        trace.end()
-        for at in network.cutLinks.indices { network.cutLinks[at] = false }
+        cluster.line(nil, "healed")
+        restoreLinks()
     }
 
     // Corruption and lost data
@@ -276,20 +269,13 @@ final class FaultInjector: SimulationPart {
     }
 
     func becomeEmpty(_ node: SimulatedNode) {
-        node.disk.eraseData()
         // The cluster ignores a copy of the disk that this one replaces (rule 30).
-        node.diskCopy = nil
+        node.replaceDisk(by: DiskCopy())
         node.health = .lostData
         node.committedAtLoss = table.committed.count
         node.wasReadmitted = false
         node.isRegainingVote = false
         node.lastMemberships = []
-        node.lostVotes = node.votes
-        node.votes = []
-        node.renamedSnapshots = []
-        node.newSegmentBase = nil
-        node.durable = DurableState()
-        node.unconfirmed = nil
         cluster.line(node, "has lost its disk")
     }
 
@@ -316,7 +302,7 @@ final class FaultInjector: SimulationPart {
             let to = random.happens(500_000) ? nil : nodes[random.index(nodes.count)].id
             cluster.updateClock(of: node)
             node.process?.replica.transferLeadership(to: to)
-            queue.add(.endIteration(node.index, generation: node.generation), at: after(10_000))
+            cluster.schedule(.endIteration, on: node, after: 10_000)
             node.isIterationDue = true
         }
     }

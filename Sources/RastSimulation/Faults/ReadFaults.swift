@@ -103,10 +103,7 @@ extension FaultInjector {
     func refuseStart(_ node: SimulatedNode) {
         counts.count(.readFailed)
         availability.refusedStartAt = now
-        trace.begin(now)
-        trace.node(node.index)
-        trace.text("cannot read its disk, and does not start")
-        trace.end()
+        cluster.line(node, "cannot read its disk, and does not start")
         queue.add(.restart(node.index), at: after(readFaults.pause()))
     }
 }

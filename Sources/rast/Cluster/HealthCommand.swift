@@ -56,10 +56,6 @@ struct HealthCommand: ParsableCommand {
         }
         if endpoints != nil { throw UsageError("URL and --endpoints exclude each other.") }
         let credentials = try credentials.load()
-        do throws(Endpoint.InvalidURL) {
-            return try Endpoint(url, credentials: credentials)
-        } catch {
-            throw UsageError("URL expects \(error).")
-        }
+        return try checkedURL(in: "URL", Endpoint(url, credentials: credentials))
     }
 }

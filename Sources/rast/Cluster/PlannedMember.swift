@@ -20,16 +20,9 @@ struct NewMemberOptions: ParsableArguments {
             throw UsageError(
                 "The new member needs one --url, such as http://10.0.0.4:8001, and at most one id.")
         }
-        func endpoint(_ text: String, _ option: String) throws(UsageError) -> Endpoint {
-            do throws(Endpoint.InvalidURL) {
-                return try Endpoint(text)
-            } catch {
-                throw UsageError("\(option) expects \(error).")
-            }
-        }
         return PlannedMember(
-            id: try ids.first.map(memberID), endpoint: try endpoint(urls[0], "--url"),
-            peer: try peerUrl.map { try endpoint($0, "--peer-url") })
+            id: try ids.first.map(memberID), endpoint: try checkedURL(in: "--url", Endpoint(urls[0])),
+            peer: try peerUrl.map { try checkedURL(in: "--peer-url", Endpoint($0)) })
     }
 }
 

@@ -28,16 +28,11 @@ struct StatusCommand: ParsableCommand {
             EXIT STATUS: 0 done, 1 access denied or several clusters, 2 usage, 3 no leader or unreachable.
             """)
 
-    private static let endpointDefault = ClientOptions.endpointDefault
-
     @Flag(help: "Refresh every second until Ctrl-C.")
     var watch = false
     @Option(help: "text: a table; json: an object for each node.")
     var output = OutputFormat.text
-    @Option(
-        help: .value(
-            "url,url", "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(Self.endpointDefault))."
-        ))
+    @Option(help: ClientOptions.endpointsHelp)
     var endpoints: String?
     @Option(help: .time("The time limit for each node."))
     var timeout = "1s"

@@ -61,15 +61,9 @@ struct PutCommand: ParsableCommand {
 
     func run() throws {
         let key = try keyBytes(name)
-        if ttl != nil && lease != nil {
-            throw UsageError("--ttl and --lease exclude each other: give one of them.")
-        }
-        if ifAbsent && ifRevision != nil {
-            throw UsageError("--if-absent and --if-revision exclude each other: give one of them.")
-        }
-        if value != nil && file != nil {
-            throw UsageError("VALUE and --file exclude each other: give one of them.")
-        }
+        try refuse("--ttl", with: "--lease", if: ttl != nil && lease != nil)
+        try refuse("--if-absent", with: "--if-revision", if: ifAbsent && ifRevision != nil)
+        try refuse("VALUE", with: "--file", if: value != nil && file != nil)
         var request = ClientRequest(.put, path: keyPath(key))
         request.sendsTimeout = true
         if let ttl {

@@ -44,9 +44,7 @@ struct WatchCommand: ParsableCommand {
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
-        if prefix != nil && key != nil {
-            throw UsageError("PREFIX and --key exclude each other: give one of them.")
-        }
+        try refuse("PREFIX", with: "--key", if: prefix != nil && key != nil)
         if let count, count < 1 { throw UsageError("--count expects a positive number, not \(count).") }
         if let since, !isID(since) {
             throw UsageError(
@@ -55,15 +53,10 @@ struct WatchCommand: ParsableCommand {
                 not "\(since)".
                 """)
         }
-        if initial && since != nil {
-            throw UsageError("--initial and --since exclude each other: give one of them.")
-        }
+        try refuse("--initial", with: "--since", if: initial && since != nil)
         var query: [UInt8] = []
-        if let key {
-            appendParameter("key", try keyBytes(key), to: &query)
-        } else {
-            appendParameter("prefix", try argumentBytes(prefix ?? "", "PREFIX"), to: &query)
-        }
+        let selector = try key.map(keyBytes) ?? argumentBytes(prefix ?? "", "PREFIX")
+        appendParameter(key == nil ? "prefix" : "key", selector, to: &query)
         var watch = ReconnectingWatch(
             try options.nodes(), query: query,
             after: since.map { Array($0.utf8) },

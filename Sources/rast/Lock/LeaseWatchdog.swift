@@ -76,9 +76,7 @@ final class LeaseWatchdog: Sendable {
     }
 
     private static func sleep(until time: UInt64) {
-        var end = timespec()
-        end.tv_sec = Int(time / 1_000_000_000)
-        end.tv_nsec = Int(time % 1_000_000_000)
+        var end = timespec(tv_sec: Int(time / 1_000_000_000), tv_nsec: Int(time % 1_000_000_000))
         _ = clock_nanosleep(CLOCK_BOOTTIME, TIMER_ABSTIME, &end, nil)
     }
 }

@@ -31,7 +31,7 @@ enum LockSupervisor {
         else { return nil }
         while true {
             while let signal = signals.next() { if signal != SIGCHLD { kill(holder, signal) } }
-            if let end = reap(holder) {
+            if let end = ProcessTree.reap(holder) {
                 // The low seven bits are the number of a signal.
                 if end & 0x7F == 0 { return end >> 8 & 0xFF }
                 endAll(graceNanoseconds)
@@ -40,17 +40,6 @@ enum LockSupervisor {
             }
             var signal = pollfd(fd: signals.descriptor.raw, events: Int16(POLLIN), revents: 0)
             poll(&signal, 1, -1)
-        }
-    }
-
-    /// Reaps all children that have ended. Returns the status from `waitpid` if the holder is among them.
-    private static func reap(_ holder: pid_t) -> Int32? {
-        var found: Int32?
-        var end: Int32 = 0
-        while true {
-            let child = waitpid(-1, &end, WNOHANG)
-            guard child > 0 else { return found }
-            if child == holder { found = end }
         }
     }
 
@@ -66,7 +55,7 @@ enum LockSupervisor {
             }
             repeat {
                 usleep(10_000)
-                _ = reap(0)
+                _ = ProcessTree.reap(0)
             } while signal == SIGTERM && bootNanoseconds() - start < graceNanoseconds
                 && ProcessTree.descendants()?.isEmpty == false
             signal = SIGKILL

@@ -59,11 +59,16 @@ struct ProcessTree {
 
     /// Reaps the children that have ended.
     mutating func reap() {
+        if let end = Self.reap(command) { status = end & 0x7F == 0 ? end >> 8 & 0xFF : 128 + end & 0x7F }
+    }
+
+    /// The same for any children. Returns the status from `waitpid` if `wanted` is among them.
+    static func reap(_ wanted: pid_t) -> Int32? {
+        var found: Int32?
         var end: Int32 = 0
-        while true {
-            let child = waitpid(-1, &end, WNOHANG)
-            guard child > 0 else { return }
-            if child == command { status = end & 0x7F == 0 ? end >> 8 & 0xFF : 128 + end & 0x7F }
+        while case let child = waitpid(-1, &end, WNOHANG), child > 0 {
+            if child == wanted { found = end }
         }
+        return found
     }
 }

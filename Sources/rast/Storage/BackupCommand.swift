@@ -60,7 +60,13 @@ struct BackupCommand: ParsableCommand {
             throw error
         }
         guard response.isSuccess else { throw refused(response) }
-        let backup = try commit(writer, from: response)
+        let backup: SnapshotDecoder.Decoded
+        do throws(BackupError) {
+            backup = try writer.finish()
+        } catch {
+            throw failed("\(response.endpoint): its response is not a complete backup: it is \(error).")
+        }
+        try writer.commit()
         if file == "-" { return }
         let (revision, keys) = (backup.head.revision, backup.head.keys)
         let summary = JSONWriter.line {
@@ -73,18 +79,6 @@ struct BackupCommand: ParsableCommand {
         try output.write(text: "\(file): \(keyCount(keys)) at revision \(revision), \(size)", json: summary)
     }
 
-    private func commit(
-        _ writer: BackupWriter, from response: ClientResponse
-    ) throws -> SnapshotDecoder.Decoded {
-        let backup: SnapshotDecoder.Decoded
-        do throws(BackupError) {
-            backup = try writer.finish()
-        } catch {
-            throw failed("\(response.endpoint): its response is not a complete backup: it is \(error).")
-        }
-        try writer.commit()
-        return backup
-    }
 }
 
 /// Writes a backup to a file, and verifies it as it arrives.
@@ -101,25 +95,17 @@ private final class BackupWriter: BodySink {
     init(to file: AtomicFile?) { self.file = file }
 
     func received(_ bytes: ArraySlice<UInt8>) -> Bool {
-        do throws(BackupError) {
-            try decoder?.feed(Array(bytes).span)
-        } catch {
-            errorText = "the received data is not a backup: it is \(error)."
-            return false
-        }
         do {
-            try write(bytes)
+            try decoder?.feed(Array(bytes).span)
+            if let file { try file.write(bytes) } else { try writeOutput(Array(bytes)) }
         } catch {
-            errorText = "\(error)"
+            errorText =
+                error is BackupError ? "the received data is not a backup: it is \(error)." : "\(error)"
             return false
         }
         self.bytes += UInt64(bytes.count)
         bar.show(share, bytes: self.bytes)
         return true
-    }
-
-    private func write(_ bytes: ArraySlice<UInt8>) throws {
-        if let file { try file.write(bytes) } else { try writeOutput(Array(bytes)) }
     }
 
     /// The fraction of keys received.

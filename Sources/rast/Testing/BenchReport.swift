@@ -201,11 +201,8 @@ func duration(_ nanoseconds: UInt64) -> String {
         : nanoseconds < 999_500_000
             ? (Double(nanoseconds) / 1e6, "ms") : (Double(nanoseconds) / 1e9, "s")
     // Keep trailing zeros, so that columns line up.
-    let digits = number < 9.995 ? 2 : number < 99.95 ? 1 : 0
-    let scaled = Int((number * (digits == 2 ? 100 : digits == 1 ? 10 : 1)).rounded())
-    switch digits {
-    case 2: return "\(scaled / 100).\(scaled % 100 / 10)\(scaled % 10) \(unit)"
-    case 1: return "\(scaled / 10).\(scaled % 10) \(unit)"
-    default: return "\(scaled) \(unit)"
-    }
+    let scale = number < 9.995 ? 100 : number < 99.95 ? 10 : 1
+    let scaled = Int((number * Double(scale)).rounded())
+    let fraction = scale == 1 ? "" : ".\(String(scale + scaled % scale).dropFirst())"
+    return "\(scaled / scale)\(fraction) \(unit)"
 }

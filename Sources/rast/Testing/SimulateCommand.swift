@@ -182,8 +182,7 @@ private struct Summary {
 
     /// Simulated seconds per real second.
     var speed: UInt64 {
-        let (seconds, attoseconds) = (ContinuousClock.now - start).components
-        let real = Double(seconds) + Double(attoseconds) / 1e18
+        let real = (ContinuousClock.now - start) / .seconds(1)
         return real > 0 ? UInt64(Double(milliseconds) / 1_000 / real) : 0
     }
 
@@ -237,7 +236,10 @@ private func printSeedOnTrap() {
                     line[index] = UInt8(0x30 + rest % 10)
                     rest /= 10
                 } while rest > 0
-                for byte in StaticString("\ntrapped: --seed ").utf8Bytes.reversed() {
+                let text: StaticString = "\ntrapped: --seed "
+                for byte in UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
+                    .reversed()
+                {
                     index -= 1
                     line[index] = byte
                 }
@@ -246,11 +248,5 @@ private func printSeedOnTrap() {
             signal(number, SIG_DFL)
             raise(number)
         }
-    }
-}
-
-extension StaticString {
-    fileprivate var utf8Bytes: UnsafeBufferPointer<UInt8> {
-        UnsafeBufferPointer(start: utf8Start, count: utf8CodeUnitCount)
     }
 }

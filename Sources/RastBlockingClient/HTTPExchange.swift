@@ -3,6 +3,7 @@ internal import Glibc
 internal import RastHTTP
 internal import RastNetwork
 internal import RastTLS
+internal import Synchronization
 
 /// A request in flight, and its result. ``run(_:)`` drives several at once.
 final class HTTPExchange {
@@ -274,4 +275,30 @@ final class HTTPExchange {
     private func fail(_ cause: NodeFailure.Cause, _ reason: String) {
         result = .failure(NodeFailure(endpoint, cause, reason))
     }
+}
+
+/// The lookup of one host name.
+final class HostLookup: Sendable {
+    private let finished: LoopWaker
+    private let addresses = Mutex<[SocketAddress]?>(nil)
+
+    /// Starts the lookup; nil if the system refuses a thread or a descriptor.
+    init?(_ host: HostPort) {
+        do throws(SystemError) {
+            finished = try LoopWaker()
+            try Thread(named: "lookup") { [self] in
+                let found = Resolver.lookUp(host)
+                addresses.withLock { $0 = found }
+                finished.notify()
+            }.detach()
+        } catch {
+            return nil
+        }
+    }
+
+    /// Readable once the lookup has finished.
+    var descriptor: Int32 { finished.descriptor.raw }
+
+    /// The addresses; nil while the lookup runs.
+    var result: [SocketAddress]? { addresses.withLock { $0 } }
 }

@@ -98,3 +98,9 @@ struct ResponseReader {
         }
     }
 }
+
+/// A receiver for the body of one successful response.
+public protocol BodySink: AnyObject {
+    /// Receives the next chunk. Returns false to cancel the transfer.
+    func received(_ bytes: ArraySlice<UInt8>) -> Bool
+}

@@ -1,4 +1,5 @@
-// Reads and writes whole files, such as options, tokens and secrets.
+// Reads and writes whole files, such as options, tokens and secrets, and lists folders.
+internal import CRastLinux
 internal import Glibc
 
 extension Descriptor {
@@ -24,6 +25,32 @@ extension Descriptor {
             bytes += chunk.prefix(max(count, 0))
         }
         throw SystemError("read \(name)", code: EFBIG)
+    }
+
+    /// The names of all entries in a folder, without `.` and `..`, in any order. It uses getdents(2), whose
+    /// errors differ from the end of the list, unlike those of readdir(3).
+    ///
+    /// Open the descriptor for this call only: it stays at the end of the list, so a second call returns
+    /// nothing.
+    ///
+    /// - Parameter beforeEach: called before each system call. An error that it throws ends the listing.
+    /// - Returns: all names.
+    /// - Throws: `SystemError` if the system cannot list all entries.
+    public func names(
+        beforeEach: () throws(SystemError) -> Void = {}
+    ) throws(SystemError) -> [String] {
+        var names: [String] = []
+        var bytes = [CChar](repeating: 0, count: rast_names_bytes)
+        while true {
+            try beforeEach()
+            let count = Int(try Self.check(rast_read_names(raw, &bytes), "list a folder"))
+            if count == 0 { return names }
+            for name in bytes[..<count].split(separator: 0) {
+                // The data directory has only UTF-8 names, so replacing other bytes does no harm.
+                let name = String(decoding: name.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+                if name != "." && name != ".." { names.append(name) }
+            }
+        }
     }
 }
 

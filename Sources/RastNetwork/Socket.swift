@@ -84,4 +84,20 @@ extension Descriptor {
         if getsockopt(raw, SOL_SOCKET, SO_ERROR, &code, &length) != 0 { code = errno }
         return code == 0 ? nil : SystemError("connect", code: code)
     }
+
+    /// Has the kernel reset the connection when the descriptor is closed, or close it as usual.
+    ///
+    /// The other side gets an error instead of an end. This also works if the process is killed.
+    public func resetWhenClosed(_ isReset: Bool) {
+        var option = linger(l_onoff: isReset ? 1 : 0, l_linger: 0)
+        // If this fails, the connection ends as usual.
+        _ = setsockopt(raw, SOL_SOCKET, SO_LINGER, &option, socklen_t(MemoryLayout<linger>.size))
+    }
+
+    /// The written bytes that the other side has not acknowledged; 0 if that is not known.
+    public var unacknowledgedBytes: Int {
+        var count: Int32 = 0
+        // SIOCOUTQ of tcp(7) is a synonym.
+        return ioctl(raw, UInt(TIOCOUTQ), &count) == 0 ? Int(count) : 0
+    }
 }

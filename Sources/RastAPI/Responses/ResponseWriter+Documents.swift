@@ -1,4 +1,4 @@
-// Writes responses that may be compressed: lists and documents (http-api.md §2, §5, §7).
+// Writes responses that are or may be compressed: lists, documents and backups (http-api.md §2, §5, §7, §8).
 public import RastHTTP
 internal import RastJSON
 public import RastKeyValue
@@ -81,5 +81,20 @@ extension ResponseWriter {
         }
         if isGzip { out.append(literal: "Content-Encoding: gzip\r\n") }
         end(bodyBytes: bodyBytes, to: &out)
+    }
+
+    /// `200` and the head of a backup. The file follows in chunks, and then the last chunk.
+    public func appendBackupHead(storeRevision: Revision, staleness: Staleness? = nil, to out: inout [UInt8])
+    {
+        beginStream(
+            """
+            HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/gzip\r\n\
+            X-Accel-Buffering: no\r\n
+            """, to: &out)
+        field("Rast-Revision: ", storeRevision.rawValue, to: &out)
+        appendFields(of: staleness, to: &out)
+        out.append("Content-Disposition: attachment; filename=\"rast-", storeRevision.rawValue)
+        out.append(literal: ".ndjson.gz\"\r\n")
+        endStreamHead(to: &out)
     }
 }

@@ -1,5 +1,5 @@
 // Writes watches: events as a stream in two formats, or an error if they are trimmed (http-api.md §3).
-internal import RastHTTP
+public import RastHTTP
 internal import RastJSON
 public import RastKeyValue
 
@@ -151,5 +151,63 @@ extension [UInt8] {
         append(",\"createdRevision\":", record.createdRevision.rawValue)
         append(",\"version\":", record.version)
         append(holdOf: record, now: now)
+    }
+}
+
+extension ResponseOptions {
+    /// Whether a request for a watch comes from an `EventSource`, or from another client that names
+    /// `text/event-stream` and prefers it.
+    ///
+    /// Other clients get the same errors as for all requests: their `Accept` is absent, or `*/*`.
+    public static func isEventSource(_ head: borrowing RequestHead, in bytes: Span<UInt8>) -> Bool {
+        guard bytes.extracting(head.path).equals("/watch") else { return false }
+        let accept = Accept(head)
+        return accept.names("text/event-stream", in: bytes)
+            && accept.quality(of: "text/event-stream", in: bytes)
+                >= accept.quality(of: "application/x-ndjson", in: bytes)
+    }
+}
+
+extension Refusal {
+    /// Whether the same request may succeed a little later, at this node or at another one.
+    var isTemporary: Bool { status == 429 || status == 503 || status == 504 }
+}
+
+extension ResponseWriter {
+    /// `200` with a complete stream that has no event: it sets the time after which the client reconnects,
+    /// and has the reason in a comment. An error status would end an EventSource for good (WHATWG HTML §9.2.3).
+    func appendRetry(after refusal: Refusal, to out: inout [UInt8]) {
+        let milliseconds = 1_000 * max(refusal.retryAfterSeconds ?? 1, 1)
+        var body = Array("retry: \(milliseconds)\n: \(refusal.status) \(refusal.code.rawValue): ".utf8)
+        // A line's end in the text would end the comment, too.
+        body += refusal.detail.utf8.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
+        append(Self.eventStream, body + "\n\n".utf8, to: &out)
+    }
+}
+
+/// The current keys of a watch as events, and the position among them.
+public struct CurrentKeys: Sendable {
+    private var range: KeyRange
+    /// Whether all keys were appended.
+    public private(set) var isOver = false
+
+    public init(_ keys: WatchedKeys) { range = keys.range }
+
+    /// Appends events until `out` has about `bytesMax` bytes, and at least one if a key is left.
+    public mutating func append(
+        _ form: WatchFormat, from store: borrowing Store, now: ClusterTime, bytesMax: Int,
+        to out: inout [UInt8]
+    ) {
+        var last: Record?
+        var isStopped = false
+        store.forEach(in: range) { record in
+            isStopped = last != nil && out.count >= bytesMax
+            if isStopped { return false }
+            form.append(current: record, now: now, to: &out)
+            last = record
+            return true
+        }
+        isOver = !isStopped
+        if let last { range = range.after(last.key) }
     }
 }

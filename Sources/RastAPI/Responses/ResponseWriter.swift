@@ -124,6 +124,17 @@ extension ResponseWriter {
         out.append(literal: value)
         begin("\r\n", to: &out)
     }
+
+    /// As ``begin(_:to:)`` for a stream. HTTP/1.0 has no chunks, so the connection must end after it.
+    func beginStream(_ first: StaticString, to out: inout [UInt8]) {
+        let writer = options.isVersion10 ? ResponseWriter(commonFields, options.closing, now: now) : self
+        writer.begin(first, to: &out)
+    }
+
+    /// Ends the head of a stream.
+    func endStreamHead(to out: inout [UInt8]) {
+        out.append(literal: options.isVersion10 ? "\r\n" : "Transfer-Encoding: chunked\r\n\r\n")
+    }
 }
 
 /// A quotient with all decimals, such as `0.250`. `divisor` is a power of ten.

@@ -1,4 +1,5 @@
-// The URL of a node, and how errors of the command line are reported.
+// The URL of a node, files that options name, and how errors of the command line are reported.
+internal import Glibc
 public import RastNetwork
 
 /// Why a command line is wrong, in one line.
@@ -66,4 +67,17 @@ public struct BaseURL: Hashable, Sendable, CustomStringConvertible {
     }
 
     public var description: String { "\(isSecure ? "https" : "http")://\(place)" }
+}
+
+/// The content of the file that `option` names.
+///
+/// - Throws: ``UsageError`` if it cannot be read, or has more than `bytesMax` bytes.
+public func contents(of path: String, for option: String, bytesMax: Int) throws(UsageError) -> [UInt8] {
+    do throws(SystemError) {
+        return try Descriptor.contents(ofFile: path, bytesMax: bytesMax)
+    } catch {
+        if error.code == EFBIG { throw UsageError("\(option) \(path) is larger than \(bytesMax >> 10) KiB.") }
+        let fix = error.code == EACCES ? "Let user \(geteuid()) read it." : "Check the path."
+        throw UsageError("\(option) \(path) cannot be read: \(error.reason). \(fix)")
+    }
 }

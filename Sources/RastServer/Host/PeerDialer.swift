@@ -79,6 +79,8 @@ struct PeerDialer: ~Copyable {
         members.indices.filter { members[$0].id != node && members[$0].id != Self.vacant }
     }
 
+    func place(of id: NodeID) -> Int? { members.firstIndex { $0.id == id } }
+
     func place(ofLink link: Int) -> Int { link / PeerExchanges.linksPerPeer }
 
     func links(at place: Int) -> Range<Int> {
@@ -86,7 +88,7 @@ struct PeerDialer: ~Copyable {
     }
 
     mutating func learnURL(of node: NodeID, _ url: [UInt8]) {
-        guard let place = members.firstIndex(where: { $0.id == node }),
+        guard let place = place(of: node),
             let learned = try? BaseURL(String(decoding: url, as: UTF8.self), for: "url")
         else { return }
         members[place].url = learned
@@ -106,7 +108,7 @@ struct PeerDialer: ~Copyable {
 
     /// Gives the contact a place with its address, if that can be used.
     private mutating func locate(_ contact: Contact, _ exchanges: inout PeerExchanges) {
-        let known = members.firstIndex { $0.id == contact.id }
+        let known = place(of: contact.id)
         guard let text = contact.peerURL, text != known.map({ members[$0].peerURL.description }) else {
             return
         }
@@ -114,7 +116,7 @@ struct PeerDialer: ~Copyable {
             let url = try BaseURL(text, for: "Its address")
             try handshakes.settings.check(peer: "The node", at: url)
             if let known, url == members[known].peerURL { return }
-            let place = known ?? members.firstIndex { $0.id == Self.vacant } ?? members.count
+            let place = known ?? self.place(of: Self.vacant) ?? members.count
             assign(place, to: contact.id, at: url, &exchanges)
         } catch {
             log.warning("\(contact.id.logName) is not contacted: \(error)")

@@ -16,7 +16,7 @@ enum ProcessNumbers {
         if getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 {
             numbers.descriptorsMax = UInt64(limit.rlim_cur)
         }
-        let pages = fields("/proc/self/statm")
+        let pages = MemoryLimit.text(at: "/proc/self/statm").split(separator: " ").map { UInt64($0) ?? 0 }
         let pageBytes = UInt64(max(0, sysconf(Int32(_SC_PAGESIZE))))
         if pages.count > 1 {
             numbers.virtualBytes = pages[0] * pageBytes
@@ -36,12 +36,4 @@ enum ProcessNumbers {
         UInt64(max(0, time.tv_sec)) * 1_000_000_000 + UInt64(max(0, time.tv_usec)) * 1_000
     }
 
-    private static func fields(_ path: String) -> [UInt64] {
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return [] }
-        defer { close(file) }
-        var bytes = [UInt8](repeating: 0, count: 256)
-        let count = max(0, read(file, &bytes, bytes.count))
-        return bytes[..<count].split(separator: 0x20).map { UInt64(String(decoding: $0, as: UTF8.self)) ?? 0 }
-    }
 }

@@ -6,13 +6,7 @@ internal import RastService
 internal import RastWire
 
 final class ReaderThread: Sendable {
-    private enum ReadTask: Sendable {
-        case entries([Extent], after: LogIndex, for: NodeID)
-        case snapshot(EntryID, offset: UInt64, count: Int, for: NodeID)
-        case scrub(ScrubRead)
-        case measure
-        case removeKept
-    }
+    private typealias ReadTask = @Sendable (DataDirectory) -> BackgroundResult
     private let tasks = Mailbox<ReadTask>(capacity: 256)
 
     init(
@@ -23,7 +17,7 @@ final class ReaderThread: Sendable {
             var taken: [ReadTask] = []
             while tasks.take(into: &taken) {
                 for task in taken {
-                    results.put(Self.carryOut(task, in: directory))
+                    results.put(task(directory))
                     wake.notify()
                 }
                 taken.removeAll(keepingCapacity: true)
@@ -34,36 +28,7 @@ final class ReaderThread: Sendable {
     deinit { tasks.close() }
 
     func read(_ extents: [Extent], after: LogIndex, for peer: NodeID) {
-        tasks.put(.entries(extents, after: after, for: peer))
-    }
-
-    func readSnapshot(_ id: EntryID, offset: UInt64, count: Int, for peer: NodeID) {
-        tasks.put(.snapshot(id, offset: offset, count: count, for: peer))
-    }
-
-    /// Reads a part of a file from the disk itself. The scrubber has one read in flight, so no limit applies.
-    func scrub(_ read: ScrubRead) {
-        var batch = [ReadTask.scrub(read)]
-        tasks.put(all: &batch)
-    }
-
-    /// Measures what the directory takes.
-    func measure() { tasks.put(.measure) }
-
-    /// Removes the oldest corrupted file that is kept, and measures again.
-    func removeKept() { tasks.put(.removeKept) }
-
-    private static func carryOut(_ task: ReadTask, in directory: DataDirectory) -> BackgroundResult {
-        switch task {
-        case .measure: return .usage(measure(directory))
-        case .scrub(let read): return .scrubbed(read.carryOut(on: UncachedStorage(directory)))
-        case .removeKept:
-            _ = directory.removeKept()
-            return .usage(measure(directory))
-        case .snapshot(let id, let offset, let count, let peer):
-            let bytes = try? directory.read(.snapshot(id), offset: offset, count: count)
-            return .snapshotChunk(bytes ?? nil, of: id, offset: offset, for: peer)
-        case .entries(let extents, let after, let peer):
+        tasks.put { directory in
             do throws(LoadError) {
                 var blocks: [EntryBlock] = []
                 for extent in extents { blocks.append(try Journal.load(extent, from: directory)) }
@@ -71,6 +36,30 @@ final class ReaderThread: Sendable {
             } catch {
                 return .unreadable(error, after: after, for: peer)
             }
+        }
+    }
+
+    func readSnapshot(_ id: EntryID, offset: UInt64, count: Int, for peer: NodeID) {
+        tasks.put { directory in
+            let bytes = try? directory.read(.snapshot(id), offset: offset, count: count)
+            return .snapshotChunk(bytes, of: id, offset: offset, for: peer)
+        }
+    }
+
+    /// Reads a part of a file from the disk itself. The scrubber has one read in flight, so no limit applies.
+    func scrub(_ read: ScrubRead) {
+        var batch: [ReadTask] = [{ .scrubbed(read.carryOut(on: UncachedStorage($0))) }]
+        tasks.put(all: &batch)
+    }
+
+    /// Measures what the directory takes.
+    func measure() { tasks.put { .usage(Self.measure($0)) } }
+
+    /// Removes the oldest corrupted file that is kept, and measures again.
+    func removeKept() {
+        tasks.put { directory in
+            _ = directory.removeKept()
+            return .usage(Self.measure(directory))
         }
     }
 

@@ -150,7 +150,7 @@ extension ServiceHost {
 
     /// The URL of a node that the first start waits for, and why it does not answer.
     private func waitingPlace(of id: NodeID) -> String {
-        guard let place = peers.members.firstIndex(where: { $0.id == id }) else { return "\(id)" }
+        guard let place = peers.place(of: id) else { return "\(id)" }
         let location = peers.locations[place]
         return "\(peers.members[place].peerURL)" + (location.failure.map { " (\($0))" } ?? "")
     }

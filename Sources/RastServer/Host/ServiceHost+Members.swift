@@ -51,7 +51,7 @@ extension ServiceHost {
         let membership = service.replica.raft.membership
         health.members.keepOnly(membership.all)
         for id in membership.all where id != configuration.node {
-            guard let place = peers.members.firstIndex(where: { $0.id == id }) else {
+            guard let place = peers.place(of: id) else {
                 if membership.roster.format < .memberRecords, configuration.join == nil { reportUnnamed(id) }
                 continue
             }
@@ -64,10 +64,7 @@ extension ServiceHost {
 
     /// When a member last answered this leader; nil: not in this term.
     private func answer(of id: NodeID, to leadership: LeaderState) -> UInt64? {
-        for peer in leadership.peers where peer.id == id && peer.incarnation != nil {
-            return peer.lastHeard.nanoseconds
-        }
-        return nil
+        leadership.peers.first { $0.id == id && $0.incarnation != nil }?.lastHeard.nanoseconds
     }
 
     private mutating func log(_ report: MemberMonitor.MemberNews, _ place: Int) {
@@ -162,16 +159,12 @@ extension ServiceHost {
 
     func isPresent(_ id: NodeID) -> Bool {
         if id == configuration.node { return true }
-        guard let place = peers.members.firstIndex(where: { $0.id == id }),
-            let seenAt = lastSeen(place)
-        else { return false }
+        guard let seenAt = peers.place(of: id).flatMap(lastSeen) else { return false }
         return now - min(now, seenAt) < 2 * health.members.silence
     }
 
     private func absence(of id: NodeID) -> String {
-        guard let place = peers.members.firstIndex(where: { $0.id == id }) else {
-            return "not in --peers"
-        }
+        guard let place = peers.place(of: id) else { return "not in --peers" }
         return peers.locations[place].failure ?? "no response"
     }
 }

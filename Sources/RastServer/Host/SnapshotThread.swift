@@ -62,7 +62,9 @@ final class SnapshotThread: Sendable {
         case .open:
             do throws(SnapshotError) {
                 let decoded = try SnapshotReader.decode(.incoming, from: UncachedStorage(directory))
-                return .opened(OpenedSnapshot(decoded), reason: "")
+                let opened = OpenedSnapshot(
+                    head: decoded.head, store: decoded.store, sum: decoded.sum, bytes: decoded.bytes)
+                return .opened(opened, reason: "")
             } catch {
                 return .opened(nil, reason: error.description)
             }
@@ -116,11 +118,5 @@ final class SnapshotThread: Sendable {
             throttle.pause(after: slices.reduce(0) { $0 + $1.count })
         }
         return nil
-    }
-}
-
-extension OpenedSnapshot {
-    init(_ decoded: SnapshotDecoder.Decoded) {
-        self.init(head: decoded.head, store: decoded.store, sum: decoded.sum, bytes: decoded.bytes)
     }
 }

@@ -1,4 +1,4 @@
-// Checks of replies to writes: each must follow from the committed log at that moment.
+// Checks of writes: each reply must follow from the committed log, and none may exceed the limit (rule 34).
 internal import RaftCore
 internal import RastIO
 internal import RastKeyValue
@@ -57,5 +57,18 @@ extension Checkers {
             throw Violation(
                 "reply: node \(node.id) reports \(entry) as not applied, but it was applied or may still be")
         }
+    }
+
+    /// The limit of nodes that start while faults are injected; nil in most runs.
+    var storeBytesMax: Int? {
+        plan.seed % 9 == 4 && faults.lastingFault == nil ? 600 + Int(plan.seed % 23) * 100 : nil
+    }
+
+    /// Until a leader has applied an entry of its own, it can only estimate the growth by earlier ones.
+    func noteProposal(_ entry: EntryID, by node: SimulatedNode) {
+        guard let process = node.process, process.replica.settings.storeBytesMax == storeBytesMax,
+            process.leaderProgress.hasBegun
+        else { return }
+        model.storeLimits[entry] = storeBytesMax
     }
 }

@@ -79,13 +79,7 @@ private enum QueryParameter: UInt8, CaseIterable {
 
     /// Whether its value is a byte string. A name without a value is then empty, not `true`.
     var isByteString: Bool {
-        switch self {
-        case .prefix, .start, .end, .delimiter, .cursor, .key: true
-        case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .wait, .after, .minRevision,
-            .maxStaleness, .force,
-            .limit, .keys, .reverse, .all, .since, .initial, .at, .previous, .add, .count:
-            false
-        }
+        [.prefix, .start, .end, .delimiter, .cursor, .key].contains(self)
     }
 }
 
@@ -163,9 +157,7 @@ extension Request {
 
     /// A part of a query for error messages, limited to 64 bytes.
     private func excerpt(_ range: Range<Int>, in bytes: Span<UInt8>) -> String {
-        var text: [UInt8] = []
-        for offset in range.prefix(64) { text.append(bytes[offset]) }
-        return String(decoding: text, as: UTF8.self)
+        String(decoding: range.prefix(64).map { bytes[$0] }, as: UTF8.self)
     }
 
     /// Whether the value needs no decoding.

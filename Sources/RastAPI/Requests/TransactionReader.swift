@@ -36,9 +36,7 @@ struct TransactionReader {
         var transaction = Transaction()
         var seen = SeenNames()
         try begin(body)
-        guard try next(body) == .objectStart else {
-            throw bad("an object such as {\"if\":[…],\"then\":[…],\"else\":[…]} was expected")
-        }
+        try expectObject(body, #"{"if":[…],"then":[…],"else":[…]}"#)
         while let name = try nextName(body, of: ["if", "then", "else"], &seen) {
             switch name {
             case 0:

@@ -10,13 +10,12 @@ public struct TransferRequest: Sendable, Equatable {
     ///
     /// - Throws: `400` `bad_json`, with the problem and its position.
     public init(_ body: Span<UInt8>) throws(Refusal) {
-        let scanner = try JSONScanner(body: body)
+        var scanner = try JSONScanner(body: body)
         // (It may have a byte order mark alone.)
-        id = scanner.position == body.count ? nil : try TransferRequest.read(body, scanner)
+        id = scanner.position == body.count ? nil : try TransferRequest.read(body, &scanner)
     }
 
-    private static func read(_ body: Span<UInt8>, _ scanner: JSONScanner) throws(Refusal) -> UInt64? {
-        var scanner = scanner
+    private static func read(_ body: Span<UInt8>, _ scanner: inout JSONScanner) throws(Refusal) -> UInt64? {
         let start = scanner.position
         var id: UInt64?
         guard try scanner.nextToken(ofBody: body) == .objectStart else {

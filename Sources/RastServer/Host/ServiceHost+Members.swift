@@ -159,7 +159,7 @@ extension ServiceHost {
 
     func isPresent(_ id: NodeID) -> Bool {
         if id == configuration.node { return true }
-        guard let seenAt = peers.place(of: id).flatMap(lastSeen) else { return false }
+        guard let place = peers.place(of: id), let seenAt = lastSeen(place) else { return false }
         return now - min(now, seenAt) < 2 * health.members.silence
     }
 

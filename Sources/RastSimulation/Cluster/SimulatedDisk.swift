@@ -162,6 +162,8 @@ struct SimulatedDisk {
         changes.removeAll { $0.folder == folder }
     }
 
+    mutating func eraseData() { self = SimulatedDisk() }
+
     /// Deletes all files of a directory at once.
     mutating func removeAll(in folder: Folder) {
         names.removeAll { $0.file.folder == folder }

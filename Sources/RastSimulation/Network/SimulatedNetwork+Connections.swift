@@ -83,9 +83,8 @@ extension SimulatedNetwork {
         for owner: SimulatedConnection.ConnectionOwner, patience: UInt64
     ) {
         if let old = last, !old.isUsable || old.node != node { close(old) }
-        let connection = last?.isUsable == true ? last : nil
-        last = connection ?? SimulatedConnection(owner, to: node)
-        guard let connection = last else { return }
+        let connection = (last?.isUsable == true ? last : nil) ?? SimulatedConnection(owner, to: node)
+        last = connection
         connection.requestCount += 1
         connection.isWaiting = true
         queue.add(.clientTimeout(connection, request: connection.requestCount), at: after(patience))

@@ -46,16 +46,16 @@ final class SimulatedNetwork: SimulationPart {
             if let hello = try? Hello(bytes.span) { try checkers.check(hello, leaving: node) }
             trace.text(peerRequest.route.rawValue)
         } else {
-            do throws(WireError) {
-                let (envelope, _) = try Envelope.request(peerRequest.route, bytes.span)
-                term = envelope.message.term
-                if envelope.leaderCommit != nil { checkers.checkUnopposed(node) }
-                trace.message(envelope.message)
-                try checked(envelope.message, node)
+            let envelope: Envelope
+            do {
+                envelope = try Envelope.request(peerRequest.route, bytes.span).0
             } catch {
-                if let violation = cluster.pendingViolation { throw violation }
                 throw Violation("wire: node \(node.id) sends a message that cannot be decoded: \(error)")
             }
+            term = envelope.message.term
+            if envelope.leaderCommit != nil { checkers.checkUnopposed(node) }
+            trace.message(envelope.message)
+            try checkers.check(envelope.message, leaving: node)
         }
         if node.pausesInRound, peerRequest.route == .heartbeat {
             queue.add(.pause(node.index), at: after(random.next(below: profile.messageTime)))
@@ -68,19 +68,6 @@ final class SimulatedNetwork: SimulationPart {
         if copies == 2 { counts.count(.messageDuplicated) }
         trace.end()
         for _ in 0..<copies { launch(bytes, peerRequest, in: term, from: node, to: to) }
-    }
-
-    /// The decoder's closure can only throw `WireError`, so a violation is passed in `pendingViolation`.
-    private func checked(
-        _ message: Message, _ node: SimulatedNode, answering row: PeerExchange? = nil
-    ) throws(WireError) {
-        do throws(Violation) {
-            try checkers.check(message, leaving: node)
-            if let row { try checkers.check(message, of: node, answering: row) }
-        } catch {
-            cluster.pendingViolation = error
-            throw WireError(offset: 0, problem: .order)
-        }
     }
 
     private func launch(
@@ -158,12 +145,7 @@ final class SimulatedNetwork: SimulationPart {
     func arrive(_ delivery: Delivery, _ event: SimulationEvent) throws(Violation) {
         let row = exchanges[delivery.exchange]
         let node = nodes[row.to]
-        guard node.isUp else {
-            queue.add(
-                .lost(from: row.from, generation: row.generation, to: row.to, row.channel),
-                at: after(random.longTailed(profile.messageTime)))
-            return
-        }
+        guard node.isUp else { return reportLoss(of: row) }
         guard cluster.isAwake(node, generation: node.generation, else: event) else { return }
         cluster.updateClock(of: node)
         if row.route == .announce, node.installation.format == .first {
@@ -209,14 +191,15 @@ final class SimulatedNetwork: SimulationPart {
             if let hello = try? Hello(body.span) { try checkers.check(hello, leaving: node) }
             trace.text(row.route.rawValue)
         } else {
-            do throws(WireError) {
-                let envelope = try Envelope.answer(row.route, body.span)
-                trace.message(envelope.message)
-                try checked(envelope.message, node, answering: row)
+            let envelope: Envelope
+            do {
+                envelope = try Envelope.answer(row.route, body.span)
             } catch {
-                if let violation = cluster.pendingViolation { throw violation }
                 throw Violation("wire: node \(node.id) sends a response that cannot be decoded: \(error)")
             }
+            trace.message(envelope.message)
+            try checkers.check(envelope.message, leaving: node)
+            try checkers.check(envelope.message, of: node, answering: row)
         }
         trace.end()
     }
@@ -224,7 +207,11 @@ final class SimulatedNetwork: SimulationPart {
     func refuse(_ exchange: Int, from node: SimulatedNode) {
         let row = exchanges[exchange]
         exchanges[exchange].isAnswered = true
-        guard !isLost(node.index, row.from) else { return }
+        if !isLost(node.index, row.from) { reportLoss(of: row) }
+    }
+
+    /// Tells the sender that no response will come.
+    private func reportLoss(of row: PeerExchange) {
         queue.add(
             .lost(from: row.from, generation: row.generation, to: row.to, row.channel),
             at: after(random.longTailed(profile.messageTime)))

@@ -89,8 +89,8 @@ extension Journal {
         openSegment(into: &operations)
     }
 
-    /// Continues the log after its end in the spare. If the start has kept a log with a gap, the batches behind
-    /// the gap become invalid: the leader replaces them.
+    /// Continues the log after its end in the spare. If the start has kept a log with a gap, the batches
+    /// behind the gap become invalid: the leader replaces them.
     mutating func openSegment(fitting bytes: UInt64 = 0, into operations: inout [DiskOperation]) {
         activateSpare(
             after: batches.sequence, durable: batches.sequence, base: end, bytes: 0, mustFit: bytes,

@@ -175,7 +175,8 @@ extension Refusal {
 
 extension ResponseWriter {
     /// `200` with a complete stream that has no event: it sets the time after which the client reconnects,
-    /// and has the reason in a comment. An error status would end an EventSource for good (WHATWG HTML §9.2.3).
+    /// and has the reason in a comment. An error status would end an EventSource for good
+    /// (WHATWG HTML §9.2.3).
     func appendRetry(after refusal: Refusal, to out: inout [UInt8]) {
         let milliseconds = 1_000 * max(refusal.retryAfterSeconds ?? 1, 1)
         var body = Array("retry: \(milliseconds)\n: \(refusal.status) \(refusal.code.rawValue): ".utf8)

@@ -59,6 +59,7 @@ let package = Package(
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
                 "RastKeyValue", "RastJSON", "RastService", "RastIO", "RastFrontend", "RastAccess",
+                .product(name: "HeapModule", package: "swift-collections"),
             ]),
         .target(
             name: "FuzzTargets",

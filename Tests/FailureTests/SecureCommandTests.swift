@@ -39,6 +39,26 @@ extension Failures {
             }
         }
 
+        @Test("`rast put` works with a token that may only write")
+        func writeOnly() throws {
+            let (shell, port) = (try ShellSession(), try Ports.free(1)[0])
+            try shell.run(
+                """
+                rast token create w --grant app/:w --file tokens >w && echo 1 >a.json &&
+                rast token create r --grant app/:r --file tokens >r
+                """)
+            try shell.start(
+                "rast serve --data d --listen 127.0.0.1:\(port) --tokens tokens",
+                until: LogMessage.becameLeader)
+            shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(port) RAST_TOKEN_FILE=w"
+            try shell.run("rast put app/a old && rast put app/a --file a.json")
+            try shell.run(
+                "curl -si --noproxy '*' -u :$(cat r) $RAST_ENDPOINTS/kv/app/a", 0, "application/json")
+            try shell.run("rast put app/a 2 --if-revision 99", 1)
+            try shell.run("rast put other 1", 1, "may not write")
+            #expect(try shell.run("rast get app/a --token-file r") == "1\n")
+        }
+
         @Test("client certificates and grants apply, and a lock ends with its token")
         func restricted() throws {
             let (shell, port) = (try ShellSession(), try Ports.free(1)[0])

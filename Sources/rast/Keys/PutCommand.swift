@@ -12,7 +12,7 @@ struct PutCommand: ParsableCommand {
         discussion: """
             Without VALUE, or with -, the value is read from standard input. If a condition is false, \
             nothing changes, and the exit status is 1. The key keeps its media type, unless --content-type \
-            is given, or the name of --file says otherwise.
+            is given, or the name of --file says otherwise. A token that may not read the key cannot keep it.
 
             `rast put KEY $UNSET` has no VALUE. To protect the key, an empty standard input that was not \
             given on purpose (a terminal, /dev/null, a job of cron) is an error with exit status 2. \
@@ -126,7 +126,11 @@ struct PutCommand: ParsableCommand {
         var attempts = Self.attemptsMax
         while true {
             attempts -= 1
-            let entry = try currentEntry(key, with: &client)
+            let listing = try client.send(entryRequest(key))
+            // A token that may only write cannot learn the type.
+            if listing.status == 403 { return try store(request, fileType, userCondition, with: &client) }
+            guard listing.isSuccess else { throw refused(listing) }
+            let entry = JSONValue(listing.body)?["entries"]?.elements?.first
             var type = entry?["contentType"]?.string.map { MediaType($0) } ?? .unspecified
             if let fileType, !type.isForm(of: fileType) { type = fileType }
             let revision = entry?["revision"]?.number
@@ -140,14 +144,13 @@ struct PutCommand: ParsableCommand {
     }
     private static let attemptsMax = 8
 
-    /// The key with its revision and media type, without its value; nil if it is absent.
-    private func currentEntry(_ key: [UInt8], with client: inout ClusterClient) throws -> JSONValue? {
+    /// Lists the key with its revision and media type, without its value.
+    private func entryRequest(_ key: [UInt8]) -> ClientRequest {
         var request = ClientRequest.read("/kv".utf8)
         request.add("start", key)
         request.add("end", key + [0])
         request.add("keys")
-        let response = try client.expectSuccess(request)
-        return JSONValue(response.body)?["entries"]?.elements?.first
+        return request
     }
 }
 

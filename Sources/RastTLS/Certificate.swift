@@ -74,6 +74,18 @@ public final class Certificate: @unchecked Sendable {
         return X509_verify(raw, key) == 1
     }
 
+    /// This certificate, its issuer among `candidates`, and so on.
+    ///
+    /// A renewed or cross-signed CA gives several paths. Verifiers need only one, so this is the one that
+    /// stays valid longest.
+    func path(among candidates: [Certificate]) -> [Certificate] {
+        defer { OpenSSL.clearErrors() }
+        let issuers = candidates.filter { X509_check_issued($0.raw, raw) == X509_V_OK && isSigned(by: $0) }
+        let others = candidates.filter { candidate in !issuers.contains { $0 === candidate } }
+        func end(_ path: [Certificate]) -> Int64 { path.map(\.expires).min() ?? 0 }
+        return [self] + (issuers.map { $0.path(among: others) }.max { end($0) < end($1) } ?? [])
+    }
+
     /// Formats Unix seconds as in `2027-01-31 12:00 UTC`.
     public static func dateText(_ seconds: Int64) -> String {
         var (seconds, parts) = (time_t(seconds), tm())
@@ -84,7 +96,7 @@ public final class Certificate: @unchecked Sendable {
     }
 
     /// The cause and the fix if it is not valid now.
-    var dateProblem: String? {
+    public var dateProblem: String? {
         let now = Int64(time(nil))
         if expires <= now {
             return "the certificate '\(name)' expired on \(Self.dateText(expires)); renew it"

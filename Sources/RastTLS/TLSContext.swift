@@ -14,6 +14,11 @@ public final class TLSContext: @unchecked Sendable {
     /// The certificate that this side presents.
     public var certificate: Certificate? { chain?.leaf }
 
+    /// The certificate, followed by the CAs on which it depends: from its file, and from `authorities`.
+    public func path(among authorities: [Certificate]) -> [Certificate] {
+        chain.map { $0.leaf.path(among: $0.intermediates + authorities) } ?? []
+    }
+
     /// Settings for accepted connections.
     ///
     /// With `clientCAs`, the handshake asks for a certificate from the CAs in these files. It accepts any
@@ -72,20 +77,13 @@ public final class TLSContext: @unchecked Sendable {
         self.raw = raw
         self.chain = chain
         self.caFile = caFile
-        SSL_CTX_set_security_level(raw, TrustStore.securityLevel)
         SSL_CTX_set_options(raw, openssl_no_renegotiation())
         openssl_set_mode(raw, Int(SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER))
         openssl_set_mode(raw, Int(SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN))
         openssl_enable_read_ahead(raw)
         openssl_disable_session_cache(raw)
         openssl_set_max_cert_list(raw, Self.chainBytesMax)
-        let suites = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
-        try OpenSSL.require(
-            openssl_set_min_version(raw, TLS1_2_VERSION) == 1 && SSL_CTX_set_ciphersuites(raw, suites) == 1
-                && SSL_CTX_set_cipher_list(raw, "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20") == 1
-                // The default has finite-field groups, with which a client could make handshakes very costly.
-                && openssl_set_groups(raw, "X25519:P-256:P-384:P-521") == 1,
-            to: "select ciphers")
+        try TLSPolicy.apply(to: raw)
         if let chain { try present(chain, purpose: purpose) }
     }
 
@@ -100,9 +98,11 @@ public final class TLSContext: @unchecked Sendable {
             SSL_CTX_use_PrivateKey(raw, chain.key.raw) == 1,
             chain.intermediates.allSatisfy({ openssl_add_chain_cert(raw, $0.raw) == 1 })
         else {
+            let level = TLSPolicy.securityLevel
             throw TLSError(
                 "\(chain.path): the certificate is too weak or unsupported (\(OpenSSL.takeReason())); "
-                    + "issue one with SHA-256, and ECDSA P-256 or RSA of at least 2048 bits")
+                    + "issue one with SHA-256, and ECDSA P-256 or RSA of at least 2048 bits"
+                    + (level > 2 ? ", or more for SECLEVEL=\(level) of OpenSSL's configuration" : ""))
         }
     }
 

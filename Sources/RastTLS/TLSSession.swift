@@ -33,6 +33,8 @@ public final class TLSSession: @unchecked Sendable {
     private var host = ""
     /// The result of all further reads.
     private var readEnd: TLSTransfer?
+    /// The limit for the next write. A blocked one must be repeated with the same length (SSL_write(3)).
+    private var writeBytesMax = Int(SSL3_RT_MAX_PLAIN_LENGTH)
 
     /// Why the connection broke.
     public private(set) var failure: String?
@@ -94,6 +96,11 @@ public final class TLSSession: @unchecked Sendable {
     /// Whether the handshake used a session ticket.
     public var isResumed: Bool { SSL_session_reused(ssl) == 1 }
 
+    /// The certificate of the other side. Only a client with CAs has verified it in the handshake.
+    public var presentedCertificate: Certificate? {
+        SSL_get0_peer_certificate(ssl).map(Certificate.init(sharing:))
+    }
+
     /// Whether the handshake failed because no trusted CA has signed the server's certificate.
     public var isUntrusted: Bool { TrustStore.untrusted.contains(Int32(SSL_get_verify_result(ssl))) }
 
@@ -141,13 +148,18 @@ public final class TLSSession: @unchecked Sendable {
     /// Sends one record of at most 16 KiB. Only `.blocked` means that the socket is full, a short count does
     /// not.
     ///
-    /// After `.blocked`, the next call must begin with the same bytes. Their address may change.
+    /// After `.blocked`, the next call must begin with the same record. Its address may change.
     public func write(_ bytes: UnsafeRawBufferPointer) -> TLSTransfer {
         guard failure == nil else { return .broken }
         guard !bytes.isEmpty else { return .bytes(0) }
         OpenSSL.clearErrors()
         var count = 0
-        if SSL_write_ex(ssl, bytes.baseAddress, bytes.count, &count) == 1 { return .bytes(count) }
+        let length = min(bytes.count, writeBytesMax)
+        if SSL_write_ex(ssl, bytes.baseAddress, length, &count) == 1 {
+            writeBytesMax = Int(SSL3_RT_MAX_PLAIN_LENGTH)
+            return .bytes(count)
+        }
+        writeBytesMax = length
         switch SSL_get_error(ssl, 0) {
         case SSL_ERROR_WANT_WRITE: return .blocked
         case SSL_ERROR_WANT_READ where !socket.pointee.hasEnded: return .blocked

@@ -8,9 +8,6 @@ public final class TrustStore: @unchecked Sendable {
     /// The certificates of the file.
     public let certificates: [Certificate]
 
-    /// OpenSSL's level for 112 bits of security: RSA keys from 2048 bits, and no SHA-1 signatures.
-    static let securityLevel: Int32 = 2
-
     /// The results of a verification that found no path to a trusted CA.
     static let untrusted = [
         X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
@@ -60,7 +57,7 @@ public final class TrustStore: @unchecked Sendable {
             X509_STORE_CTX_init(verifier, raw, leaf.raw, untrusted) == 1,
             X509_STORE_CTX_set_purpose(verifier, purpose) == 1
         else { return OpenSSL.failure(to: "verify a certificate").description }
-        X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(verifier), Self.securityLevel)
+        X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(verifier), TLSPolicy.securityLevel)
         return X509_verify_cert(verifier) == 1 ? nil : Self.explain(verifier, purpose: purpose, caFile: path)
     }
 

@@ -42,6 +42,31 @@ struct SessionTests {
         #expect(blocks > 0 && isComplete)
     }
 
+    @Test("a blocked write is repeated with its length, though more bytes wait by then")
+    func repeatedLength() throws {
+        let pair = try SessionPair(files.server(), files.client())
+        try #require((0..<100_000).contains { _ in pair.server.send("abc") == .blocked })
+        _ = pair.client.receive(1 << 20)
+        #expect(pair.server.send("abcdef") == .bytes(3) && pair.server.send("defg") == .bytes(4))
+        #expect(pair.client.receive() == "abcdefg")
+    }
+
+    @Test("a certificate's path has the CAs that sign it, and of a renewed CA the later one")
+    func path() throws {
+        try files.issue("deep", .node(hosts: ["n1"]), by: files.intermediate("middle"))
+        let old = try CertificateAuthority(name: "root", validity: Files.valid.dropLast(60)).certificate
+        let renewed = try CertificateAuthority(
+            renewing: files["ca"], key: files["ca-key"], validity: Certificate.validity(days: 9)
+        ).certificate
+        let (context, root) = (try files.server("deep"), files.ca.certificate)
+        #expect(context.path(among: [old]).map(\.name) == ["deep", "middle"])
+        #expect(context.path(among: [old, root]).last === root)
+        for bundle in [[root, renewed], [renewed, root]] {
+            let path = context.path(among: bundle)
+            #expect(path.count == 3 && path.last === renewed)
+        }
+    }
+
     @Test("the end follows the bytes, and a response is still possible", arguments: [true, false])
     func end(isAnnounced: Bool) throws {
         let pair = try SessionPair(files.server(), files.client())

@@ -215,7 +215,8 @@ extension Failures {
                     let run = try ProgramRun(
                         TestCluster.program,
                         cluster.arguments(1) + flags.flatMap { ["--\($0)", files.path($1)] })
-                    #expect(run.end == 2 && run.output.split(separator: "\n").count == 1, "\(run)")
+                    let status: Int32 = flags[0].value == "absent" ? 1 : 2
+                    #expect(run.end == status && run.output.split(separator: "\n").count == 1, "\(run)")
                     #expect(run.output.contains(words) && run.output.contains(flags[0].value), "\(run)")
                 }
                 #expect(access(cluster[1].data, F_OK) != 0)

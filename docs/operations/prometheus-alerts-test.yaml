@@ -106,3 +106,17 @@ tests:
           - {labels: '{alertname="RastConnections"}', value: 1}
           - {labels: '{alertname="RastSlowDisk"}', value: 1}
           - {labels: '{alertname="RastBusyEventLoop"}', value: 1}
+
+  - name: certificates that end in 6 days, have ended, end in 8 days, and do not exist
+    interval: 15s
+    input_series:
+      - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="a"}', values: "518400x8"}
+      - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="b"}', values: "1x8"}
+      - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="c"}', values: "691200x8"}
+      - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="d"}', values: "0x8"}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="RastCertificateExpires", instance="a"}', value: 1}
+          - {labels: '{alertname="RastCertificateExpires", instance="b"}', value: 1}

@@ -113,6 +113,14 @@ groups:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has {{ $value | humanize }} of 10,000 connections"
           action: "Distribute the clients, or raise --max-connections."
 
+      # A node without certificates reports 0.
+      - alert: RastCertificateExpires
+        expr: (rast_certificate_expiry_timestamp_seconds > 0) - time() < 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate or CA of {{ $labels.instance }} of {{ $labels.job }} ends within 7 days, or has ended"
+          action: "Find it with `rast cert list`, and renew it: see docs/operations/security.md."
+
       - alert: RastErrors
         expr: >
           sum by (job, instance, route, status)

@@ -100,6 +100,7 @@ extension NodeConfiguration {
         Flag("--peer-tls-cert", \.security.peerTLS.certificate),
         Flag("--peer-tls-key", \.security.peerTLS.key),
         Flag("--peer-tls-ca", \.security.peerTLS.authority),
+        Flag("--peer-allow-name", \.security.peerNames),
         Flag("--peer-secret-file", \.security.peerSecretFile),
         Flag("--peer-listen", \.security.peerListen),
         Flag("--insecure-peers", \.security.allowsInsecurePeers),

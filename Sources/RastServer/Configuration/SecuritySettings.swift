@@ -1,6 +1,8 @@
 // The flags for TLS, tokens and the proofs of peers, and the checks between them (http-api.md §9, §11).
 internal import RaftCore
+internal import RastAccess
 public import RastNetwork
+internal import RastTLS
 
 /// The files and switches that protect a node.
 public struct SecuritySettings: Equatable, Sendable {
@@ -22,6 +24,8 @@ public struct SecuritySettings: Equatable, Sendable {
 
     public var clientTLS = TLSFiles()
     public var peerTLS = TLSFiles()
+    /// The patterns of `--peer-allow-name`; empty: any certificate of the peers' CA.
+    public var peerNames: [String] = []
     public var peerSecretFile: String?
     public var tokensFile: String?
     public var auditFile: String?
@@ -50,6 +54,11 @@ public struct SecuritySettings: Equatable, Sendable {
         peer.isSecure || peerTLS.certificate != nil && !allowsInsecurePeers
     }
 
+    /// Why `--peer-allow-name` refuses a certificate; nil if it does not.
+    func nameProblem(ofPeer certificate: Certificate) -> String? {
+        PeerNames(patterns: peerNames).problem(withName: certificate.name, hosts: certificate.hosts)
+    }
+
     /// The URL with the scheme that clients of this node have to use.
     func clientURL(from url: BaseURL) -> BaseURL {
         acceptsTLS && !allowsPlainHTTP ? BaseURL(url.place, isSecure: requiresTLS) : url
@@ -65,10 +74,14 @@ public struct SecuritySettings: Equatable, Sendable {
             ("--peer-tls-key", peerTLS.key, "--peer-tls-cert", peerTLS.certificate),
             ("--peer-tls-cert", peerTLS.certificate, "--peer-tls-ca", peerTLS.authority),
             ("--peer-tls-ca", peerTLS.authority, "--peer-tls-cert", peerTLS.certificate ?? peerSecretFile),
+            ("--peer-allow-name", peerNames.first, "--peer-tls-cert", peerTLS.certificate),
         ]
         for need in needs {
             guard let value = need.value, need.otherValue == nil else { continue }
             throw UsageError("\(need.flag) \(value) needs \(need.other) too.")
+        }
+        if let name = peerNames.first(where: { $0.isEmpty || $0.first == " " || $0.last == " " }) {
+            throw UsageError("--peer-allow-name expects names such as rast-*.example.com, not \"\(name)\".")
         }
     }
 

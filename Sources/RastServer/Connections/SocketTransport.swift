@@ -31,20 +31,22 @@ final class SocketTransport: Transport, @unchecked Sendable {
     func takeSocket() -> Descriptor { exchange(&socket, with: .none) }
 
     /// Checks signatures, so it runs on the thread of the handshake.
-    func verifyCertificate(_ credentials: NodeCredentials) {
+    func verifyCertificate(_ credentials: NodeCredentials, _ settings: SecuritySettings) {
         guard let tls, let caller else { return }
-        func check(by trust: TrustStore, needsHost: Bool) -> Caller.CertificateCheck {
+        func check(by trust: TrustStore, isPeer: Bool) -> Caller.CertificateCheck {
             switch tls.verifiedPeer(by: trust) {
             case .failure(let error): .invalid(reason: error.description)
             // One CA may sign for clients and for nodes.
-            case .success(let certificate) where needsHost && certificate.hosts.isEmpty:
+            case .success(let certificate) where isPeer && certificate.hosts.isEmpty:
                 .invalid(reason: "the certificate of \(certificate.name) names no host")
+            case .success(let certificate) where isPeer:
+                settings.nameProblem(ofPeer: certificate).map { .invalid(reason: $0) } ?? .valid(certificate)
             case .success(let certificate): .valid(certificate)
             }
         }
         caller.usesTLS = true
-        caller.clientCertificate = credentials.clientTrust.map { check(by: $0, needsHost: false) }
-        caller.peerCertificate = credentials.peerTrust.map { check(by: $0, needsHost: true) }
+        caller.clientCertificate = credentials.clientTrust.map { check(by: $0, isPeer: false) }
+        caller.peerCertificate = credentials.peerTrust.map { check(by: $0, isPeer: true) }
     }
 
     func receive(into buffer: inout ReceiveBuffer, pool: inout BufferPool) -> ReceiveResult {

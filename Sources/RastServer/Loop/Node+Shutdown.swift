@@ -50,6 +50,7 @@ extension Node {
         }
         if let last = stopRequestedAt, now - last < Self.repeatTime { return }
         stopRequestedAt = now
+        if case .none = shutdown { onShutdown() }
         switch shutdown {
         case .none where configuration.process.drainTime.nanoseconds > 0: announceShutdown(signal)
         case .none:

@@ -31,6 +31,8 @@ struct Node: ~Copyable {
     let reloader: ConfigurationReloader
     var reloads: Reloads
     var shutdown = Shutdown.none
+    /// Is called once, when the shutdown begins.
+    var onShutdown: () -> Void = {}
     /// When the node was last asked to stop, without repetitions.
     var stopRequestedAt: UInt64?
     /// Nanoseconds of the monotonic clock at the beginning of the iteration.

@@ -32,7 +32,7 @@ final class CredentialWatcher: Sendable {
 
     /// Reads the files, and starts a thread if there are any.
     ///
-    /// - Throws: ``UsageError`` for a file that is not valid, or `SystemError`.
+    /// - Throws: ``UsageError`` or ``StartFailure`` for a file that is not valid, or `SystemError`.
     init(_ configuration: NodeConfiguration, _ log: Logger) throws {
         // The versions come first, so that a change during the first read is noticed.
         let watched = NodeCredentials.FileGroup.allCases.compactMap { group in
@@ -97,16 +97,18 @@ final class CredentialWatcher: Sendable {
     }
 
     /// Warns in the last quarter of a certificate's validity, but at most 30 days ahead. Automatic renewals
-    /// come earlier.
+    /// come earlier. A CA gets at least the lead time of the certificate that it signs.
     private func warnsOfExpiry(at now: Int64) -> Bool {
-        let ending = current.certificates.first {
-            $0.expires - now < min(($0.expires - $0.starts) / 4, 30 * Self.secondsPerDay)
+        let due = current.certificatePaths.flatMap { path in
+            path.filter { certificate in
+                let validity = max(certificate.expires - certificate.starts, path[0].expires - path[0].starts)
+                return certificate.expires - now < min(validity / 4, 30 * Self.secondsPerDay)
+            }
         }
-        guard let ending else { return false }
+        guard let ending = due.min(by: { $0.expires < $1.expires }) else { return false }
+        let name = ending.isAuthority ? "the CA '\(ending.name)'" : ending.name
         let end = Certificate.dateText(ending.expires)
-        log.warning(
-            "the certificate of \(ending.name) is valid until \(end): renew it"
-        )
+        log.warning("the certificate of \(name) is valid until \(end): renew it")
         return true
     }
 }

@@ -31,24 +31,34 @@ struct NodeCredentials: Sendable {
     private(set) var peerListener: TLSContext?
     private(set) var peerDialer: TLSContext?
     private(set) var peerTrust: TrustStore?
+    private var peerAuthorities: [Certificate] = []
+    /// The certificates whose end locks out clients or peers. Each path is a certificate, and then its CAs.
+    private(set) var certificatePaths: [[Certificate]] = []
     private(set) var secrets: PeerSecrets?
     private(set) var tokens: TokenFile?
 
-    /// Reads all files.
+    /// Reads the files of `groups`.
     ///
-    /// - Throws: ``UsageError`` that names the file and the fix.
-    init(_ configuration: NodeConfiguration) throws(UsageError) {
-        for group in FileGroup.allCases { try read(group, configuration) }
+    /// - Throws: ``StartFailure`` if a later start may succeed with the same options, or else ``UsageError``.
+    ///   Both name the file and the fix.
+    init(_ configuration: NodeConfiguration, groups: [FileGroup] = FileGroup.allCases) throws {
+        for group in groups {
+            // The file may arrive, or the clock may be set, just after the read has failed.
+            let wasPending = group.isPending(configuration.security)
+            do throws(UsageError) {
+                try read(group, configuration)
+            } catch {
+                guard wasPending || group.isPending(configuration.security) else { throw error }
+                throw StartFailure(error.description)
+            }
+        }
     }
-
-    /// The certificates that this node presents.
-    var certificates: [Certificate] { [clientListener, peerListener].compactMap { $0?.certificate } }
 
     /// The part that frontends need.
     var access: AccessCredentials {
         var access = AccessCredentials()
         (access.tokens, access.secrets, access.verifiesPeers) = (tokens, secrets, peerTrust != nil)
-        access.certificateExpiry = certificates.map { UInt64(clamping: $0.expires) }.min() ?? 0
+        access.certificateExpiry = certificatePaths.joined().map { UInt64(clamping: $0.expires) }.min() ?? 0
         return access
     }
 
@@ -67,13 +77,29 @@ struct NodeCredentials: Sendable {
             } catch {
                 throw UsageError(error.description)
             }
+            findCertificatePaths()
         }
+    }
+
+    private mutating func findCertificatePaths() {
+        let clientAuthorities = clientTrust?.certificates ?? []
+        // Any CA of the file may sign for clients. Only the end of the last one certainly locks them out.
+        let last = clientAuthorities.max { $0.expires < $1.expires }
+        certificatePaths = [
+            clientListener?.path(among: clientAuthorities + peerAuthorities),
+            peerListener?.path(among: peerAuthorities), last.map { [$0] },
+        ].compactMap { $0 }
+    }
+
+    private static func trust(in path: String, of flag: String) throws(TLSError) -> TrustStore {
+        do throws(TLSError) { return try TrustStore(file: path) } catch { throw TLSError("\(flag) \(error)") }
     }
 
     private mutating func readClientTLS(_ configuration: NodeConfiguration) throws(TLSError) {
         let settings = configuration.security
         guard let path = settings.clientTLS.certificate, let key = settings.clientTLS.key else { return }
-        let trust = try settings.clientTLS.authority.map(TrustStore.init(file:))
+        var trust: TrustStore?
+        if let file = settings.clientTLS.authority { trust = try Self.trust(in: file, of: "--tls-client-ca") }
         // A proxy between peers shows its certificate without announcing itself as a peer.
         let sharesPort = settings.peerListen == nil && settings.peerTLS.certificate != nil
         let authorities = [settings.clientTLS.authority, sharesPort ? settings.peerTLS.authority : nil]
@@ -86,16 +112,19 @@ struct NodeCredentials: Sendable {
     private mutating func readPeerTLS(_ configuration: NodeConfiguration) throws(TLSError) {
         let files = configuration.security.peerTLS
         guard let authority = files.authority else { return }
+        let trust = try Self.trust(in: authority, of: "--peer-tls-ca")
         let dialer = try TLSContext.client(ca: authority, certificate: files.certificate, key: files.key)
         if let path = files.certificate, let key = files.key {
-            let trust = try TrustStore(file: authority)
             let context = try TLSContext.server(certificate: path, key: key, clientCAs: [authority])
             try trust.check(context)
+            if let problem = context.certificate.flatMap(configuration.security.nameProblem) {
+                throw TLSError("--peer-tls-cert \(path): \(problem)")
+            }
             let url = configuration.peerURL
             try Self.check(context, in: path, covers: url, of: "--peers", configuration)
             (peerListener, peerTrust) = (context, trust)
         }
-        peerDialer = dialer
+        (peerDialer, peerAuthorities) = (dialer, trust.certificates)
     }
 
     /// Refuses a certificate that those who connect to `url` would refuse.

@@ -6,7 +6,7 @@ struct NodeSecurity: Sendable {
     let credentials: CredentialWatcher
     let audit: AuditLog?
 
-    /// - Throws: ``UsageError`` for a file that cannot be used, or `SystemError`.
+    /// - Throws: ``UsageError`` or ``StartFailure`` for a file that cannot be used, or `SystemError`.
     init(_ configuration: NodeConfiguration, _ log: Logger) throws {
         let settings = configuration.security
         credentials = try CredentialWatcher(configuration, log)

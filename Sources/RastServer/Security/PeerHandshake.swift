@@ -43,6 +43,9 @@ final class PeerHandshake: @unchecked Sendable {
             // Without a CA, the secret vouches for the session: a relay would have two different ones.
             let isUnverified = credentials.peerDialer == nil && secret != nil
             try startTLS(credentials.peerDialer, isUnverified: isUnverified)
+            if let problem = security.tls?.presentedCertificate.flatMap(settings.nameProblem) {
+                throw rejection("this node's \(problem)")
+            }
             binding = isUnverified ? security.tls?.channelBinding() : nil
             if isUnverified, binding == nil {
                 throw rejection("its TLS has no channel binding; give --peer-tls-ca")

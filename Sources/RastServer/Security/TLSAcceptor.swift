@@ -164,7 +164,7 @@ private final class HandshakeLoop: @unchecked Sendable {
             _ = handshakes.remove(token)
             // If it stayed registered, its events would only be ignored.
             try? poller.remove(connection.socket)
-            connection.verifyCertificate(credentials.current)
+            connection.verifyCertificate(credentials.current, configuration.security)
             deliver(connection)
         case .failed(let reason):
             _ = handshakes.remove(token)

@@ -46,7 +46,8 @@ public func serve(
         }
         var node = try Node.start(configuration, in: directory, signals, reloader, log)
         startSignals.end()
-        try node.run { ReadinessNotification.send(log) }
+        node.onShutdown = { [log] in ReadinessNotification.send(.stopping, log) }
+        try node.run { ReadinessNotification.send(.ready, log) }
         node.close()
         security.audit?.close()
         if node.host.service.end == .withoutData { try startWithoutData(directory, log, writer) }

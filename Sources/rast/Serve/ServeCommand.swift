@@ -123,6 +123,8 @@ struct ServeCommand: ParsableCommand {
     var logFormat = "text"
     @Option(help: .file("A JSON file with options."))
     var config: String?
+    @Flag(help: "Only check the options, certificates, secrets and tokens, and exit.")
+    var check = false
     @Option(help: .hidden)
     var parent: Int32?
 
@@ -138,6 +140,7 @@ struct ServeCommand: ParsableCommand {
         guard let form = LogFormat(rawValue: logFormat) else {
             throw UsageError("--log-format expects text or json, not \"\(logFormat)\".")
         }
+        if check { return try checkCredentials(of: configuration) }
         try serve(configuration, logFormat: form, reloadingFrom: Self.reread)
     }
 

@@ -24,6 +24,11 @@ struct ServeSecurityOptions: ParsableArguments {
     var peerTlsKey: String?
     @Option(help: .file("The CAs that sign the certificates of peers."))
     var peerTlsCa: String?
+    @Option(
+        help: .value(
+            "list", "Accept only peers whose certificate has one of these names, such as rast-*.example.com.")
+    )
+    var peerAllowName: [String] = []
     @Option(help: .file("A secret that all nodes share, with which peers prove themselves."))
     var peerSecretFile: String?
     @Option(help: .value("host:port", "Serve peers only at this address, and clients only at --listen."))
@@ -37,6 +42,9 @@ struct ServeSecurityOptions: ParsableArguments {
             certificate: tlsCert, key: tlsKey, authority: tlsClientCa)
         settings.peerTLS = SecuritySettings.TLSFiles(
             certificate: peerTlsCert, key: peerTlsKey, authority: peerTlsCa)
+        settings.peerNames = peerAllowName.flatMap {
+            $0.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        }
         settings.peerSecretFile = peerSecretFile
         settings.tokensFile = tokens
         settings.auditFile = auditLog

@@ -25,9 +25,9 @@ info:
     - **Common headers**: all responses have `Date`, `Rast-Node` and `Cache-Control`.
     - **Origins**: requests with an `Origin` or a `Host` that this node does not accept get `403` `cross_origin`. Pages
       of accepted origins can read all responses and headers (CORS), and every path answers their preflights.
-    - **Access**: a node with `--tokens` responds with `401` `unauthorized` to a request without a valid token, and with
-      `403` `forbidden` to one outside its grants. A node with `--tls-client-ca` responds with `403`
-      `client_certificate_required` to a client without a certificate, except on the probes.
+    - **Access**: once the cluster has a token, or with `--tokens`, a node responds with `401` `unauthorized` to a
+      request without a valid token, and with `403` `forbidden` to one outside its grants. A node with
+      `--tls-client-ca` responds with `403` `client_certificate_required` to a client without a certificate, except on the probes.
 servers:
   - url: /
     description: The node that served this document.
@@ -42,7 +42,7 @@ tags:
   - { name: keys, description: Keys and values. }
   - { name: leases, description: 'Leases, which delete their keys when they expire.' }
   - { name: node, description: 'Health, state and documents of one node. They are available without a leader.' }
-  - { name: cluster, description: 'Leadership, snapshots and backups.' }
+  - { name: cluster, description: 'Members, leadership, tokens, snapshots and backups.' }
   - { name: etcd, description: 'The v3 JSON API of etcd, for its clients. Errors have its form.' }
   - { name: peers, description: Requests between the nodes of a cluster. Clients must not use them. }
 
@@ -579,6 +579,7 @@ paths:
                 raft: { commitIndex: 1204, appliedIndex: 1204, firstIndex: 1, lastIndex: 1205, snapshotIndex: 0, lastLeaderContactMs: 0 }
                 store: { revision: 1198, keys: 266, bytes: 48213, leases: 0, watchers: 0, memoryBytes: 78480, maxBytes: 11811160064, full: false }
                 disk: { logBytes: 402113, snapshotBytes: 0, freeBytes: 52000000000, reserveBytes: 67108864 }
+                access: { requiresTokens: false, tokens: 0, serveOptions: [] }
                 members:
                   - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, format: 4 }
                   - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1204, lag: 1, rttMs: 0.342, format: 4 }
@@ -594,22 +595,10 @@ paths:
       summary: Show the rights of the caller's token
       responses:
         '200':
-          description: The token. On a node without `--tokens`, every caller is an admin without a name.
+          description: The token. On a node that requires none, every caller is an admin without a name.
           content:
             application/json:
-              schema:
-                type: object
-                required: [grants, admin]
-                properties:
-                  name: { type: string }
-                  admin: { type: boolean }
-                  expires: { type: string, format: date-time }
-                  grants:
-                    type: array
-                    items:
-                      type: object
-                      required: [prefix, read, write]
-                      properties: { prefix: { type: string }, read: { type: boolean }, write: { type: boolean } }
+              schema: { $ref: '#/components/schemas/Token' }
               example: { grants: [], admin: true }
         default: { $ref: '#/components/responses/Problem' }
     head: *headOfText
@@ -1247,6 +1236,66 @@ paths:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
               example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write was not confirmed in time; it may yet be applied., code: timeout, outcome: unknown }
+        default: { $ref: '#/components/responses/Problem' }
+  /cluster/tokens:
+    get:
+      tags: [cluster]
+      operationId: listTokens
+      summary: List the cluster's tokens
+      description: The list has neither secrets nor hashes, and no tokens of `--tokens`.
+      parameters: &tokenParameters
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
+      responses:
+        '200':
+          description: The tokens, oldest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [tokens]
+                properties: { tokens: { type: array, items: { $ref: '#/components/schemas/Token' } } }
+              example: { tokens: [] }
+        default: { $ref: '#/components/responses/Problem' }
+    head: *headOfText
+    post:
+      tags: [cluster]
+      operationId: createToken
+      summary: Create a token
+      description: >-
+        The first token of a cluster without tokens must be an admin (`409` `admin_required`). From then on, every
+        member requires tokens. A name, hash or certificate that a token has already gets `409` `token_exists`.
+        After `504`, the token may exist, and its secret is lost.
+      parameters: *tokenParameters
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/NewToken' }
+            example: { name: root, admin: true }
+      responses:
+        '201':
+          description: The token, with its secret.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Token' }
+              example: { name: root, grants: [], admin: true, token: rast_5f3a9c0e }
+        default: { $ref: '#/components/responses/Problem' }
+  /cluster/tokens/{name}:
+    parameters: [{ name: name, in: path, required: true, schema: { type: string }, example: root }]
+    delete:
+      tags: [cluster]
+      operationId: revokeToken
+      summary: Revoke a token
+      description: An unknown name gets `404` `token_not_found`. Without its last token, the cluster still requires tokens.
+      parameters: *tokenParameters
+      responses:
+        '200':
+          description: No later write with this token is applied.
+          content:
+            application/json:
+              schema: { type: object, required: [name], properties: { name: { type: string } } }
+              example: { name: root }
         default: { $ref: '#/components/responses/Problem' }
   /cluster/snapshot:
     post:
@@ -1984,6 +2033,37 @@ components:
       properties:
         id: { type: integer, minimum: 1 }
         url: { type: string, description: The address for clients. }
+    Grant:
+      type: object
+      required: [prefix]
+      properties:
+        prefix: { type: string, description: Empty for all keys. }
+        exact: { type: boolean, description: Only the key that equals `prefix`. }
+        read: { type: boolean }
+        write: { type: boolean }
+    NewToken:
+      type: object
+      required: [name]
+      additionalProperties: false
+      properties:
+        name: { type: string, minLength: 1, maxLength: 128 }
+        grants: { type: array, maxItems: 1000, items: { $ref: '#/components/schemas/Grant' } }
+        admin: { type: boolean }
+        backup: { type: boolean, description: It may take backups. }
+        certificate: { type: string, description: 'No secret: the rights belong to client certificates with this common name.' }
+        expires: { type: string, format: date-time }
+        sha256: { type: string, pattern: '^[0-9a-fA-F]{64}$', description: Imports the token whose secret has this hash. }
+    Token:
+      type: object
+      required: [grants, admin]
+      properties:
+        name: { type: string }
+        grants: { type: array, items: { $ref: '#/components/schemas/Grant' } }
+        admin: { type: boolean }
+        backup: { type: boolean }
+        certificate: { type: string }
+        expires: { type: string, format: date-time }
+        token: { type: string, description: 'The secret, only in the response that creates it.' }
     Status:
       type: object
       required: [node, cluster, raft, store, disk, members]
@@ -2061,6 +2141,19 @@ components:
             snapshotBytes: { $ref: '#/components/schemas/Count' }
             freeBytes: { $ref: '#/components/schemas/Count' }
             reserveBytes: { $ref: '#/components/schemas/Count', description: 'The part of `freeBytes` that is reserved for a snapshot. If less is free, writes are refused.' }
+        access:
+          type: object
+          required: [requiresTokens, tokens, serveOptions]
+          properties:
+            requiresTokens: { type: boolean }
+            tokens: { $ref: '#/components/schemas/Count', description: The number of the cluster's tokens. }
+            serveOptions: { type: array, items: { type: string }, description: 'The security options of the members, with placeholders.' }
+            tokensFile:
+              type: object
+              required: [sha256, reloadFailed]
+              properties:
+                sha256: { type: string, description: The hash of the file that is in use. }
+                reloadFailed: { type: boolean }
         members:
           type: array
           items: { $ref: '#/components/schemas/Member' }
@@ -2070,7 +2163,7 @@ components:
             type: object
             required: [code, message]
             properties:
-              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, writes_stalled, behind, not_admitted, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full] }
+              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, writes_stalled, behind, not_admitted, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed] }
               member: { type: integer }
               message: { type: string }
               command: { type: string, description: The command that helps. }
@@ -2104,6 +2197,10 @@ components:
             - key_not_found
             - lease_not_found
             - member_not_found
+            - token_not_found
+            - token_exists
+            - too_many_tokens
+            - admin_required
             - no_route
             - method_not_allowed
             - request_timeout

@@ -1,12 +1,19 @@
 // Fuzzing the parsers of access control: accepted input means the same after it is written again.
 import RastAccess
 import RastJSON
+import RastKeyValue
 
 extension FuzzTarget {
     /// Gives the same bytes to each parser.
     func feedAccess(_ bytes: [UInt8]) throws(Contradiction) {
-        if let file = try? TokenFile(bytes) { try checkRewriting(file) }
-        if let token = AccessToken.forwarded(in: bytes.span) { try checkForwarding(token) }
+        if let file = try? TokenSet(bytes) { try checkRewriting(file) }
+        if let token = AccessToken.forwarded(in: bytes.span, author: nil) { try checkForwarding(token) }
+        if let token = try? AccessToken.read(bytes, as: .file) {
+            let stored = token.with(hash: [UInt8](repeating: 1, count: 32), origin: .created).encoded(
+                as: .stored)
+            try expect(
+                (try? AccessToken.read(stored, as: .stored))?.encoded(as: .stored) == stored, "another token")
+        }
         if let secret = presentedSecret(in: bytes.span) { try expect(!secret.isEmpty, "an empty token") }
         if let time = Timestamp(String(decoding: bytes, as: UTF8.self)) {
             try expect(Timestamp(time.description) == time, "\(time) is read as another time")
@@ -23,10 +30,11 @@ extension FuzzTarget {
         var scanner = JSONScanner()
         let isJSON = (try? scanner.skipValue(in: line.span)) != nil && scanner.position == line.count - 1
         try expect(isJSON && line.count { $0 == 0x0A } == 1, "an audit record is not one line of JSON")
+        try expect(line.count <= AuditRecord.bytesMax, "an audit record of \(line.count) bytes")
     }
 
-    private func checkRewriting(_ file: TokenFile) throws(Contradiction) {
-        let again = try? TokenFile(TokenFile.text(of: file.tokens))
+    private func checkRewriting(_ file: TokenSet) throws(Contradiction) {
+        let again = try? TokenSet(TokenSet.text(of: file.tokens))
         for token in file.tokens {
             let other = again?.token(withHash: token.hash)
             try expect(other?.name == token.name && other?.expires == token.expires, "a token is lost")
@@ -37,9 +45,17 @@ extension FuzzTarget {
     }
 
     private func checkForwarding(_ token: AccessToken) throws(Contradiction) {
-        let field = token.forwardedField(withGrants: true)
-        let other = AccessToken.forwarded(in: field.span)
-        try expect(field.count <= AccessToken.forwardedBytesMax, "a field of \(field.count) bytes")
-        try expect(other?.name == token.name && other?.grants == token.grants, "the leader sees other rights")
+        var fields: [UInt8] = []
+        token.appendForwardedFields(withGrants: true, to: &fields)
+        let values = fields.split(separator: 0x0A).map {
+            Array($0.drop { $0 != 0x20 }.dropFirst().dropLast())
+        }
+        let rights = values[0]
+        let other = AccessToken.forwarded(in: rights.span, author: values[1])
+        try expect(fields.count <= AccessToken.forwardedBytesMax, "fields of \(fields.count) bytes")
+        try expect(other.map { Author($0) } == Author(token), "the leader sees another author")
+        try expect(
+            other?.name == token.name && other?.writablePrefixes == token.writablePrefixes,
+            "the leader sees other rights")
     }
 }

@@ -39,6 +39,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     @inlinable public static var replyExpiry: Self { Self(4) }
     /// Heartbeats report a commit that stalls, and state hashes cover the history and the stored responses.
     package static var healthReports: Self { Self(4) }
+    /// The cluster's tokens, the authors of commands, and the protection of members.
+    package static var tokens: Self { Self(4) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(4) }
 }

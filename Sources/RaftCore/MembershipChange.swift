@@ -78,7 +78,7 @@ extension Membership {
     public func changed(by change: MembershipChange) throws(MembershipChangeRefusal) -> Membership {
         var next = try withRoles(changedBy: change)
         var roster = roster
-        if case .readmit(let id, let incarnation) = change { roster[id]?.admitted = incarnation }
+        if case .readmit(let id, let incarnation) = change { roster[id]?.admit(incarnation) }
         if case .become(let target, _) = change {
             roster = target.roster
             // Leaving voters must be reachable until joint consensus ends.

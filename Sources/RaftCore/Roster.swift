@@ -43,6 +43,10 @@ public struct MemberRecord: Hashable, Sendable {
     public var replaces: NodeID?
     /// An incarnation of the disk with which the member was last admitted; nil if it has its first one.
     public var admitted: Incarnation?
+    /// From format 4 on: the security options with which it last ran, as bits.
+    package var protectionBits: UInt64 = 0
+    package static let tokensFileBit: UInt64 = 1
+    package static let requiresTokensBit: UInt64 = 2
 
     /// The record of a member that has its first disk.
     public init(
@@ -54,6 +58,12 @@ public struct MemberRecord: Hashable, Sendable {
         self.overridesPeers = overridesPeers
         self.hasStarted = hasStarted
         self.replaces = replaces
+    }
+
+    /// A new disk may be in a new machine, which lacks the tokens of the old one (rule 39).
+    mutating func admit(_ incarnation: Incarnation) {
+        admitted = incarnation
+        if protectionBits & Self.tokensFileBit != 0 { protectionBits |= Self.requiresTokensBit }
     }
 
     /// Whether the incarnation belongs to a disk that another one has replaced. The first incarnation of a

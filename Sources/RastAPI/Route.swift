@@ -15,7 +15,7 @@ public enum PeerCall: String, CaseIterable, Sendable, Equatable {
 public enum Route: Sendable, Equatable {
     case key, list, transaction, watch, leases, lease, keepalive
     case livez, healthz, readyz, status, metrics, openapi, dashboard, token
-    case members, member, promote, demote, replace, leader, snapshot, backup
+    case members, member, promote, demote, replace, leader, snapshot, backup, tokens, namedToken
     /// The paths of etcd's API. Its clients call those of `etcdLogin` before they have a token.
     case etcd, etcdLogin, version, health
     case peer(PeerCall)
@@ -59,6 +59,8 @@ public enum Route: Sendable, Equatable {
         case .etcd, .etcdLogin: ("/v3/{call}", .post, 26)
         case .version: ("/version", .get, 27)
         case .health: ("/health", .get, 28)
+        case .tokens: ("/cluster/tokens", .getPost, 29)
+        case .namedToken: ("/cluster/tokens/{name}", .delete, 30)
         }
     }
 
@@ -147,6 +149,8 @@ extension Route {
     private static func cluster(_ path: Span<UInt8>) -> Route? {
         if path.equals("/leader") { return .leader }
         if path.equals("/snapshot") { return .snapshot }
+        if path.equals("/tokens") { return .tokens }
+        if path.begins(with: "/tokens/") { return .namedToken }
         if path.equals("/members") { return .members }
         guard path.begins(with: "/members/") else { return nil }
         let rest = path.extracting(9..<path.count)

@@ -17,6 +17,18 @@ public struct AuditRecord: Sendable {
     public var subject: Permission?
     /// The conditions and operations of a transaction.
     public var operations: [Permission] = []
+    /// The lease, the member and the token that the request concerns.
+    public var lease: String?
+    public var member: UInt64?
+    public var memberURL: [UInt8]?
+    public var changedToken: [UInt8]?
+    /// The caller lacks a right, whatever the status says.
+    public var isDenied = false
+
+    /// The longest line. One of a denied request has an eighth of this for its operations.
+    public static let bytesMax = 64 << 10
+    /// The largest operation, and the members that follow the operations, fit into this.
+    private static let tailBytes = 7 << 10
 
     public init(time: String, address: String, method: [UInt8], path: [UInt8], status: Int?) {
         self.time = time
@@ -28,15 +40,31 @@ public struct AuditRecord: Sendable {
 
     /// One JSON object and a line feed.
     public var line: [UInt8] {
-        JSONWriter.line {
+        let result = result
+        let operationsEnd = result == "denied" ? Self.bytesMax / 8 : Self.bytesMax - Self.tailBytes
+        return JSONWriter.line {
             $0.field("time", time)
-            $0.field("token", tokenName)
-            $0.field("certificate", certificateName)
+            $0.field("token", untrusted: tokenName.map { Array($0.utf8) })
+            $0.field("certificate", untrusted: certificateName.map { Array($0.utf8) })
             $0.field("address", address)
-            $0.field("method", utf8: method)
-            $0.field("path", utf8: path)
+            $0.field("method", untrusted: method)
+            $0.field("path", untrusted: path)
             subject?.write(to: &$0)
-            if !operations.isEmpty { $0.objects("operations", operations) { $1.write(to: &$0) } }
+            $0.field("lease", lease)
+            $0.field("member", member)
+            $0.field("memberUrl", untrusted: memberURL)
+            $0.field("tokenName", untrusted: changedToken)
+            var omitted = 0
+            if !operations.isEmpty {
+                $0.array("operations", operations) { array, operation in
+                    guard array.bytes.count < operationsEnd else {
+                        omitted += 1
+                        return
+                    }
+                    array.object(nil, operation.write)
+                }
+            }
+            if omitted > 0 { $0.field("omitted", omitted) }
             $0.field("status", status)
             $0.field("result", result)
         }
@@ -44,6 +72,7 @@ public struct AuditRecord: Sendable {
 
     private var result: String {
         switch status {
+        case _ where isDenied: "denied"
         case nil, 504: "unknown"
         // etcd's API has one status for timeouts and for refusals without a leader.
         case 503 where path.starts(with: "/v3".utf8): "unknown"
@@ -57,17 +86,53 @@ public struct AuditRecord: Sendable {
 extension Permission {
     fileprivate func write(to json: inout JSONWriter) {
         switch self {
-        case .anyToken, .leases, .admin: return
+        case .anyToken, .leases, .backup, .admin: return
         case .key(let key, let use):
-            json.field("key", utf8: key)
+            json.field("key", untrusted: key)
             json.field("access", use.rawValue)
         case .prefix(let prefix, let use):
-            json.field("prefix", utf8: prefix)
+            json.field("prefix", untrusted: prefix)
             json.field("access", use.rawValue)
         case .range(let range, let use):
-            json.field("start", utf8: range.start)
-            json.field("end", utf8: range.end)
+            json.field("start", untrusted: range.start)
+            json.field("end", untrusted: range.end)
             json.field("access", use.rawValue)
         }
+    }
+}
+
+extension JSONWriter {
+    /// The most bytes of one text. The longest key fits with a percent-escape for each byte.
+    private static let untrustedBytesMax = 4 + 3 * Command.keyBytesMax
+
+    /// A client's text. Characters that a terminal would act on are escaped, and a long text ends with "…".
+    mutating func field(_ name: StaticString, untrusted text: [UInt8]?) {
+        guard let text else { return }
+        var out: [UInt8] = [0x22]
+        if text.count <= Self.untrustedBytesMax, text.allSatisfy({ (0x23..<0x7F).contains($0) && $0 != 0x5C })
+        {
+            return field(name, encoded: out + text + [0x22])
+        }
+        for scalar in String(decoding: text.prefix(Self.untrustedBytesMax + 4), as: UTF8.self).unicodeScalars
+        {
+            guard out.count <= Self.untrustedBytesMax else {
+                out += "…".utf8
+                break
+            }
+            let category = scalar.properties.generalCategory
+            if scalar == "\n" {
+                out += "\\n".utf8
+            } else if [.control, .lineSeparator, .paragraphSeparator].contains(category)
+                || scalar.properties.isBidiControl
+            {
+                out +=
+                    "\\u".utf8
+                    + Hexadecimal.digits(of: [UInt8(scalar.value >> 8), UInt8(scalar.value & 255)])
+            } else {
+                if scalar == "\"" || scalar == "\\" { out.append(0x5C) }
+                out += scalar.utf8
+            }
+        }
+        field(name, encoded: out + [0x22])
     }
 }

@@ -1,4 +1,5 @@
 // The field with which a node begins to prove the shared secret on a connection to a peer.
+internal import RastKeyValue
 
 /// The value of `Rast-Challenge`: `NONCE PROOF`, and ` tls` if the proof covers the TLS session.
 public struct PeerChallenge: Equatable, Sendable {

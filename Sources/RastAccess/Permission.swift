@@ -17,6 +17,7 @@ public enum Permission: Equatable, Sendable {
     case range(KeyRange, KeyUse)
     /// A write grant for any prefix.
     case leases
+    case backup
     case admin
 
     /// The right that the head of a request shows. A transaction also needs ``all(of:)``.
@@ -31,7 +32,9 @@ public enum Permission: Equatable, Sendable {
             self.init(request.listing?.watchedKeys, request.isReadingWrite ? .readAndWrite : .write)
         case .watch: self.init(request.watch?.keys, .read)
         case .grant, .lease, .keepAlive, .revoke: self = .leases
-        case .leases, .members, .changeMembers, .transfer, .snapshot, .backup, .peer: self = .admin
+        case .backup: self = .backup
+        case .leases, .tokens, .changeTokens, .members, .changeMembers, .transfer, .snapshot, .peer:
+            self = .admin
         case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options, .etcd:
             self = .anyToken
         }
@@ -78,6 +81,7 @@ public enum Permission: Equatable, Sendable {
             "may not \(use.rawValue) all keys with the prefix \(quoted(prefix))"
         case .range(_, let use): "may not \(use.rawValue) all keys of this range"
         case .leases: "needs a write grant to use leases"
+        case .backup: "is neither an admin token nor one for backups"
         case .admin, .anyToken: "is not an admin token"
         }
     }
@@ -91,6 +95,7 @@ extension AccessToken {
         case .prefix(let prefix, let use): has(.range(KeyRange(prefix: prefix), use))
         case .range(let range, let use): allows(use) { $0.contains(range) }
         case .leases: !writable.isEmpty
+        case .backup: isAdmin || mayBackUp
         case .admin: isAdmin
         }
     }

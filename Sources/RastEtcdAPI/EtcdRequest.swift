@@ -39,6 +39,18 @@ public enum EtcdRequest: Sendable {
         }
     }
 
+    /// The lease that it concerns, or the first of several.
+    public var lease: UInt64? {
+        switch self {
+        case .grant(let lease, _): lease
+        case .revoke(let lease), .timeToLive(let lease, _): lease
+        case .keepAlive(let leases): leases.first
+        case .write(let transaction): transaction.attachedLeases.first
+        case .enqueue(let candidate): candidate.lease == 0 ? nil : candidate.lease
+        case .get, .query, .compact, .watch, .observe, .authenticate, .nodeStatus, .leases, .hash: nil
+        }
+    }
+
     /// The rights that it needs.
     public var permissions: [Permission] {
         switch self {
@@ -84,7 +96,7 @@ extension EtcdReader {
         case .transfer: throw .unsupported("use POST /cluster/leader, or `rast transfer-leader`")
         case .memberChange: throw .unsupported("use /cluster/members, or `rast members`")
         case .users:
-            throw .unsupported("users and their rights are in the file of --tokens; see `rast token`")
+            throw .unsupported("use /cluster/tokens, or `rast token`")
         }
     }
 

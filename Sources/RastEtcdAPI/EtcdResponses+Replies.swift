@@ -126,7 +126,7 @@ extension EtcdError {
         switch reply {
         case .leaseNotFound: self = .leaseNotFound
         case .leaseExists: self.init(.failedPrecondition, "etcdserver: lease already exists")
-        case .leaseForbidden: self = .permissionDenied
+        case .leaseForbidden, .tokenRefused: self = .permissionDenied
         case .failed(.keyNotFound, _), .failed(.keyAndLeaseNotFound, _): self = .keyNotFound
         case .failed(.compacted, _):
             self.init(.outOfRange, "etcdserver: mvcc: required revision has been compacted")

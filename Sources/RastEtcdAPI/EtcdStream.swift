@@ -1,6 +1,6 @@
 // Responses of etcd's API that follow the store: several watches, or the leaders of an election.
 public import RastAPI
-public import RastAccess
+internal import RastAccess
 public import RastKeyValue
 
 /// A message that is still to be encoded, so that another thread can do that for a large one.

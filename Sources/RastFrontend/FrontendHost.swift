@@ -15,6 +15,8 @@ public protocol Transport: AnyObject {
     func shutDownWriting()
     /// Whether the other end sees an error when the connection is closed, even by the death of this process.
     func resetWhenClosed(_ resets: Bool)
+    /// The other end, as host and port.
+    var remote: (address: String, isLoopback: Bool) { get }
     var localPort: UInt16? { get }
     /// The sent bytes that have not reached the other machine yet, with the overhead of TLS.
     var unacknowledgedBytes: Int { get }
@@ -51,8 +53,8 @@ public protocol Clocks: AnyObject {
 public protocol FrontendHost {
     var clocks: any Clocks { get }
     func log(_ message: LogMessage)
-    /// Appends a line to the audit log.
-    func audit(_ line: [UInt8])
+    /// Appends a line to the audit log. The sender is a token's name, or else a host.
+    func audit(_ line: [UInt8], from sender: String)
     func document(_ name: DocumentName) -> [UInt8]
     /// The URL of a node in its usual notation. The refusal names `field`.
     func nodeURL(_ text: String, in field: String) throws(Refusal) -> String
@@ -60,6 +62,8 @@ public protocol FrontendHost {
     func etcdMembers(_ members: [Status.Member]) -> [Status.Member]
 
     func sha256(_ bytes: [UInt8]) -> [UInt8]
+    /// Bytes that nobody can predict.
+    func randomBytes(_ count: Int) -> [UInt8]
     /// Begins the session of a peer's connection; nil if none of the secrets has made the challenge.
     func acceptSession(
         _ challenge: PeerChallenge, secrets: PeerSecrets, on transport: (any Transport)?

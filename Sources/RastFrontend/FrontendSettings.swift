@@ -3,6 +3,7 @@ public import RaftCore
 public import RastAPI
 internal import RastAccess
 internal import RastHTTP
+internal import RastKeyValue
 
 /// The part of a node's flags that concerns its clients. The defaults are those of `rast serve`.
 public struct FrontendSettings: Sendable {

@@ -38,7 +38,8 @@ struct LeaderTasks: Sendable {
         case .revoked(let lease, _, _): leaseClock?.remove(lease)
         case .none, .malformed: finishExpiry(through: index, in: store, now: now)
         case .written, .deleted, .conditionFailed, .transacted, .tooManyKeys, .answerTooLarge, .leaseExists,
-            .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull, .leaseForbidden, .failed:
+            .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull, .leaseForbidden, .tokenRefused,
+            .failed:
             return
         }
     }

@@ -87,6 +87,7 @@ struct MemberPlanner {
         guard members.all.count < MemberRequest.membersMax else { throw .tooManyMembers }
         try change(.learner(id, rises: rises), of: id)
         members.roster[id] = MemberRecord(id: id, urls: urls, overridesPeers: true, hasStarted: false)
+        if members.roster.protection.hasTokens { members.roster[id]?.protection = .requiresTokens }
         return .added(id)
     }
 

@@ -30,6 +30,7 @@ public struct MemberSurvey {
     /// The nodes in `--peers` that were not removed.
     let named: [NodeID]
     let activeFormat: FormatVersion
+    let hasClusterTokens: Bool
     let now: Instant
 
     /// The members, and named nodes that are about to be admitted and have asked for an older format.
@@ -92,6 +93,9 @@ public struct MemberSurvey {
             if !record.hasStarted { record.admitted = record.admitted ?? report.incarnation }
             record.hasStarted = true
             roster[report.node] = record
+        }
+        if roster.format >= .tokens {
+            recordProtection(reports, isComplete: reports.count == members.count, in: &roster)
         }
         return roster
     }

@@ -26,7 +26,7 @@ extension Replica {
         }
         guard isRunning, knownConfiguration.index > .zero else { return [] }
         let survey = survey
-        return survey.warnings(about: latestMembership)
+        return survey.warnings(about: latestMembership) + survey.protectionWarnings(about: latestMembership)
             + stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }.map {
                 let text = "Voter \($0) answers, but takes no entries. Check its log, disk and network."
                 return MemberWarning("member_stuck", $0, text)
@@ -59,7 +59,7 @@ extension MemberSurvey {
     }
 
     private var joinCommand: String {
-        "rast serve --join \(own.urls.peer) --listen HOST:PORT --data DIR"
+        "rast serve --join \(own.urls.peer) --listen HOST:PORT --data DIR" + serveOptions
     }
 
     private func warning(about id: NodeID, in members: Membership) -> MemberWarning? {

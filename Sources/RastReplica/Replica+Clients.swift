@@ -22,14 +22,11 @@ extension Replica {
         guard let place else {
             return
         }
-        let time = clusterTime
-        let before = cache.bytes
-        cache.append(index: place.index, term: place.term) {
+        append(at: place, by: author) {
             Command.appendPut(
                 key: key, value: value, contentType: contentType, precondition: precondition,
-                lifetime: lifetime, idempotencyKey: idempotencyKey, at: time, to: &$0)
+                lifetime: lifetime, idempotencyKey: idempotencyKey, at: $0, to: &$1)
         }
-        proposalBytes += cache.bytes - before
     }
 
     public mutating func delete(
@@ -103,12 +100,13 @@ extension Replica {
         if let place { leading.leaseEnds.addRevocation(of: lease, at: place.index) }
     }
 
-    /// Drops the history before a revision. Answered by `.replied` or `.failed`.
-    public mutating func compact(before revision: Revision, for ticket: Ticket, until deadline: Instant) {
-        if refuses(.pastRevisions, ticket) { return }
-        propose(StoreGrowth(idempotencyKey: nil), nil, for: ticket, until: deadline) {
-            Command.appendCompact(before: revision, at: $0, to: &$1)
-        }
+    /// Proposes an administrator's command, which adds no key. Answered by `.replied` or `.failed`.
+    public mutating func administer(
+        in format: FormatVersion, for ticket: Ticket, until deadline: Instant,
+        _ append: (ClusterTime, inout [UInt8]) -> Void
+    ) {
+        if refuses(format, ticket) { return }
+        propose(StoreGrowth(idempotencyKey: nil), nil, for: ticket, until: deadline, append)
     }
 
     /// Fails a request that needs a format which the leader has not activated. Returns whether it does.
@@ -159,15 +157,20 @@ extension Replica {
         _ append: (ClusterTime, inout [UInt8]) -> Void
     ) -> EntryID? {
         let place = place(growth, idempotencyKey, for: ticket, until: deadline, append)
-        if let place { self.append(at: place, append) }
+        if let place { self.append(at: place, by: author, append) }
         return place
     }
 
     /// Encodes the command of a proposed entry.
-    mutating func append(at place: EntryID, _ append: (ClusterTime, inout [UInt8]) -> Void) {
+    @inline(__always)
+    mutating func append(
+        at place: EntryID, by author: Author? = nil, _ append: (ClusterTime, inout [UInt8]) -> Void
+    ) {
         let time = clusterTime
         let before = cache.bytes
-        cache.append(index: place.index, term: place.term) { append(time, &$0) }
+        cache.append(index: place.index, term: place.term) {
+            $0.append(commandBy: author) { append(time, &$0) }
+        }
         proposalBytes += cache.bytes - before
     }
 

@@ -88,6 +88,7 @@ extension Replica {
         }
         contacts.all = all
         contacts.probe(addressesToProbe, in: bootstrap.cluster)
+        protection.update(of: settings.node, in: latest.roster, peers: all, isJoining: bootstrap.hasLostData)
         contacts.version += 1
         bootstrap.setPeers(all.map(\.id))
         let isRemoved =
@@ -146,6 +147,11 @@ extension Replica {
             format >= .memberRecords, format <= request.reads
         {
             response.members = known.membership
+        }
+        if isSameCluster || request.cluster == nil || bootstrap.cluster == nil,
+            min(format, request.reads) >= .tokens
+        {
+            response.protection = protection.announced
         }
         effects.append(.answer(exchange, response.encoded))
 

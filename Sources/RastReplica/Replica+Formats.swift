@@ -1,5 +1,6 @@
 // The leader activates the newest format that all members read, and records their addresses (rules 29, 30).
 public import RaftCore
+internal import RastKeyValue
 internal import RastWire
 
 /// The formats that a member has seen, besides the one in its log.
@@ -40,9 +41,11 @@ extension Replica {
     public var usableFormat: FormatVersion { raft.leadership != nil ? logFormat : formats.ofLeader }
 
     public var survey: MemberSurvey {
-        MemberSurvey(
-            raft: raft, contacts: contacts, own: ownReport, named: namedPeers, activeFormat: activeFormat,
-            now: now)
+        var own = ownReport
+        own.protection = protection.announced
+        return MemberSurvey(
+            raft: raft, contacts: contacts, own: own, named: namedPeers, activeFormat: activeFormat,
+            hasClusterTokens: store.tokens != nil, now: now)
     }
 
     /// On the leader: proposes a newer format, or changed addresses.

@@ -99,7 +99,7 @@ extension Replica {
             return .overloaded
         }
         var command: [UInt8] = []
-        encode(clusterTime, &command)
+        command.append(commandBy: author) { encode(clusterTime, &$0) }
         var after = before
         storeLimit.trialEffortLeft -= after.tryOut(command.span, index: index)
         guard fits || storeLimit.admits(after, insteadOf: before, digitBytes: growth.digitBytes) else {

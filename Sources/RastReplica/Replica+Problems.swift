@@ -25,7 +25,7 @@ extension Replica {
         text +=
             " This node serves nothing. To join that cluster, \(step) with --join. Otherwise \(correction)."
         return MemberWarning(
-            "other_cluster", node, text, command: settings.urls.joinCommand(at: url))
+            "other_cluster", node, text, command: settings.urls.joinCommand(at: url) + survey.serveOptions)
     }
 
     /// This node has no data, and the members that it has learned do not lead to it.
@@ -63,7 +63,7 @@ extension Replica {
                 "outdated_disk", node,
                 "Node \(node) runs with a data directory that another one has replaced, so the cluster "
                     + "ignores it. Restart it with the newer directory, or with an empty one.",
-                command: settings.urls.joinCommand(at: shellWord(url)))
+                command: settings.urls.joinCommand(at: shellWord(url)) + survey.serveOptions)
         }
         if obstacle == .stalled {
             return MemberWarning(

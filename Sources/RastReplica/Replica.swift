@@ -37,6 +37,9 @@ public struct Replica: Sendable {
     var opened: OpenedSnapshot?
     var identity = NodeIdentity()
     public internal(set) var contacts = ContactList()
+    public var protection = OwnProtection()
+    /// The sender of the writes that are proposed next. The caller resets it after them.
+    public var author: Author?
     var formats = FormatProgress()
     var freshness = Freshness()
     var health = ReplicationHealth()

@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastReplica
+internal import RastWire
 
 /// The results of earlier reviews of the node's health.
 struct HealthRecord {
@@ -93,6 +94,9 @@ extension Service {
         if case .checking(let nodes) = view.clusterIdentity {
             let names = nodes.map(\.description).joined(separator: ", ")
             add("cluster", isOK: false, "waiting for node \(names) to say whether it has data of its own")
+        }
+        if state.requiresTokens, state.tokens == nil, replica.protection.report.fileHash.isEmpty {
+            add("tokens", isOK: false, Refusal.noTokensHere.detail)
         }
         if replica.isStoreFull { add("store", isOK: true, "it is full: writes that add to it get 507") }
         return checks

@@ -21,7 +21,12 @@ extension Service {
             announced = join?.urls.peer ?? (try? NodeReport(bytes.span))?.urls.peer
         }
         if settings.peerProof == .none { return nil }
-        guard let certificate else { return settings.peerProof == .unattainable ? .peerProofRequired : nil }
+        guard let certificate else {
+            let isGuarded =
+                settings.peerProof == .unattainableWithTokens && state.requiresTokens
+                && replica.raft.membership.all.count == 1
+            return isGuarded || settings.peerProof == .unattainable ? .peerProofRequired : nil
+        }
         // A node that joins or moves is not known at its address yet, so it proves that address.
         if let host = announced.flatMap(addresses.parse)?.host {
             if certificate.matches(host: host) { return nil }

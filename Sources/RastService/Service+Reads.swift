@@ -175,6 +175,7 @@ extension Service {
     private mutating func answer(_ query: ReadQuery, isLocal: Bool, for ticket: SlotToken) {
         let revision = replica.store.revision
         switch query {
+        case .tokens: reply(.accepted, to: ticket)
         case .record(let key):
             let bytes = key.bytes
             let record = replica.store.record(bytes.span.extracting(key.range))
@@ -260,14 +261,16 @@ extension ReadQuery {
     fileprivate var isWatch: Bool {
         switch self {
         case .watch, .resumedWatch, .currentState: true
-        case .record, .records, .change, .events, .store, .backup, .leases, .lease, .keepAlive: false
+        case .tokens, .record, .records, .change, .events, .store, .backup, .leases, .lease, .keepAlive: false
         }
     }
 
     fileprivate var needsLeaseTimes: Bool {
         switch self {
         case .leases, .lease, .keepAlive: true
-        case .record, .records, .change, .events, .store, .backup, .watch, .resumedWatch, .currentState: false
+        case .tokens, .record, .records, .change, .events, .store, .backup, .watch, .resumedWatch,
+            .currentState:
+            false
         }
     }
 }

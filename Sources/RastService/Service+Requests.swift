@@ -16,37 +16,43 @@ extension Service {
     }
 
     public mutating func execute(_ request: ServiceRequest) {
-        let deadline = request.deadline
+        guard let token = request.token, replica.logFormat >= .tokens else { return perform(request) }
+        let leases: [UInt64] =
+            switch request.operation {
+            case .put(let put): put.lifetime.leases
+            case .transact(let transaction, _): transaction.attachedLeases
+            default: []
+            }
+        replica.author = Author(token, attachingTo: leases)
+        perform(request)
+        replica.author = nil
+    }
+
+    private mutating func perform(_ request: ServiceRequest) {
+        let (ticket, deadline) = (Ticket(request.ticket), request.deadline)
         switch request.operation {
-        case .put(let put): self.put(put, for: Ticket(request.ticket), until: deadline)
+        case .put(let put): self.put(put, for: ticket, until: deadline)
         case .delete(let key, let precondition, let idempotencyKey):
             let bytes = key.bytes
             replica.delete(
                 key: bytes.span.extracting(key.range), precondition: precondition,
-                idempotencyKey: idempotencyKey,
-                for: Ticket(request.ticket), until: deadline)
+                idempotencyKey: idempotencyKey, for: ticket, until: deadline)
         case .deleteRange(let range, let idempotencyKey):
-            replica.delete(
-                range, idempotencyKey: idempotencyKey, for: Ticket(request.ticket), until: deadline)
+            replica.delete(range, idempotencyKey: idempotencyKey, for: ticket, until: deadline)
         case .transact(let transaction, let idempotencyKey):
-            replica.transact(
-                transaction, idempotencyKey: idempotencyKey, for: Ticket(request.ticket), until: deadline)
+            replica.transact(transaction, idempotencyKey: idempotencyKey, for: ticket, until: deadline)
         case .grant(let lease, let idempotencyKey):
             replica.grant(
                 lease.id, ttlMilliseconds: lease.ttlMilliseconds, idempotencyKey: idempotencyKey,
-                for: Ticket(request.ticket),
-                until: deadline)
+                for: ticket, until: deadline)
         case .revoke(let lease, let prefixes, let idempotencyKey):
             replica.revoke(
-                lease, within: prefixes, idempotencyKey: idempotencyKey, for: Ticket(request.ticket),
-                until: deadline)
-        case .compact(let revision):
-            replica.compact(before: revision, for: Ticket(request.ticket), until: deadline)
+                lease, within: prefixes, idempotencyKey: idempotencyKey, for: ticket, until: deadline)
+        case .administer(let command):
+            replica.administer(in: command.format, for: ticket, until: deadline, command.append)
         case .requireFormat(let format): require(format, for: request.ticket)
-        case .offer(let key, let valueBytes):
-            offer(valueBytes, for: key, request.ticket)
-        case .read(let query, let guarantee):
-            read(query, guarantee, for: request.ticket, until: deadline)
+        case .offer(let key, let valueBytes): offer(valueBytes, for: key, request.ticket)
+        case .read(let query, let guarantee): read(query, guarantee, for: request.ticket, until: deadline)
         case .query(let transaction, let requestsReadIndex):
             query(transaction, onFollower: requestsReadIndex, for: request.ticket, until: deadline)
         case .status:
@@ -57,13 +63,13 @@ extension Service {
         case .metrics:
             measureDisk()
             tasks.append(.completeMetrics(metrics, ticket: request.ticket))
-        case .takeSnapshot: replica.takeSnapshot(for: Ticket(request.ticket))
+        case .takeSnapshot: replica.takeSnapshot(for: ticket)
         case .transferLeadership(let member):
             transferLeadership(to: member, for: request.ticket, until: deadline)
         case .forward(let bytes, let leader, let timeout):
             forward(bytes, to: leader, timeout: timeout, for: request.ticket)
         case .changeMembers(let change, let isForced):
-            changeMembers(change, isForced: isForced, for: Ticket(request.ticket), until: deadline)
+            changeMembers(change, isForced: isForced, for: ticket, until: deadline)
         case .cancelForwarding(let leader):
             tasks.append(.cancelForwarding(to: leader, ticket: request.ticket))
         case .peer(let call, let body, let number, let certificate):

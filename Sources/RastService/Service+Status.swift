@@ -45,10 +45,20 @@ extension Service {
             heldBackBy: replica.survey.holders(of: .newest).map {
                 .init(id: $0.id.rawValue, reason: $0.cause.rawValue)
             })
+        status.access = access
         status.warnings = (ownWarnings + replica.warnings).map {
             .init(code: $0.code, member: $0.member?.rawValue, message: $0.message, command: $0.command)
         }
         return status
+    }
+
+    private var access: AccessStatus {
+        let file = replica.protection.report
+        return AccessStatus(
+            requiresTokens: state.requiresTokens || !file.fileHash.isEmpty,
+            tokens: state.tokens?.valid.count ?? 0,
+            fileHash: file.fileHash, isFileRefused: file.isFileRefused,
+            serveOptions: replica.survey.serveOptions)
     }
 
     private func peer(_ id: NodeID) -> PeerStatus? { peers.first { $0.id == id } }
@@ -94,6 +104,8 @@ extension Service {
             let lag = member.match.map { view.lastIndex > $0 ? view.lastIndex - $0 : 0 }
             metrics.members.append(.init(id: member.id.rawValue, isHealthy: isHealthy, lag: lag))
         }
+        metrics.access = access
+        metrics.warnings = replica.warnings.map(\.code)
         metrics.term = view.term.rawValue
         metrics.isLeader = view.role == .leader
         metrics.hasLeader = view.leader != nil

@@ -113,6 +113,9 @@ public struct Service: ~Copyable {
         } else if state.endOfStreams != nil || now >= health.nextReview {
             state.endOfStreams = reviewHealth().map { noLeader(NoLeaderReason($0)) }
         }
+        // A store that is being replaced must not open the node.
+        if let tokens = replica.store.tokens, tokens !== state.tokens { state.tokens = tokens }
+        state.requiresTokens = state.tokens != nil || replica.protection.requiresTokens
         state.logBatches = meters.logBatches
     }
 
@@ -143,6 +146,8 @@ public struct ServiceSettings: Sendable {
         /// As before, and a message without a certificate is refused. A single node with tokens has no reason
         /// to trust a local process, which may be a proxy.
         case unattainable
+        /// The same while this node is alone, and its cluster has tokens.
+        case unattainableWithTokens
     }
 
     public var frontendCount = 1

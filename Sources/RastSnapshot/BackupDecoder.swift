@@ -1,4 +1,5 @@
 // Decodes and verifies backups: gzip files with a snapshot's lines (http-api.md §8).
+internal import RastJSON
 public import RastWire
 
 /// Builds a store from the bytes of a backup, which may come in chunks of any size.
@@ -8,6 +9,7 @@ public import RastWire
 public struct BackupDecoder: ~Copyable {
     private var inflater = Inflater()
     private var decoder: SnapshotDecoder
+    private var firstBytes: [UInt8] = []
 
     /// - Parameter keepsRecords: whether to build the store. Otherwise the decoder only verifies the backup.
     public init(keepsRecords: Bool = true) {
@@ -17,6 +19,14 @@ public struct BackupDecoder: ~Copyable {
     /// The header; nil until it is decoded.
     public var head: SnapshotHead? { decoder.head }
 
+    /// The protection of the cluster's members. No checksum covers it, so it is only advice.
+    public var protection: Protection {
+        let comment = firstBytes.dropFirst(10).prefix { $0 != 0 }
+        guard comment.starts(with: BackupEncoder.commentPrefix) else { return [] }
+        let digits = comment.dropFirst(BackupEncoder.commentPrefix.count)
+        return Protection(rawValue: UInt64(String(decoding: digits, as: UTF8.self)) ?? 0)
+    }
+
     /// The number of keys decoded so far.
     public var count: Int { decoder.count }
 
@@ -25,6 +35,7 @@ public struct BackupDecoder: ~Copyable {
 
     /// Decodes the next chunk of the file.
     public mutating func feed(_ bytes: Span<UInt8>) throws(BackupError) {
+        firstBytes.append(bytes: bytes.extracting(first: 64 - firstBytes.count))
         var offset = 0
         while true {
             let count: Int

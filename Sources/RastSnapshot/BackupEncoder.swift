@@ -3,7 +3,7 @@ internal import RaftCore
 public import RastKeyValue
 public import RastWire
 
-/// Writes a copy of a store as compressed lines: header, leases, keys, last line.
+/// Writes a copy of a store as compressed lines: header, tokens, leases, keys, last line.
 ///
 /// A backup contains no events, and no responses for idempotency keys. Each chunk is a separate gzip member,
 /// so a decoder can tell which part of a file is corrupted. The encoder keeps one chunk in memory, and may
@@ -11,6 +11,11 @@ public import RastWire
 public struct BackupEncoder: ~Copyable, Sendable {
     private var encoder: SnapshotEncoder
     private var deflater = Deflater()
+    /// The members' protection, until the first chunk has it.
+    private var protection: Protection
+
+    /// Begins the comment of the first gzip member (RFC 1952 §2.3.1). Older versions skip comments.
+    static let commentPrefix = Array("rast protection ".utf8)
 
     /// - Parameters:
     ///   - metadata: cluster, last entry and members.
@@ -18,6 +23,7 @@ public struct BackupEncoder: ~Copyable, Sendable {
     public init(_ metadata: SnapshotMetadata, of store: Store) {
         // A restore ignores the members. Without their roster, 0.1.0 reads the backup too.
         var members = metadata.configuration.membership
+        protection = members.roster.protection
         members.roster = Roster()
         if let format = store.requiredFormat { members.roster.format = FormatVersion(format) }
         let metadata = SnapshotMetadata(
@@ -29,6 +35,12 @@ public struct BackupEncoder: ~Copyable, Sendable {
     /// The next chunk; nil after the last one.
     public mutating func next() -> [UInt8]? {
         guard let chunk = encoder.next() else { return nil }
-        return deflater.member(chunk)
+        var member = deflater.member(chunk)
+        if !protection.isEmpty {
+            member[3] |= 0x10
+            member.insert(contentsOf: Self.commentPrefix + "\(protection.rawValue)\0".utf8, at: 10)
+            protection = []
+        }
+        return member
     }
 }

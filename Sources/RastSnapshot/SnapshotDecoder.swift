@@ -215,7 +215,9 @@ extension SnapshotDecoder {
     /// Decodes the next row. Its kind follows from the numbers in the header.
     private mutating func decodeRow(_ bytes: Span<UInt8>) throws(WireError) {
         guard let head else { return }
-        if UInt64(restoration.leaseCount) < head.leases {
+        if let count = head.tokens, UInt64(restoration.tokens?.count ?? 0) < count {
+            try rows.nextToken(bytes, into: &restoration)
+        } else if UInt64(restoration.leaseCount) < head.leases {
             try rows.nextLease(bytes, into: &restoration)
         } else if UInt64(restoration.count) < head.keys {
             try rows.nextKey(bytes, into: &restoration)
@@ -228,7 +230,7 @@ extension SnapshotDecoder {
 
     /// Decodes all complete rows, or the last line, of a backup.
     private mutating func decodeRows(_ bytes: Span<UInt8>) throws(SnapshotError) -> Int? {
-        // The line begins with {"end, {"lease or {"key.
+        // The line begins with {"end, {"token, {"lease or {"key.
         if bytes.count > 2, bytes[2] == UInt8(ascii: "e") {
             guard let end = try lineEnd(in: bytes, bytesMax: SnapshotEnd.lineBytesMax) else { return nil }
             try decodeEnd(bytes, upTo: end)
@@ -265,6 +267,7 @@ extension SnapshotDecoder {
         guard end.bytes == self.bytes, end.blocks == blocks, end.keys == UInt64(restoration.count),
             let head, head.keys == end.keys, head.bytes == UInt64(restoration.bytes),
             head.leases == UInt64(restoration.leaseCount),
+            head.tokens == restoration.tokens.map({ UInt64($0.count) }),
             head.answers == UInt64(restoration.storedReplyCount),
             head.history.events == UInt64(restoration.eventsCount), restoration.isHistoryComplete
         else { throw error(.count, at: 0) }

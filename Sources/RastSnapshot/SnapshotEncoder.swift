@@ -19,6 +19,7 @@ public struct SnapshotEncoder: Sendable {
 
     private enum EncodingPhase: Sendable {
         case head
+        case tokens(from: Int)
         /// Continue with the leases after this id.
         case leases(after: UInt64)
         /// Continue with the keys in this range.
@@ -56,8 +57,9 @@ public struct SnapshotEncoder: Sendable {
         var chunk = ChunkBuilder(sum: sum, hasBlocks: hasBlocks)
         if case .head = phase {
             chunk.append(head)
-            phase = .leases(after: 0)
+            phase = .tokens(from: 0)
         }
+        if case .tokens(let index) = phase { appendTokens(from: index, to: &chunk) }
         if case .leases(let id) = phase { appendLeases(after: id, to: &chunk) }
         if case .keys(let range) = phase { appendKeys(range, to: &chunk) }
         if case .answers(let index) = phase { appendAnswers(after: index, to: &chunk) }
@@ -75,6 +77,14 @@ public struct SnapshotEncoder: Sendable {
 
     // Each of these functions appends rows until the chunk is full. After the last row, the next phase
     // begins.
+
+    private mutating func appendTokens(from index: Int, to chunk: inout ChunkBuilder) {
+        var rest = (store.tokens?.tokens ?? [])[index...]
+        while !chunk.isFull, let token = rest.popFirst() {
+            chunk.append { $0 += "{\"token\":".utf8 + token.encoded(as: .stored) + "}\n".utf8 }
+        }
+        phase = chunk.isFull ? .tokens(from: rest.startIndex) : .leases(after: 0)
+    }
 
     private mutating func appendLeases(after id: UInt64, to chunk: inout ChunkBuilder) {
         var last: UInt64?

@@ -14,7 +14,7 @@ extension SnapshotHead {
             cluster: metadata.cluster, last: metadata.last, configuration: metadata.configuration,
             revision: store.revision.rawValue, clusterTime: store.clusterTime.milliseconds, hash: store.hash,
             keys: UInt64(store.count), bytes: UInt64(store.bytes), leases: UInt64(store.leaseCount),
-            answers: UInt64(store.storedReplyCount),
+            answers: UInt64(store.storedReplyCount), tokens: store.tokens.map { UInt64($0.tokens.count) },
             history: HistorySummary(
                 events: UInt64(store.history.count), after: store.history.floor.rawValue,
                 eventsMax: UInt64(store.settings.historyEvents),
@@ -36,5 +36,6 @@ extension Restoration {
             appliedIndex: head.last.index.rawValue, hash: head.hash,
             settings: head.settings, historyAfter: Revision(head.history.after),
             previousFloor: head.history.previousAfter.map(Revision.init), keepsRecords: keepsRecords)
+        if head.tokens != nil { tokens = [] }
     }
 }

@@ -4,11 +4,12 @@ internal import RastKeyValue
 
 /// A row of a snapshot, which is one line in one of these exact forms:
 /// ```
+/// {"token":{"name":"ci","sha256":"…",…}}
 /// {"lease":"9","ttl":30000}
 /// {"key":"a","value":"x","type":"text/plain","revision":7,"createdRevision":5,"version":2,"lease":"9"}
 /// {"answer":"K","index":12,"at":1234,"request":"32 hex","revision":9,"reply":{…}}
 /// ```
-/// The rows of leases come first, then keys, then responses, each in order.
+/// The rows of tokens come first, then leases, keys and responses, each in order.
 ///
 /// A key has `base64` instead of `value` if that is shorter, or if the value is not UTF-8. Without `type`,
 /// the content type is `application/octet-stream`. Instead of `lease`, a key may have `end`: the cluster time

@@ -117,6 +117,19 @@ struct SnapshotRowReader {
         return .none
     }
 
+    /// Reads the next row as a token. Throws as ``nextKey(_:into:)``.
+    mutating func nextToken(_ bytes: Span<UInt8>, into restoration: inout Restoration) throws(WireError) {
+        try expect("{\"token\":", bytes)
+        let range = try object(bytes)
+        var text: [UInt8] = []
+        text.append(bytes: bytes.extracting(range))
+        guard let token = try? AccessToken.read(text, as: .stored), token.encoded(as: .stored) == text else {
+            throw WireError(offset: range.lowerBound, problem: .syntax)
+        }
+        try expect("}\n", bytes)
+        if restoration.tokens?.append(token) == nil { restoration.tokens = [token] }
+    }
+
     /// Reads the next row as a lease. Throws as ``nextKey(_:into:)``.
     mutating func nextLease(
         _ bytes: Span<UInt8>, into restoration: inout Restoration
@@ -146,7 +159,7 @@ struct SnapshotRowReader {
         }
         let revision = Revision(try number(",\"revision\":", bytes))
         try expect(",\"reply\":", bytes)
-        let reply = try replyObject(bytes)
+        let reply = try object(bytes)
         try expect("}\n", bytes)
         let key = text.unescaped(in: bytes)
         var json: [UInt8] = []
@@ -156,8 +169,8 @@ struct SnapshotRowReader {
         guard isAdded else { throw WireError(offset: start, problem: .order) }
     }
 
-    /// Moves past a stored reply, and returns its range.
-    private mutating func replyObject(_ bytes: Span<UInt8>) throws(WireError) -> Range<Int> {
+    /// Moves past a stored reply or another object, and returns its range.
+    private mutating func object(_ bytes: Span<UInt8>) throws(WireError) -> Range<Int> {
         let start = offset
         if let end = StoredReply.endOfWritten(in: bytes, at: start) {
             offset = end

@@ -4,7 +4,7 @@ public import RastJournal
 public import RastKeyValue
 public import RastWire
 
-/// The leases, keys and stored replies in the valid blocks of a snapshot. The history is left out.
+/// The tokens, leases, keys and stored replies in the valid blocks of a snapshot. The history is left out.
 public struct SnapshotSalvage {
     /// Nil if the header is corrupted.
     public let head: SnapshotHead?
@@ -49,6 +49,7 @@ public struct SnapshotSalvage {
             !gaps.isEmpty && head?.leases == UInt64(restoration.leaseCount)
             && head?.keys == UInt64(restoration.count) && head?.bytes == UInt64(restoration.bytes)
             && head?.answers == UInt64(restoration.storedReplyCount)
+            && head?.tokens == restoration.tokens.map { UInt64($0.count) }
         let areRepliesDistinct = restoration.hasDistinctAnswers()
         guard areRepliesDistinct else {
             throw DiskFailure(reason: .failed, message: "\(reader.file) has an idempotency key twice")
@@ -65,6 +66,7 @@ public struct SnapshotSalvage {
             rows.start(at: offset)
             do throws(WireError) {
                 switch block[offset + 2] {
+                case UInt8(ascii: "t"): try rows.nextToken(block.span, into: &restoration)
                 case UInt8(ascii: "l"): try rows.nextLease(block.span, into: &restoration)
                 case UInt8(ascii: "k"): try rows.nextKey(block.span, into: &restoration)
                 case UInt8(ascii: "a"): try rows.nextAnswer(block.span, into: &restoration)

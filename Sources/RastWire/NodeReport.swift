@@ -19,6 +19,8 @@ public struct NodeReport: Hashable, Sendable {
     public var configuration: LogIndex
     /// That configuration, in a response to a node that has only an older one, and reads its format.
     public var members: Membership?
+    /// In a response, once format 4 is active.
+    public var protection: ProtectionReport?
 
     public init(
         node: NodeID, incarnation: Incarnation, cluster: ClusterID?, reads: FormatVersion,
@@ -44,6 +46,12 @@ public struct NodeReport: Hashable, Sendable {
         guard allows <= reads else { throw reader.error(.order) }
         urls = try reader.urls(in: bytes)
         configuration = LogIndex(try reader.number(",\"configuration\":", in: bytes))
+        if reader.accept(",\"protection\":", in: bytes) {
+            protection = ProtectionReport(
+                Protection(rawValue: try reader.number(from: 0, in: bytes)),
+                fileHash: try reader.plainText(",\"tokensFile\":\"", max: 64, in: bytes),
+                isFileRefused: try reader.boolean(",\"refused\":", in: bytes))
+        }
         if reader.accept(",\"members\":", in: bytes) { members = try reader.membership(in: bytes) }
         try reader.endMessage(in: bytes)
     }
@@ -58,6 +66,11 @@ public struct NodeReport: Hashable, Sendable {
         out.append(",\"allows\":", allows.rawValue)
         out.append(urls: urls)
         out.append(",\"configuration\":", configuration.rawValue)
+        if let protection {
+            out.append(",\"protection\":", protection.options.rawValue)
+            out += ",\"tokensFile\":\"".utf8 + protection.fileHash
+            out.append("\",\"refused\":", protection.isFileRefused)
+        }
         if let members {
             out.append(literal: ",\"members\":")
             MembershipCommand.append(members, to: &out)

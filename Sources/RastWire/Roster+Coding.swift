@@ -8,6 +8,7 @@ extension [UInt8] {
     /// ,"format":2,"records":[{"id":4,"url":"…","peerUrl":"…","overrides":true,"started":false,
     /// "replaces":3,"boot":null}],"removed":[2]
     /// ```
+    /// From format 4 on, a record may end with `"protection":21`.
     mutating func append(roster: Roster) {
         guard roster.format >= .memberRecords else { return }
         append(",\"format\":", roster.format.rawValue)
@@ -19,6 +20,7 @@ extension [UInt8] {
             out.append(",\"started\":", record.hasStarted)
             out.append(",\"replaces\":", orNull: record.replaces?.rawValue)
             out.append(",\"boot\":", orNull: record.admitted?.rawValue)
+            if record.protectionBits != 0 { out.append(",\"protection\":", record.protectionBits) }
             out.append(0x7D)
         }
         append("],\"removed\":", roster.removed)
@@ -67,6 +69,7 @@ extension CanonicalReader {
         record.hasStarted = try boolean(",\"started\":", in: bytes)
         record.replaces = try numberOrNull(",\"replaces\":", from: 1, in: bytes).map { NodeID($0) }
         record.admitted = try numberOrNull(",\"boot\":", from: 0, in: bytes).map { Incarnation($0) }
+        if accept(",\"protection\":", in: bytes) { record.protectionBits = try number(from: 1, in: bytes) }
         try expect("}", in: bytes)
         return record
     }

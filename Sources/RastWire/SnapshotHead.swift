@@ -30,6 +30,8 @@ public struct SnapshotHead: Hashable, Sendable {
     public let leases: UInt64
     /// The number of responses kept for idempotency keys; zero in a backup.
     public let answers: UInt64
+    /// From format 4 on: the number of tokens; nil if the cluster has never had one.
+    public let tokens: UInt64?
     /// The events in the snapshot.
     public let history: HistorySummary
 
@@ -63,8 +65,9 @@ public struct SnapshotHead: Hashable, Sendable {
     public init(
         cluster: ClusterID, last: EntryID, configuration: ClusterConfiguration, revision: UInt64,
         clusterTime: UInt64, hash: UInt64, keys: UInt64, bytes: UInt64, leases: UInt64, answers: UInt64,
-        history: HistorySummary
+        tokens: UInt64? = nil, history: HistorySummary
     ) {
+        self.tokens = tokens
         self.cluster = cluster
         self.last = last
         self.configuration = configuration
@@ -96,6 +99,7 @@ public struct SnapshotHead: Hashable, Sendable {
         out.append(",\"bytes\":", bytes)
         out.append(",\"leases\":", leases)
         out.append(",\"answers\":", answers)
+        if let tokens { out.append(",\"tokens\":", tokens) }
         out.append(",\"history\":{\"events\":", history.events)
         out.append(",\"after\":", history.after)
         out.append(",\"eventsMax\":", history.eventsMax)
@@ -130,6 +134,7 @@ public struct SnapshotHead: Hashable, Sendable {
         bytes = try reader.number(",\"bytes\":", in: line)
         leases = try reader.number(",\"leases\":", in: line)
         answers = try reader.number(",\"answers\":", in: line)
+        tokens = reader.accept(",\"tokens\":", in: line) ? try reader.number(from: 0, in: line) : nil
         let events = try reader.number(",\"history\":{\"events\":", in: line)
         let after = try reader.number(",\"after\":", from: 1, in: line)
         guard after <= revision else { throw reader.error(.order) }

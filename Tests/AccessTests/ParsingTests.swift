@@ -1,5 +1,6 @@
 // Tokens files, secrets files and Authorization fields, as people and clients write them.
 import RastAccess
+import RastKeyValue
 import Testing
 
 struct ParsingTests {
@@ -7,7 +8,7 @@ struct ParsingTests {
 
     private func problem(_ text: String) -> String {
         do throws(TokenFileError) {
-            return "\(try TokenFile(Array(text.replacing("HASH", with: Self.hash).utf8)).tokens.count) tokens"
+            return "\(try TokenSet(Array(text.replacing("HASH", with: Self.hash).utf8)).tokens.count) tokens"
         } catch {
             return error.description
         }

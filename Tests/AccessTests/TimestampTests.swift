@@ -1,5 +1,5 @@
 // Times of expiry, against values from GNU date.
-import RastAccess
+import RastKeyValue
 import Testing
 
 struct TimestampTests {

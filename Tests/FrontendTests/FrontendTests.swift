@@ -1,7 +1,7 @@
 // The rules of a frontend that depend on time, memory or a slow client, without processes.
 import RaftCore
-import RastAccess
 import RastFrontend
+import RastKeyValue
 import RastSimulation
 import Testing
 

@@ -87,14 +87,27 @@ struct CommandGenerator: RandomNumberGenerator {
             Command.appendCompact(
                 before: Revision(UInt64(below(Int(store.revision.rawValue)))), at: at, to: &out)
         case .expireReplies: Command.appendExpireReplies(at: at, to: &out)
+        case .createToken:
+            let (number, origin) = (UInt8(below(9)), one(of: [AccessToken.Origin.created, .imported]))
+            let token = AccessToken(
+                name: "t\"\(below(9))", hash: Array(repeating: number, count: 32),
+                certificate: happens(20) ? "c" : nil,
+                grants: [Grant(prefix: [0x0A], mayRead: true, mayWrite: false, isExact: happens(50))],
+                origin: origin)
+            Command.appendCreate(token, at: at, to: &out)
+        case .revokeToken: Command.appendRevoke(token: Array("t\"\(below(9))".utf8), at: at, to: &out)
         case .settings:
             let limits = Store.HistoryLimits(historyEvents: 1 + below(300), historyBytes: 1 + below(200_000))
             Command.append(limits, at: at, to: &out)
         }
+        if store.tokens != nil, happens(95) {
+            let command = exchange(&out, with: [])
+            out.append(commandBy: Author(fingerprint: 1, isFromFile: true)) { $0 += command }
+        }
         switch kind {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin:
             if idempotencyKey != nil { named.append(out) }
-        case .none, .members, .expire, .settings, .compact, .expireReplies: break
+        case .none, .members, .expire, .settings, .compact, .expireReplies, .createToken, .revokeToken: break
         }
         return out
     }

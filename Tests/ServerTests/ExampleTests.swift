@@ -40,8 +40,21 @@ import Testing
         try play.ask("getToken", gives: 200, like: "")
         try watches(play, port: cluster.nodes[0].port)
         try alone(contract)
+        try tokens(contract)
         try losses(contract, cluster, callers)
         #expect(try Set(contract.unused) == Self.unprovoked)
+    }
+
+    /// The first token closes its cluster, so these examples have their own.
+    private func tokens(_ contract: APIContract) throws {
+        let files = try SecurityFiles()
+        let node = try TestNode(files.flags("tokens"))
+        let caller = try TestClient(node.port)
+        caller.commonFields = bearer("root")
+        let play = ExamplePlayer(contract: contract, caller: caller)
+        try play.ask("listTokens", gives: 200)
+        try play.ask("createToken", with: .example("application/json"), gives: 201, like: "")
+        try play.ask("revokeToken", at: ["name": "@"], gives: 200)
     }
 
     /// Revisions 2 to 9: responses about one key.

@@ -1,6 +1,6 @@
 // Tokens and other files of a secured node in a test. The secret of a token is its name and "-secret".
 import Foundation
-import RastAccess
+import RastKeyValue
 import RastTLS
 
 final class SecurityFiles {
@@ -43,7 +43,7 @@ final class SecurityFiles {
     }
 
     func write(_ tokens: [AccessToken]) throws {
-        try write("tokens", String(decoding: TokenFile.text(of: tokens), as: UTF8.self))
+        try write("tokens", String(decoding: TokenSet.text(of: tokens), as: UTF8.self))
     }
 }
 

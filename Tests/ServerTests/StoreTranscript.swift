@@ -22,6 +22,8 @@ struct StoreTranscript {
             "first end \(store.nextExpiry as Any)",
             "settings \(store.settings)", "entry \(store.appliedIndex), hash \(store.hash)",
         ]
+        counters +=
+            store.tokens?.tokens.map { String(decoding: $0.encoded(as: .stored), as: UTF8.self) } ?? ["open"]
         store.forEach(in: .all) { record in
             keys.append(Self.text(record, now))
             return true

@@ -21,6 +21,8 @@ final class TestClient {
     /// The open stream: the decoded bytes that were not read.
     private var decoder: BodyDecoder?
     private var streamed: [UInt8] = []
+    /// Lines that ``ask(_:_:_:_:)`` adds to each head.
+    var commonFields = ""
 
     init(_ port: UInt16, receiveBufferBytes: Int32? = nil) throws {
         socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
@@ -67,7 +69,7 @@ final class TestClient {
         _ method: String, _ target: String, _ content: [UInt8]? = nil, _ fields: String = ""
     ) throws -> Response {
         let length = content.map { "Content-Length: \($0.count)\r\n" } ?? ""
-        try send("\(method) \(target) HTTP/1.1\r\nHost: localhost\r\n\(fields)\(length)\r\n")
+        try send("\(method) \(target) HTTP/1.1\r\nHost: localhost\r\n\(commonFields)\(fields)\(length)\r\n")
         if let content { try send(content) }
         return try response(isHead: method == "HEAD")
     }

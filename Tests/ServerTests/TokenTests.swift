@@ -1,6 +1,7 @@
 // Tokens on real nodes: who may send which request, and for how long.
 import Foundation
 import RastAccess
+import RastKeyValue
 import RastNetwork
 import Testing
 
@@ -24,7 +25,8 @@ import Testing
         (#"POST /txn {"else":[{"delete":{"prefix":"shared/"}}]}"#, ""),
         (#"POST /leases {"ttl":60}"#, "app writer"),
         ("POST /leases/999/keepalive", "app writer"), ("GET /leases", ""), ("GET /backup", ""),
-        ("GET /cluster/members", ""), ("POST /cluster/snapshot", ""), (#"POST /cluster/leader {"id":9}"#, ""),
+        ("GET /cluster/tokens", ""), ("DELETE /cluster/tokens/none", ""), ("GET /cluster/members", ""),
+        ("POST /cluster/snapshot", ""), (#"POST /cluster/leader {"id":9}"#, ""),
     ]
 
     @Test("leader and follower apply the same rules to each route, to leases and to idempotency keys")
@@ -57,10 +59,13 @@ import Testing
         try node.ask("PUT /kv/app/held?lease=7000 1", as: "app")
         try node.ask("PUT /kv/private?lease=7000 1", as: "root")
         // A client cannot name its own rights.
-        let claim = String(decoding: SecurityFiles.tokens[0].forwardedField(withGrants: true), as: UTF8.self)
-        let kept = try node.ask("POST /leases/7000/keepalive", as: "app", "Rast-Token: \(claim)\r\n")
+        var claim: [UInt8] = []
+        SecurityFiles.tokens[0].appendForwardedFields(withGrants: true, to: &claim)
+        let kept = try node.ask(
+            "POST /leases/7000/keepalive", as: "app", String(decoding: claim, as: UTF8.self))
         #expect(kept.text.contains(#""keys":["app/held"],"hiddenKeys":1"#), "\(kept.text)")
         #expect(try node.ask("DELETE /leases/7000", as: "app").status == 403)
+        #expect(try node.ask("PUT /kv/app/more?lease=7000 1", as: "app").status == 403)
         #expect(try node.ask("DELETE /kv/private", as: "root").text.contains(#""deleted":1"#))
         #expect(try node.ask("DELETE /leases/7000", as: "app").text.contains(#""deleted":1"#))
     }

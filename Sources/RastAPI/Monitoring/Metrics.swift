@@ -80,6 +80,9 @@ public struct Metrics: Sendable {
     public var connectionBytes: UInt64 = 0
     /// The end of the first certificate of this node, in seconds since 1970.
     public var certificateExpiry: UInt64 = 0
+    public var access = AccessStatus()
+    /// The codes of the warnings about members.
+    public var warnings: [String] = []
     public var process = ProcessMetrics()
 
     public init(version: String, requests: RequestCounts) {
@@ -107,6 +110,7 @@ public struct Metrics: Sendable {
         appendPeers(to: &text)
         appendCondition(to: &text)
         appendNumbers(to: &text)
+        access.append(to: &text, warnings: warnings)
         append(process, to: &text)
         swap(&text.bytes, &out)
     }
@@ -132,7 +136,7 @@ public struct Metrics: Sendable {
         }
         text.gauge("rast_ready", "1 if this node passes the checks of /readyz.", failedChecks.isEmpty ? 1 : 0)
         text.family("rast_check_failed", "1 for each check of /readyz that fails.", "gauge")
-        for check in ["leader", "applied", "commit", "cluster", "disk", "log", "state"] {
+        for check in ["leader", "applied", "commit", "cluster", "disk", "log", "state", "tokens"] {
             text.sample("check=\"\(check)\"", failedChecks.contains(check) ? 1 : 0)
         }
         text.gauge(

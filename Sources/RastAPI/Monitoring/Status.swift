@@ -101,6 +101,7 @@ public struct Status: Sendable, Equatable {
     public var members: [Member] = []
     public var nextMemberID: UInt64?
     public var format: FormatStatus?
+    public var access: AccessStatus?
     public var warnings: [StatusWarning]?
 
     public init(node: NodeAddress, version: String, role: String) {

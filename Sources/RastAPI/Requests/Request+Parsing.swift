@@ -6,6 +6,8 @@ internal import RastKeyValue
 extension Request {
     /// The maximum size of a JSON body, except for transactions.
     static let objectBytesMax = 64 << 10
+    /// The largest token fits, with an escape for each byte of its prefixes.
+    private static let tokenBytesMax = 512 << 10
 
     /// Interprets a request by its head.
     ///
@@ -65,7 +67,7 @@ extension Request {
         bodyBytesMax = limits.valueBytesMax
         switch action {
         case .read, .put, .delete:
-            try readKey(head, in: bytes, scratch: &scratch)
+            try readKey(head, after: "/kv/", in: bytes, scratch: &scratch)
             try readConditions(head, in: bytes)
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
             if head.method == .put {
@@ -94,6 +96,13 @@ extension Request {
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
             let isTransaction = action == .transaction
             bodyBytesMax = isTransaction ? Request.transactionBytesMax : Request.objectBytesMax
+        case .tokens, .changeTokens:
+            if route == .namedToken {
+                try readKey(head, after: "/cluster/tokens/", in: bytes, scratch: &scratch)
+            }
+            try readManyFields(head)
+            mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
+            bodyBytesMax = Request.tokenBytesMax
         case .watch:
             try readManyFields(head)
             // Every node serves watches itself.
@@ -130,9 +139,10 @@ extension Request {
     }
 
     private mutating func readKey(
-        _ head: borrowing RequestHead, in bytes: Span<UInt8>, scratch: inout [UInt8]
+        _ head: borrowing RequestHead, after prefix: StaticString, in bytes: Span<UInt8>,
+        scratch: inout [UInt8]
     ) throws(Refusal) {
-        rawKey = (head.path.lowerBound + 4)..<head.path.upperBound
+        rawKey = (head.path.lowerBound + prefix.utf8CodeUnitCount)..<head.path.upperBound
         isKeyEscaped = hasEscape(rawKey, in: bytes)
         var count = rawKey.count
         if isKeyEscaped {
@@ -239,7 +249,9 @@ extension Request {
     private mutating func readIdempotencyKey(
         _ field: Range<Int>, in bytes: Span<UInt8>
     ) throws(Refusal) {
-        guard action.traits.contains(.keyed) else { throw .badRequest("Idempotency-Key is only for writes.") }
+        guard action.traits.contains(.keyed) else {
+            throw .badRequest("Idempotency-Key is only for writes of keys and leases.")
+        }
         var key = field
         let quote = UInt8(ascii: "\"")
         if key.count >= 2, bytes[key.lowerBound] == quote, bytes[key.upperBound - 1] == quote {

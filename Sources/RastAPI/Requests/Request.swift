@@ -39,7 +39,7 @@ public enum ReadConsistency: Sendable, Equatable {
 public struct Request: Sendable {
     public let action: RequestAction
     public let route: Route
-    /// The key in the path, not decoded; empty if the route has none.
+    /// The key or the token's name in the path, not decoded; empty if the route has none.
     public internal(set) var rawKey = 0..<0
     /// Whether the key has percent-escapes.
     public internal(set) var isKeyEscaped = false
@@ -119,7 +119,7 @@ public struct Request: Sendable {
     /// The maximum age of the state for a local read, in milliseconds.
     public var stalenessMax: UInt64? { stalenessBits == .max ? nil : UInt64(stalenessBits) }
     /// The maximum length of the body in bytes.
-    public internal(set) var bodyBytesMax = 0
+    public var bodyBytesMax = 0
 
     /// The maximum size of a transaction in bytes.
     public static let transactionBytesMax = 4 << 20

@@ -25,6 +25,8 @@ public enum RequestAction: Sendable, Equatable {
     case status, metrics, openapi, dashboard
     /// `/token`: the name and the rights of the caller's token.
     case token
+    /// `/cluster/tokens`: lists the cluster's tokens, or creates or revokes one.
+    case tokens, changeTokens
     /// `/cluster/members`
     case members
     /// Adds, promotes, demotes, replaces or removes a member. The route says which.
@@ -59,6 +61,8 @@ extension RequestAction {
             case .openapi: .openapi
             case .dashboard: .dashboard
             case .token: .token
+            case .tokens: method == .post ? .changeTokens : .tokens
+            case .namedToken: .changeTokens
             case .members: method == .post ? .changeMembers : .members
             case .member, .promote, .demote, .replace: .changeMembers
             case .leader: .transfer
@@ -77,10 +81,11 @@ extension RequestAction {
         switch self {
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers:
             [.forLeader, .held, .timed, .keyed]
-        case .read, .list: [.read, .held, .timed]
+        case .read, .list, .tokens: [.read, .held, .timed]
         case .leases, .lease, .keepAlive: [.read, .forLeader, .held, .timed]
         case .backup: [.read, .timed]
         case .watch: .read
+        case .changeTokens: [.forLeader, .held, .timed]
         case .transfer: [.forLeader, .timed]
         case .members: .timed
         case .etcd: .held

@@ -1,5 +1,6 @@
 // Writes responses about tokens, and about the proofs of peers (http-api.md §9, §11).
 internal import RastJSON
+public import RastKeyValue
 
 extension ResponseWriter {
     /// `401` with the accepted schemes. A browser opens a password dialog for Basic, so scripts of a page can
@@ -14,9 +15,27 @@ extension ResponseWriter {
     }
 
     /// `200` with the caller's token as a JSON object; nil if the node requires none.
-    public func append(token: [UInt8]?, to out: inout [UInt8]) {
-        let body = (token ?? Array("{\"grants\":[],\"admin\":true}".utf8)) + [UInt8(ascii: "\n")]
-        append(Self.object, body, to: &out)
+    public func append(token: AccessToken?, to out: inout [UInt8]) {
+        let object = token?.encoded(as: .visible) ?? Array("{\"grants\":[],\"admin\":true}".utf8)
+        append(Self.object, object + [UInt8(ascii: "\n")], to: &out)
+    }
+
+    /// `200` with the cluster's tokens, without their hashes.
+    public func append(tokens: [AccessToken], to out: inout [UInt8]) {
+        append(Self.object, JSONWriter.line { $0.objects("tokens", tokens) { $1.write(to: &$0) } }, to: &out)
+    }
+
+    /// `201` with a new token, and its secret if it has one.
+    public func append(created token: AccessToken, secret: [UInt8]?, to out: inout [UInt8]) {
+        let body = JSONWriter.line {
+            token.write(to: &$0)
+            $0.field("token", utf8: secret)
+        }
+        append(Self.createdObject, body, to: &out)
+    }
+
+    public func append(revokedToken name: [UInt8], to out: inout [UInt8]) {
+        append(Self.object, JSONWriter.line { $0.field("name", utf8: name) }, to: &out)
     }
 
     /// `204` with the answer to a peer's challenge.

@@ -86,6 +86,7 @@ extension Status {
             $0.field("freeBytes", freeBytes)
             $0.field("reserveBytes", reserveBytes)
         }
+        if let access { json.object("access", access.write) }
         json.objects("members", members) { $1.write(to: &$0) }
         if let warnings { json.objects("warnings", warnings) { $1.write(to: &$0) } }
     }

@@ -60,9 +60,8 @@ extension ResponseWriter {
             again.isReplay = true
             again.appendReply(
                 reply, key: key, route: route, storeRevision: then, isKeyed: isKeyed, to: &out)
-        case .leaseForbidden:
-            let detail = "The lease has keys that this token may not write; nothing was changed."
-            append(Refusal(403, .forbidden, detail), storeRevision: revision, to: &out)
+        case .leaseForbidden: append(.leaseForbidden, storeRevision: revision, to: &out)
+        case .tokenRefused(let refusal): append(Refusal(refusal), to: &out)
         case .keyReused: append(.keyReused, storeRevision: revision, to: &out)
         case .keysFull: append(.keysFull, storeRevision: revision, to: &out)
         case .none, .malformed:

@@ -2,9 +2,10 @@
 internal import RastAPI
 internal import RastAccess
 public import RastHTTP
+internal import RastKeyValue
 public import RastService
 
-/// Connections of a node without security flags have none, and so pay nothing for it.
+/// Connections of a node without security flags and tokens have none, and so pay nothing for it.
 public final class Caller {
     public enum CertificateCheck {
         case valid(any VerifiedCertificate)
@@ -28,12 +29,16 @@ public final class Caller {
     /// The token of the latest request, and the right that it needs. A stream needs both as long as it lasts.
     var token: AccessToken?
     var permission: Permission?
-    /// The version of the credentials that has the token.
-    var tokenGeneration = 0
-    /// The rights for a transaction's body, until the audit log has them.
-    var operations: [Permission] = []
-    /// Whether the audit log still lacks the latest request.
-    var isUnaudited = false
+    /// Nil unless the audit log still lacks the latest request.
+    var unaudited: AuditDetails?
+
+    /// The parts of a line of the audit log that neither the head nor the status shows.
+    struct AuditDetails {
+        /// The rights for a transaction's body.
+        var operations: [Permission] = []
+        var lease: String?
+        var isDenied = false
+    }
 
     private(set) lazy var certificateName = clientCertificate?.certificate?.name
 
@@ -47,7 +52,7 @@ public final class Caller {
     static func forwarded(in message: RequestMessage) throws(Refusal) -> Caller? {
         guard let field = message.field(named: "rast-token") else { return nil }
         let caller = Caller(address: "", isLoopback: false, isAtPeerPort: false)
-        caller.token = AccessToken.forwarded(in: field.span)
+        caller.token = AccessToken.forwarded(in: field.span, author: message.field(named: "rast-author"))
         guard caller.token != nil else { throw .badRequest("Rast-Token is malformed.") }
         return caller
     }

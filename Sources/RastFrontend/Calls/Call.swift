@@ -74,6 +74,9 @@ struct Call: ~Copyable {
     var hasPolled = false
     /// ``ResponseScheduler`` counts its response among the long ones.
     var isLong = false
+    var tokenCheck = TokenCheck()
+    /// The token that the request creates, until the cluster has it.
+    var newToken: NewToken?
     var etcd: EtcdExchange?
     /// Its response is made from an old state of the store.
     var pin: StorePin?
@@ -85,6 +88,7 @@ struct Call: ~Copyable {
         message.clear()
         (hasRequest, heldAt, hasPolled) = (false, 0, false)
         (memory.inputBytes, memory.parsedBytes) = (0, 0)
+        newToken = nil
         etcd = nil
         pin = nil
     }

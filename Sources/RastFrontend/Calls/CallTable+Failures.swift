@@ -52,6 +52,7 @@ extension CallTable {
 
     /// Answers with a refusal. `closing`: nothing more can be read on the connection.
     mutating func refuse(_ id: CallID, _ refusal: Refusal, closing: Bool = false) {
+        if refusal.deniesAccess { calls[id].caller?.unaudited?.isDenied = true }
         // A stream that has begun can only be cut off.
         if calls[id].etcd?.isStreaming == true { return stopReading(id) }
         // A peer would take the refusal for the response to an earlier request, which may be applied.
@@ -118,13 +119,6 @@ extension CallTable {
         host.log(
             LogMessage(
                 .warning, "slow request: \(text) and was answered with \(status)", limitedAs: .slowRequests))
-    }
-
-    @inline(never)
-    mutating func audit(_ id: CallID, status: Int?) {
-        let (message, route) = (calls[id].message, calls[id].route)
-        guard let caller = calls[id].caller, message.hasHead else { return }
-        access.audit(message, route, of: caller, status: status)
     }
 
     /// Adds this frontend's counts to the node's. It precedes the sending, so that a client with a response

@@ -1,4 +1,4 @@
-// Checks a request before its body is read, and while it lasts (http-api.md §5, §10, §11).
+// Checks a request before its body is read (http-api.md §5, §10, §11).
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess
@@ -14,25 +14,37 @@ extension CallTable {
         calls[id].phase = .receiving
         calls[id].startedAt = now
         calls[id].sink.hasChunks = !calls[id].message.head.isVersion10
-        var isParsed = false
+        calls[id].tokenCheck = TokenCheck(generation: access.generation)
+        var (isParsed, unknownToken) = (false, Refusal?.none)
         do throws(Refusal) {
             let isFromPeer = calls[id].isFromPeer
-            let caller = calls[id].caller
-            if let caller { try access.authenticate(caller, calls[id].message) }
-            if isFromPeer { calls[id].caller = try Caller.forwarded(in: calls[id].message) }
+            let isChecked = calls[id].caller != nil || isFromPeer || access.isClosedByCluster
+            if isChecked { unknownToken = try authenticate(id) }
             let (bytes, range) = (calls[id].message.bytes.bytes, calls[id].message.bytes.range)
             calls[id].request = try Request(
                 calls[id].message.head, in: bytes.span.extracting(range),
                 limits: isFromPeer ? limits.forwardedRequests : limits.requests, scratch: &scratch)
-            isParsed = true
-            if let caller { try access.authorize(caller, calls[id]) }
+            (isParsed, calls[id].hasRequest) = (true, true)
+            if isChecked, unknownToken == nil { try authorize(id) }
+            if isChecked, calls[id].message.head.framing == .chunked { limitChunks(id) }
             if calls[id].sender.isReserved { try admitBeyondLimit(id) }
-            calls[id].hasRequest = true
+            if unknownToken != nil { return askForTokens(id) }
             if calls[id].message.awaitsContinue { checkExpectation(id) }
         } catch {
             if !isParsed { calls[id].request = .nothing }
-            refuse(id, error, closing: calls[id].sender.isReserved || error.code == .tlsRequired)
+            calls[id].hasRequest = false
+            let refusal = isParsed ? error : unknownToken ?? error
+            refuse(id, refusal, closing: calls[id].sender.isReserved || error.code == .tlsRequired)
         }
+    }
+
+    private mutating func limitChunks(_ id: CallID) {
+        let audience = access.audience(of: calls[id].message, calls[id].route)
+        guard audience == .probes || audience == .visitors || calls[id].message.head.method == .options else {
+            return
+        }
+        calls[id].request.bodyBytesMax = min(
+            calls[id].request.bodyBytesMax, AccessControl.visitorBodyBytesMax)
     }
 
     private mutating func admitBeyondLimit(_ id: CallID) throws(Refusal) {
@@ -92,28 +104,5 @@ extension CallTable {
     func arrival(_ id: CallID) -> Instant {
         let isExact = identity.isOnMainThread || calls[id].heldAt != 0
         return Instant(nanoseconds: isExact ? calls[id].startedAt : clocks.monotonicNanoseconds)
-    }
-
-    /// Ends streams, long polls and uploads whose token has expired, was removed, or has lost the grant.
-    /// Closes connections of peers whose secret was removed.
-    mutating func reviewAccess() {
-        guard access.beginsReview(at: now) else { return }
-        for id in ids where calls.contains(id) && !calls[id].isFromPeer {
-            guard let caller = calls[id].caller else { continue }
-            if let secret = caller.session?.secret, access.credentials.secrets?.all.contains(secret) != true {
-                close(id)
-                continue
-            }
-            switch calls[id].phase {
-            case .watching, .following, .streaming, .encoding:
-                if access.lapse(of: caller) != nil { close(id) }
-            case .polling, .receiving:
-                guard let refusal = access.lapse(of: caller) else { continue }
-                watches.leave(&calls[id])
-                refuse(id, refusal, closing: true)
-            // The service answers a waiting request soon. If a stream follows, the next review finds it.
-            case .idle, .waiting, .submitting, .forwarded: continue
-            }
-        }
     }
 }

@@ -18,7 +18,7 @@ struct CallTable: ~Copyable {
     /// For the service, which empties it.
     var requests: [ServiceRequest] = []
     /// As the service last published it.
-    var service = ServiceState()
+    private(set) var service = ServiceState()
     var phase = ServicePhase()
     /// Nanoseconds of the monotonic clock at the beginning of the iteration.
     private(set) var now: UInt64 = 0
@@ -28,6 +28,7 @@ struct CallTable: ~Copyable {
     let host: any FrontendHost
     let clocks: any Clocks
     var access: AccessControl
+    var auditTime: (milliseconds: UInt64, text: String) = (0, "")
     var schedule = Schedule()
     var budget: TimeBudget
     var memory: ConnectionMemory
@@ -52,9 +53,14 @@ struct CallTable: ~Copyable {
 
     mutating func beginIteration(at now: UInt64, _ service: ServiceState) {
         self.now = now
-        self.service = service
+        follow(service)
         budget.begin(at: now)
         responses.updateDate(at: now, clocks)
+    }
+
+    mutating func follow(_ service: ServiceState) {
+        access.follow(service)
+        self.service = service
     }
 
     // Storage ---------------------------------------------------------------------------------------------
@@ -86,7 +92,7 @@ struct CallTable: ~Copyable {
 
     /// Ends a call without a further response, and has its connection closed. Later replies are ignored.
     mutating func close(_ id: CallID) {
-        if calls[id].caller?.isUnaudited == true { audit(id, status: nil) }
+        if calls[id].caller?.unaudited != nil { audit(id, status: nil) }
         if let exchange = calls[id].etcd { EtcdAPI.withdraw(exchange, id, &self) }
         calls[id].background?.end(id, &self)
         scheduler.endLong(&calls[id])
@@ -100,13 +106,15 @@ struct CallTable: ~Copyable {
     /// Passes a request to the service, and waits for its result.
     mutating func ask(_ operation: consuming ServiceOperation, for id: CallID) {
         calls[id].phase = .waiting
-        notify(operation, for: id)
+        notify(operation, as: calls[id].caller?.token, for: id)
     }
 
     /// Passes a request to the service without waiting.
-    mutating func notify(_ operation: consuming ServiceOperation, for id: CallID) {
+    mutating func notify(
+        _ operation: consuming ServiceOperation, as token: AccessToken? = nil, for id: CallID
+    ) {
         let deadline = Instant(nanoseconds: now) + .milliseconds(calls[id].remainingMilliseconds(at: now))
-        requests.append(ServiceRequest(ticket: id, deadline: deadline, operation: operation))
+        requests.append(ServiceRequest(ticket: id, deadline: deadline, operation: operation, token: token))
     }
 
     /// Reads state that only the leader has.

@@ -30,6 +30,7 @@ extension Frontend {
             return false
         // Responses go out in the order of the requests.
         case _ where !calls[id].sink.peerRequests.isEmpty: return false
+        case _ where !calls.keepsAccess(id): break
         case .etcd where !servesEtcd(id):
             calls.refuse(id, Refusal(404, .noRoute, "This port does not serve etcd's API: see --etcd-api."))
         case .etcd: EtcdAPI.begin(id, body, &calls)
@@ -49,10 +50,12 @@ extension Frontend {
 
     /// Takes a batch of replies, and empties it.
     public mutating func take(_ replies: inout [ServiceReply], _ service: ServiceState) {
-        calls.service = service
+        calls.follow(service)
         for index in replies.indices { deliver(replies.span[index]) }
         calls.scheduler.noteAnswered(replies)
         replies.removeAll(keepingCapacity: true)
+        // Before any stream gets an event of this state.
+        calls.reviewAccess()
     }
 
     private mutating func deliver(_ reply: ServiceReply) {
@@ -90,12 +93,25 @@ extension Frontend {
             let isNeeded = calls[id].isStreaming || calls[id].watcher?.hasCurrentKeys == true
             calls[id].pin = isNeeded ? pin : nil
             if isNeeded, pin.isRevoked { calls.abandon(id) }
+        case .failed(let failure) where calls[id].tokenCheck.confirmation == .awaited:
+            calls.receivedTokens(failure, id)
+        case .accepted where calls[id].tokenCheck.confirmation == .awaited: calls.receivedTokens(nil, id)
         case .failed(let failure): calls.fail(id, failure)
-        case .accepted: calls.inviteBody(id)
-        default:
-            guard let exchange = calls[id].etcd else { return RestAPI.receive(result, id, &calls) }
-            EtcdAPI.receive(result, exchange, id, &calls)
+        case .accepted: if calls.keepsAccess(id) { calls.inviteBody(id) }
+        case .written(.tokenRefused(.unauthorized), _): calls.refusedByTokens(id)
+        case .written(let reply, _):
+            if case .granted(let lease, _) = reply {
+                calls[id].caller?.unaudited?.lease = "\(Int64(bitPattern: lease))"
+            }
+            deliver(toAPI: result, id)
+        default: if calls.keepsAccess(id) { deliver(toAPI: result, id) }
         }
+    }
+
+    @inline(__always)
+    private mutating func deliver(toAPI result: ServiceResult, _ id: CallID) {
+        guard let exchange = calls[id].etcd else { return RestAPI.receive(result, id, &calls) }
+        EtcdAPI.receive(result, exchange, id, &calls)
     }
 
     /// Takes the chunks that other threads have made.

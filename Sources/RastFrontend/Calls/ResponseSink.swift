@@ -5,7 +5,7 @@ internal import RastIO
 /// Takes the bytes of a call's responses, and reports whether the client takes them.
 struct ResponseSink: ~Copyable {
     /// Nil for a forwarded request, whose response becomes the body of a response to the peer.
-    private let transport: (any Transport)?
+    let transport: (any Transport)?
     var buffer = SendBuffer()
     /// The responses to a peer's pipelined requests.
     var peerRequests = PeerRequestQueue()

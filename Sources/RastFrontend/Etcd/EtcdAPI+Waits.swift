@@ -47,7 +47,6 @@ extension EtcdAPI {
         to store: Store, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
     ) {
         let caller = calls[id].caller
-        if let refusal = caller.flatMap({ calls.access.lapse(of: $0) }) { return calls.refuse(id, refusal) }
         if calls.phase.isStopping, !exchange.isStreaming { return calls.refuse(id, .shuttingDown) }
         if calls[id].isFromPeer {
             return calls.refuse(id, .badRequest("A stream cannot be forwarded."))
@@ -180,13 +179,14 @@ extension EtcdAPI {
         }
         let body = candidate.withdrawal(of: own)
         if let leader = calls.service.otherLeader {
-            let head = "POST /v3/kv/txn HTTP/1.1\r\nHost: leader\r\nContent-Length: \(body.count)\r\n\r\n"
-            calls.notify(
-                .forward(request: Array(head.utf8) + body, to: leader, timeout: pollTime), for: id)
+            var head = Array("POST /v3/kv/txn HTTP/1.1\r\nHost: leader\r\n".utf8)
+            AccessToken.node.appendForwardedFields(withGrants: false, to: &head)
+            head += "Content-Length: \(body.count)\r\n\r\n".utf8
+            calls.notify(.forward(request: head + body, to: leader, timeout: pollTime), for: id)
         } else if case .write(let transaction) = try? EtcdRequest(
             .transaction, body: body.span, limits: EtcdLimits(valueBytesMax: 0))
         {
-            calls.notify(.transact(transaction, nil), for: id)
+            calls.notify(.transact(transaction, nil), as: .node, for: id)
         }
     }
 }

@@ -19,9 +19,7 @@ enum EtcdAPI {
             return respond(id, etcd: EtcdResponses.version, &calls)
         }
         do throws(EtcdError) {
-            guard let exchange = try etcdExchange(call, body, id, &calls) else {
-                return calls.refuse(id, .bodyMemoryFull)
-            }
+            guard let exchange = try etcdExchange(call, body, id, &calls) else { return }
             guard exchange.needsLeader else { return try submit(exchange, id, &calls) }
             // A leader of an older format may not know this API.
             if calls.service.format < .pastRevisions {
@@ -37,7 +35,7 @@ enum EtcdAPI {
     }
 
     /// The exchange under way. For a new one, this parses the body, and checks its keys against the grants.
-    /// Nil if there is no memory for it.
+    /// Nil if the request is refused.
     private static func etcdExchange(
         _ call: EtcdCall, _ body: ByteSlice, _ id: CallID, _ calls: inout CallTable
     ) throws(EtcdError) -> EtcdExchange? {
@@ -46,19 +44,22 @@ enum EtcdAPI {
         let request = try EtcdRequest(
             call, body: bytes.span.extracting(body.range),
             limits: EtcdLimits(valueBytesMax: calls.settings.valueBytesMax))
-        if !calls[id].isFromPeer, let caller = calls[id].caller {
-            let permissions = request.permissions
-            // A stream checks each of its watches itself.
-            let isSingle = permissions.count == 1 && call != .watch
-            if isSingle { caller.permission = permissions[0] }
-            if !isSingle, calls.settings.access.isAudited { caller.operations = permissions }
-            if call != .watch, let token = caller.token, !permissions.allSatisfy(token.has) {
-                throw .permissionDenied
+        do throws(Refusal) {
+            if !calls[id].isFromPeer, let caller = calls[id].caller {
+                caller.unaudited?.lease = request.lease.map { "\(Int64(bitPattern: $0))" }
+                try calls.authorize(request, call, caller)
             }
-        }
-        let parsedBytes = request.memoryBytes(bodyBytes: body.count)
-        guard calls.holdRequest(parsedBytes: parsedBytes, isLasting: request.isLasting, id) else {
-            return nil
+            let parsedBytes = request.memoryBytes(bodyBytes: body.count)
+            guard calls.holdRequest(parsedBytes: parsedBytes, isLasting: request.isLasting, id) else {
+                throw .bodyMemoryFull
+            }
+        } catch {
+            guard error.deniesAccess else {
+                calls.refuse(id, error)
+                return nil
+            }
+            calls[id].caller?.unaudited?.isDenied = true
+            throw .permissionDenied
         }
         let exchange = EtcdExchange(call, request)
         calls[id].etcd = exchange
@@ -78,7 +79,7 @@ enum EtcdAPI {
             calls.ask(.status, for: id)
         case .nodeStatus, .hash: calls.ask(.read(.store, .afterOwnWrites), for: id)
         case .write(let transaction): calls.ask(.transact(transaction, nil), for: id)
-        case .compact(let revision): calls.ask(.compact(before: revision), for: id)
+        case .compact(let revision): calls.ask(.administer(.compact(before: revision)), for: id)
         case .grant(let lease, let ttl):
             calls.ask(.grant(LeaseRequest(id: lease, ttlMilliseconds: ttl), nil), for: id)
         case .revoke(let lease):
@@ -91,9 +92,13 @@ enum EtcdAPI {
             calls.readFromLeader(.keepAlive(lease: leases[count], since: calls.arrival(id)), id)
         case .enqueue(let candidate): submit(candidate, exchange, id, &calls)
         case .authenticate(let name, let password):
-            guard calls.access.credentials.tokens != nil else { throw .noAuthentication }
-            guard let token = calls.access.token(named: name, secret: password) else { throw .wrongPassword }
-            if let caller = calls[id].caller { caller.token = token }
+            guard let token = calls.access.token(named: name, secret: password) else {
+                if calls.mayAskForTokens(after: .unknownToken, id) { return calls.askForTokens(id) }
+                guard calls.access.requiresTokens else { throw .noAuthentication }
+                calls[id].caller?.unaudited?.isDenied = true
+                throw .wrongPassword
+            }
+            calls[id].caller?.token = token
             // The secret itself is the token, so that every node knows it.
             respond(id, etcd: Self.header(calls.service.revision, calls).token(password), &calls)
         }
@@ -152,6 +157,7 @@ enum EtcdAPI {
     private static func receive(
         _ reply: Reply, _ revision: Revision, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
     ) throws(EtcdError) {
+        if case .leaseForbidden = reply { return calls.refuse(id, .leaseForbidden) }
         if case .enqueue(let candidate) = exchange.request {
             return try receive(reply, of: candidate, exchange, id, &calls)
         }

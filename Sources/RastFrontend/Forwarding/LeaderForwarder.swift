@@ -42,14 +42,16 @@ final class LeaderForwarder {
     /// Has the leader execute a request, once.
     func forward(_ id: CallID, to leader: NodeID, _ body: ByteSlice, _ calls: inout CallTable) {
         let milliseconds = calls[id].remainingMilliseconds(at: calls.now)
-        let request = Self.request(calls[id].message, body, calls[id].caller)
+        let request = Self.request(calls[id].message, body, calls[id].request, calls[id].caller?.token)
         calls.notify(.forward(request: request, to: leader, timeout: .milliseconds(milliseconds)), for: id)
         calls[id].phase = .forwarded(to: leader)
         calls.setDeadline(id, after: .milliseconds(milliseconds + Self.graceMilliseconds))
     }
 
     /// The request as the leader gets it: without the fields that concern the client's connection only.
-    private static func request(_ message: RequestMessage, _ body: ByteSlice, _ caller: Caller?) -> [UInt8] {
+    private static func request(
+        _ message: RequestMessage, _ body: ByteSlice, _ request: Request, _ token: AccessToken?
+    ) -> [UInt8] {
         let (head, bytes) = (message.head, message.bytes)
         var out = message.slice(head.methodName.lowerBound..<head.target.upperBound).copied
         func appendLines(_ name: StaticString, _ field: Field) {
@@ -68,9 +70,9 @@ final class LeaderForwarder {
         appendLines("If-Match", .ifMatch)
         appendLines("If-None-Match", .ifNoneMatch)
         appendLines("Idempotency-Key", .idempotencyKey)
-        if let field = caller?.token?.forwardedField(withGrants: caller?.permission == .leases) {
-            MessageWriter.appendField("Rast-Token", field.span, to: &out)
-        }
+        let isPlainWrite =
+            [.put, .delete, .deleteRange].contains(request.action) && request.lifetime.leases.isEmpty
+        token?.appendForwardedFields(withGrants: !isPlainWrite, to: &out)
         if head.framing != .none { MessageWriter.appendField("Content-Length", body.count, to: &out) }
         MessageWriter.appendEnd(to: &out)
         body.withSpan { out.append(bytes: $0) }
@@ -83,6 +85,12 @@ final class LeaderForwarder {
         if response.unavailability == .noLeader || response.unavailability == .shuttingDown {
             let isChanging = NoLeader(reason: .notLeading, reachable: [], missing: [], lastLeader: nil)
             if holds(id, .noLeader(isChanging), &calls) { return }
+        }
+        if response.status == 401 { return calls.refusedByTokens(id) }
+        if calls[id].caller?.unaudited != nil,
+            calls[id].request.action == .grant || calls[id].etcd?.call == .grant
+        {
+            calls[id].caller?.unaudited?.lease = response.grantedLease
         }
         if let exchange = calls[id].etcd, case .enqueue = exchange.request, response.status == 200 {
             return EtcdAPI.receive(.leaderResponse(response), exchange, id, &calls)

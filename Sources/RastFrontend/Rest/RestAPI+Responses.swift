@@ -1,6 +1,5 @@
 // The results of the service become responses of rast's own API (http-api.md §2, §5, §7).
 internal import RastAPI
-internal import RastAccess
 internal import RastKeyValue
 internal import RastService
 internal import RastWire
@@ -9,6 +8,8 @@ extension RestAPI {
     /// Takes the result that a call waits for.
     static func receive(_ result: ServiceResult, _ id: CallID, _ calls: inout CallTable) {
         switch result {
+        case .written(.none, _) where calls[id].request.action == .changeTokens:
+            respondTokensChanged(id, &calls)
         case .written(let reply, let revision): respond(id, to: reply, revision, &calls)
         case .record(let record, let revision, let staleness):
             respond(id, record, revision, staleness, &calls)
@@ -26,6 +27,8 @@ extension RestAPI {
             calls.respond(id) {
                 $0.appendUnknownEvent(event, oldest: oldest, storeRevision: revision, to: &$1)
             }
+        case .store(let store, _) where calls[id].request.action == .tokens:
+            calls.respond(id) { $0.append(tokens: store.tokens?.valid ?? [], to: &$1) }
         case .store(let store, let staleness):
             if calls.scheduler.postpones(id, &calls) { return }
             let isQuery = calls[id].request.action == .transaction

@@ -15,6 +15,9 @@ enum RestAPI {
         if calls.service.format < .pastRevisions, let format = requiredFormat(id, body, calls) {
             return calls.ask(.requireFormat(format), for: id)
         }
+        if calls.service.format < .tokens, action == .changeTokens {
+            return calls.ask(.requireFormat(.tokens), for: id)
+        }
         do throws(Refusal) {
             // The leader knows more about the members, so such a request is always forwarded.
             let isMembers = if case .members = action { true } else { false }
@@ -60,7 +63,7 @@ enum RestAPI {
         _ action: RequestAction, _ id: CallID, _ body: ByteSlice, _ calls: inout CallTable
     ) throws(Refusal) {
         switch action {
-        case .read, .list, .backup: read(id, &calls)
+        case .read, .list, .backup, .tokens: read(id, &calls)
         case .watch: try watch(id, &calls)
         case .put, .delete, .deleteRange: write(action, id, body, &calls)
         case .transaction:
@@ -86,6 +89,7 @@ enum RestAPI {
         case .changeMembers:
             let change = try memberRequest(calls[id].request, body, calls.host)
             calls.ask(.changeMembers(change, isForced: calls[id].request.isForced), for: id)
+        case .changeTokens: try changeTokens(id, body, &calls)
         case .snapshot: calls.ask(.takeSnapshot, for: id)
         case .members: calls.ask(.members, for: id)
         case .ready: calls.ask(.readiness, for: id)
@@ -93,9 +97,8 @@ enum RestAPI {
         case .metrics: calls.ask(.metrics, for: id)
         case .live: calls.respond(id) { $0.appendLive(to: &$1) }
         case .token:
-            var object: [UInt8] = []
-            calls[id].caller?.token?.encode(withHash: false, into: &object)
-            calls.respond(id) { $0.append(token: object.isEmpty ? nil : object, to: &$1) }
+            let token = calls[id].caller?.token
+            calls.respond(id) { $0.append(token: token, to: &$1) }
         case .options(let route): calls.respond(id) { $0.appendOptions(route, to: &$1) }
         case .openapi: calls.respond(id, .openapi, calls.host.document(.openapi))
         case .dashboard:
@@ -147,7 +150,8 @@ enum RestAPI {
             reading: bytes.span.extracting(body.range), valueBytesMax: calls.settings.valueBytesMax)
         guard let caller = inspector(id, calls) else { return transaction }
         let permissions = Permission.all(of: transaction)
-        if calls.settings.access.isAudited { caller.operations = permissions }
+        caller.unaudited?.operations = permissions
+        caller.unaudited?.lease = transaction.attachedLeases.first?.description
         for permission in permissions { try caller.token?.require(permission) }
         return transaction
     }

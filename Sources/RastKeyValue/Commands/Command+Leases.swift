@@ -84,7 +84,7 @@ extension Command {
     }
 
     /// Appends the id as a string, because a JSON number does not carry 63 bits exactly.
-    private static func append(lease: UInt64, to out: inout [UInt8]) {
+    static func append(lease: UInt64, to out: inout [UInt8]) {
         out.append(UInt8(ascii: "\""))
         out.append(decimal: lease)
         out.append(UInt8(ascii: "\""))

@@ -17,6 +17,8 @@ internal import RastJSON
 /// {"at":123456,"settings":{"historyEvents":100000,"historyBytes":67108864}}
 /// {"at":123456,"compact":7}
 /// {"at":123456,"expireReplies":true}
+/// {"at":123456,"createToken":{"name":"ci","sha256":"…",…}}
+/// {"at":123456,"revokeToken":"ci"}
 /// {"at":123456,"none":true}
 /// {"at":123456,"members":{…}}
 /// ```
@@ -29,7 +31,7 @@ public enum Command {
     /// each new kind there too.
     public enum Kind: CaseIterable, Sendable {
         case none, members, put, delete, deleteRange, transaction, grant, revoke, revokeWithin, expire,
-            settings, compact, expireReplies
+            settings, compact, expireReplies, createToken, revokeToken
     }
 
     /// From the first membership of this format on, events keep the records that they replace. It also brings

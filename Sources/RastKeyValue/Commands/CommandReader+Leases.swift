@@ -26,17 +26,23 @@ extension CommandReader {
         while let name = try nextName(bytes) {
             if name.equals("lease", in: bytes), id == nil {
                 id = try leaseID(bytes)
-            } else if name.equals("prefixes", in: bytes), prefixes == nil, try next(bytes) == .arrayStart {
-                prefixes = []
-                while case let token = try next(bytes), token != .arrayEnd {
-                    prefixes?.append(try blob(from: token, bytes))
-                }
+            } else if name.equals("prefixes", in: bytes), prefixes == nil {
+                prefixes = try readPrefixes(bytes)
             } else {
                 throw MalformedCommand()
             }
         }
         guard let id, let prefixes else { throw MalformedCommand() }
         return .revoke(id, within: prefixes)
+    }
+
+    mutating func readPrefixes(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [[UInt8]] {
+        guard try next(bytes) == .arrayStart else { throw MalformedCommand() }
+        var prefixes: [[UInt8]] = []
+        while case let token = try next(bytes), token != .arrayEnd {
+            prefixes.append(try blob(from: token, bytes))
+        }
+        return prefixes
     }
 
     mutating func readLeases(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt64] {

@@ -21,6 +21,17 @@ enum ParsedOperation {
     case members(format: UInt64)
     case compact(before: Revision)
     case expireReplies
+    case createToken(AccessToken)
+    case revokeToken([UInt8])
+
+    /// Whether a client has asked for it. Leaders propose the others by themselves.
+    var needsAuthor: Bool {
+        switch self {
+        case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .compact, .createToken, .revokeToken:
+            true
+        case .none, .expire, .settings, .members, .expireReplies: false
+        }
+    }
 }
 
 struct ParsedPut {
@@ -74,6 +85,7 @@ struct ParsedTransaction {
 /// malformed, so that a node never ignores a part that newer versions understand.
 struct CommandReader {
     private var scanner = JSONScanner()
+    var position: Int { scanner.position }
 
     /// A decoded command.
     struct ParsedCommand {
@@ -123,6 +135,8 @@ struct CommandReader {
         if name.equals("settings", in: bytes) { return .settings }
         if name.equals("compact", in: bytes) { return .compact }
         if name.equals("expireReplies", in: bytes) { return .expireReplies }
+        if name.equals("createToken", in: bytes) { return .createToken }
+        if name.equals("revokeToken", in: bytes) { return .revokeToken }
         if name.equals("none", in: bytes) { return .none }
         if name.equals("members", in: bytes) { return .members }
         throw MalformedCommand()
@@ -146,6 +160,14 @@ struct CommandReader {
             return kind == .none ? .none : .expireReplies
         case .members: return .members(format: try readFormat(bytes))
         case .compact: return .compact(before: Revision(try number(bytes)))
+        case .revokeToken: return .revokeToken(try blob(from: try next(bytes), bytes))
+        case .createToken:
+            let start = position
+            guard (try? scanner.skipValue(in: bytes)) != nil else { throw MalformedCommand() }
+            var text: [UInt8] = []
+            text.append(bytes: bytes.extracting(start..<position))
+            guard let token = try? AccessToken.read(text, as: .stored) else { throw MalformedCommand() }
+            return .createToken(token)
         }
     }
 

@@ -51,7 +51,7 @@ extension Reply {
             out.append(",\"revision\":", revision.rawValue)
             out.append(literal: "}}")
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
-            .failed, .none, .malformed:
+            .tokenRefused, .failed, .none, .malformed:
             preconditionFailure("a reply that is never stored")
         }
     }

@@ -28,8 +28,9 @@ public enum Reply: Equatable, Sendable {
     case leaseNotFound(at: Transaction.OperationPosition?)
     /// The lease was revoked, and its keys were deleted. `revision` is the store's revision after that.
     case revoked(lease: UInt64, deleted: Int, revision: Revision)
-    /// The lease has a key outside the prefixes of a restricted revoke, and nothing changed.
+    /// The lease has a key that the sender may not write, and nothing changed.
     case leaseForbidden
+    case tokenRefused(TokenRefusal)
     /// The write was applied before. This is the stored reply, with the store's revision at that time.
     indirect case replayed(Reply, revision: Revision)
     /// The idempotency key belongs to another request, and nothing changed.

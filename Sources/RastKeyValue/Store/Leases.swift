@@ -64,6 +64,16 @@ struct Leases: Sendable {
         return keys
     }
 
+    /// Whether all keys of a lease lie in these ranges, which do not overlap. It reads no key.
+    func hasKeys(of id: UInt64, onlyIn ranges: [KeyRange]) -> Bool {
+        let (prefix, all) = (Leases.bytes(id), KeyRange(prefix: Leases.bytes(id)))
+        let counts = ranges.map { range in
+            keysByLease.count(
+                in: KeyRange(start: prefix + range.start, end: range.end.map { prefix + $0 } ?? all.end))
+        }
+        return counts.reduce(0, +) == keysByLease.count(in: all)
+    }
+
     /// The keys with a TTL that have expired at `now`, earliest first, at most `limit`.
     func expired(by now: ClusterTime, limit: Int) -> [[UInt8]] {
         var keys: [[UInt8]] = []

@@ -7,6 +7,8 @@ public struct Restoration: ~Copyable {
     private let keepsRecords: Bool
     /// The previous record, if records are not kept.
     private var last: Record?
+    /// Nil if the store has never had a token.
+    public var tokens: [AccessToken]?
     private var lastLease: UInt64 = 0
     private var lastReplyIndex: UInt64 = 0
     /// The number of stored replies so far.
@@ -136,6 +138,7 @@ public struct Restoration: ~Copyable {
     /// - Precondition: all idempotency keys are distinct.
     public consuming func finish() -> Store {
         endRecords()
+        store.tokens = tokens.map(TokenSet.init(tokens:))
         let areDistinct = store.storedReplies.indexKeys()
         precondition(areDistinct, "two replies have the same idempotency key")
         return store

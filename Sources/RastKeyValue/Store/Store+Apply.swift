@@ -17,6 +17,21 @@ extension Store {
     public mutating func apply(_ command: Span<UInt8>, index: UInt64, isAwaited: Bool = true) -> Reply {
         precondition(index > appliedIndex, "entries are applied once, and in order")
         appliedIndex = index
+        var range = command.indices
+        if command.count > 2, command[2] == UInt8(ascii: "b") {
+            guard let (author, inner) = try? CommandReader.readAuthor(command) else { return malformed() }
+            if let refusal = refusal(of: author) { return refusal }
+            range = inner
+        } else if tokens != nil, (try? CommandReader.read(command))?.operation.needsAuthor == true,
+            let refusal = refusal(of: nil)
+        {
+            return refusal
+        }
+        return apply(admitted: command.extracting(range), isAwaited: isAwaited)
+    }
+
+    @inline(__always)
+    private mutating func apply(admitted command: Span<UInt8>, isAwaited: Bool) -> Reply {
         if let (at, put) = CommandReader.readSimplePut(command) { return apply(put, command, at) }
         if let (at, idempotencyKey, put) = CommandReader.readSimpleKeyedPut(command) {
             return apply(idempotencyKey, at) { $0.apply(put, command, at) }
@@ -53,6 +68,8 @@ extension Store {
             return finish(.none, .none)
         case .compact(let first): return compact(before: first, at)
         case .expireReplies: return expireReplies(at)
+        case .createToken(let token): return create(token, at)
+        case .revokeToken(let name): return revoke(token: name, at)
         case .put(let put): return apply(put, command, at)
         case .delete(let delete): return apply(delete, command, at)
         case .deleteRange(let range): return apply(range, at)

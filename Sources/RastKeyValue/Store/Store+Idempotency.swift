@@ -82,7 +82,7 @@ extension Reply {
             .revoked:
             true
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
-            .failed, .none, .malformed:
+            .tokenRefused, .failed, .none, .malformed:
             false
         }
     }

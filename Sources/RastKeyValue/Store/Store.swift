@@ -1,6 +1,6 @@
 // The replicated state machine. Every node applies the same log to it, entry by entry (rules 20 to 25).
 
-/// The store: keys in byte order, leases, events, and replies under idempotency keys.
+/// The store: keys in byte order, leases, tokens, events, and replies under idempotency keys.
 ///
 /// It has value semantics. `let frozen = store` takes a few retains. The copy can be read on another thread,
 /// and later writes to `store` do not change it. `apply` depends only on the command and the store, so all
@@ -19,10 +19,15 @@ public struct Store: Sendable {
     /// the effort 1. It does not belong to the state.
     public internal(set) var effort = 0
 
-    /// The first format that can store all keys and leases that this copy has had; nil if all can. It does
-    /// not belong to the state.
-    public var requiredFormat: UInt64? { hasNewerRecords ? Command.pastRevisionsFormat : nil }
+    /// The first format that can store all keys, leases and tokens that this copy has had; nil if all can. It
+    /// does not belong to the state.
+    public var requiredFormat: UInt64? {
+        tokens != nil ? Command.tokensFormat : hasNewerRecords ? Command.pastRevisionsFormat : nil
+    }
     var hasNewerRecords = false
+
+    /// Nil until the first token is created. From then on, every write of a client needs one.
+    public internal(set) var tokens: TokenSet?
 
     /// The latest events.
     public internal(set) var history = EventHistory(after: .empty)

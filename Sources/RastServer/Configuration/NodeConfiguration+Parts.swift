@@ -4,6 +4,7 @@ internal import RastFrontend
 internal import RastNetwork
 internal import RastReplica
 internal import RastService
+internal import RastWire
 
 extension NodeConfiguration {
     var replicaSettings: Replica.Options {
@@ -41,7 +42,7 @@ extension NodeConfiguration {
         (settings.mayRedirect, settings.originPolicy) = (mayRedirect, acceptedPlaces)
         (settings.servesEtcdEverywhere, settings.etcdPort) = (etcd.isOnNormalPort, etcd.listen?.port)
         settings.access.requiresTLS = security.requiresTLS
-        settings.access.authenticatesClients = security.authenticatesClients
+        settings.access.verifiesClients = security.clientTLS.authority != nil
         settings.access.areMetricsOpen = security.areMetricsOpen
         settings.access.hasPeerPort = security.peerListen != nil
         settings.access.allowsInsecurePeers = security.allowsInsecurePeers
@@ -57,10 +58,26 @@ extension NodeConfiguration {
         settings.version = version
         settings.dataPath = data
         if !security.allowsInsecurePeers {
-            let isUnguarded = security.authenticatesClients && !security.authenticatesPeers
-            let isAlone = peers.count == 1 && join == nil
-            settings.peerProof = isUnguarded && isAlone ? .unattainable : .certificateOfMember
+            let isUnguarded = !security.authenticatesPeers && peers.count == 1 && join == nil
+            settings.peerProof =
+                !isUnguarded
+                ? .certificateOfMember
+                : security.authenticatesClients ? .unattainable : .unattainableWithTokens
         }
         return settings
+    }
+
+    func protection(with credentials: NodeCredentials) -> ProtectionReport {
+        let options: [(Protection, Bool)] = [
+            (.tokensFile, security.tokensFile != nil), (.tls, security.clientTLS.certificate != nil),
+            (.plainHTTP, security.allowsPlainHTTP),
+            (.clientCertificates, security.clientTLS.authority != nil),
+            (.auditLog, security.auditFile != nil), (.peerTLS, security.peerTLS.certificate != nil),
+            (.peerSecret, security.peerSecretFile != nil), (.insecurePeers, security.allowsInsecurePeers),
+            (.peerNames, !security.peerNames.isEmpty),
+        ]
+        var report = credentials.tokensReport
+        report.options = Protection(options.filter(\.1).map(\.0))
+        return report
     }
 }

@@ -60,6 +60,10 @@ final class SocketTransport: Transport, @unchecked Sendable {
     func announceEnd() { tls?.sendCloseNotify() }
     func shutDownWriting() { socket.shutDownWriting() }
     func resetWhenClosed(_ resets: Bool) { socket.resetWhenClosed(resets) }
+    var remote: (address: String, isLoopback: Bool) {
+        let address = socket.remoteAddress()
+        return (address?.description ?? "unknown", address?.isLoopback == true)
+    }
     var localPort: UInt16? { socket.ownAddress()?.port }
     var unacknowledgedBytes: Int { socket.unacknowledgedBytes }
 }

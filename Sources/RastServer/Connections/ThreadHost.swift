@@ -52,9 +52,10 @@ private struct ThreadHost: FrontendHost {
     let clocks: any Clocks = SystemClocks()
 
     func log(_ message: LogMessage) { logger.log(message) }
-    func audit(_ line: [UInt8]) { auditLog?.append(line) }
+    func audit(_ line: [UInt8], from sender: String) { auditLog?.append(line, from: sender) }
     func etcdMembers(_ members: [Status.Member]) -> [Status.Member] { etcd.reachable(members) }
     func sha256(_ bytes: [UInt8]) -> [UInt8] { Crypto.sha256(bytes) }
+    func randomBytes(_ count: Int) -> [UInt8] { Crypto.randomBytes(count) }
     func wake(frontend number: Int) { resources.bells[number].ring() }
     func pause() { usleep(50) }
 

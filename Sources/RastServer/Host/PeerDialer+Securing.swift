@@ -1,7 +1,6 @@
 // Runs the handshakes of new connections to peers on other threads, and takes their results.
 internal import Logging
 internal import RaftCore
-internal import RastAccess
 internal import RastFrontend
 internal import RastIO
 internal import RastNetwork

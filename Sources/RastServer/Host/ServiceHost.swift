@@ -62,6 +62,7 @@ struct ServiceHost: ~Copyable {
         var replica = Replica(
             settings: configuration.replicaSettings, recovered: recovered.origin,
             seed: .random(in: 0 ... .max))
+        replica.protection.report = configuration.protection(with: credentials.current)
         replica.progress.stopwatch = { monotonicNanoseconds() }
         let now = monotonicNanoseconds()
         service = Service(

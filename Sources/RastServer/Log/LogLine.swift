@@ -1,7 +1,7 @@
 // One log message with its time and metadata, and its text forms.
 package import Logging
-internal import RastAccess
 internal import RastJSON
+internal import RastKeyValue
 internal import RastNetwork
 package import RastService
 

@@ -86,6 +86,7 @@ struct Node: ~Copyable {
         frontend.beginIteration(at: now, host.service.state)
         if let changed = reloads.takeCredentials() {
             frontend.reload(changed.access)
+            host.service.replica.protection.report = configuration.protection(with: changed)
             host.exchanges.disconnect(unlessSecuredBy: changed.secrets?.all ?? [])
         }
         frontend.adopt(&ioThreads.peers, polledBy: poller, log)

@@ -2,24 +2,19 @@
 internal import Glibc
 internal import Logging
 internal import RastAccess
+internal import RastKeyValue
 internal import RastNetwork
 
 /// Appends lines to a file. A slow or full disk does not stop the event loop: lines wait in memory, and those
 /// beyond the limit are counted in the file.
 final class AuditLog: Sendable {
-    private struct Backlog {
-        var bytes: [UInt8] = []
-        var droppedLines = 0
-    }
-
     private let path: String
     private let log: Logger
-    private let backlog = Locked(Backlog())
+    private let backlog = Locked(AuditBacklog())
     /// Has an element if the file is to be opened again. It is closed when the node ends.
     private let hangUps = Mailbox<Bool>(capacity: 1)
     private let ended = Mailbox<Bool>()
 
-    private static let backlogBytesMax = 16 << 20
     private static let flushTime: UInt64 = 20_000_000
 
     /// - Throws: ``UsageError`` if the file cannot be opened, or `SystemError`.
@@ -30,11 +25,7 @@ final class AuditLog: Sendable {
         try Thread(named: "audit") { [self] in run(Descriptor(owning: file)) }.detach()
     }
 
-    func append(_ line: [UInt8]) {
-        backlog.withLock {
-            if $0.bytes.count < Self.backlogBytesMax { $0.bytes += line } else { $0.droppedLines += 1 }
-        }
-    }
+    func append(_ line: [UInt8], from sender: String) { backlog.withLock { $0.append(line, from: sender) } }
 
     /// Opens the path again, after `logrotate` has renamed the file.
     func reopen() { hangUps.put(true) }
@@ -72,14 +63,9 @@ final class AuditLog: Sendable {
     }
 
     private func takeBacklog() -> [UInt8] {
-        var taken = Backlog()
-        backlog.withLock { swap(&$0, &taken) }
-        if taken.droppedLines > 0 {
-            let time = Timestamp.text(milliseconds: wallClockMilliseconds())
-            taken.bytes += "{\"time\":\"\(time)\",\"dropped\":\(taken.droppedLines)}\n".utf8
-            log.error("--audit-log \(path) is too slow or was full: lines were dropped")
-        }
-        return taken.bytes
+        let taken = backlog.withLock { exchange(&$0, with: AuditBacklog()) }
+        if taken.hasDropped { log.error("--audit-log \(path) is too slow or was full: lines were dropped") }
+        return taken.lines(at: Timestamp.text(milliseconds: wallClockMilliseconds()))
     }
 
     /// Removes the written part from `bytes`.

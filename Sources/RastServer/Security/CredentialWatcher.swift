@@ -3,6 +3,7 @@ internal import Logging
 internal import RastNetwork
 internal import RastService
 internal import RastTLS
+internal import RastWire
 internal import Synchronization
 
 /// The current credentials of a node, for all threads.
@@ -87,6 +88,10 @@ final class CredentialWatcher: Sendable {
         } catch {
             let message = "the previous \(files.group.rawValue) stay in use: \(error)"
             if isDue || isForced { log.log(.error, message, limitedAs: .unlimited) }
+            if files.group == .tokens {
+                credentials.withLock { $0.tokensReport.isFileRefused = true }
+                version.add(1, ordering: .releasing)
+            }
             // A lack of descriptors ends by itself, and a certificate may become valid a moment later.
             files.retryAt = monotonicNanoseconds() + Self.retryTime
             return

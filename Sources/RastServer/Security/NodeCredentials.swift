@@ -2,8 +2,10 @@
 internal import RaftCore
 internal import RastAccess
 internal import RastFrontend
+internal import RastKeyValue
 internal import RastNetwork
 internal import RastTLS
+internal import RastWire
 
 /// The content of the files in ``SecuritySettings`` at one moment. A part is nil if its flag is not given.
 struct NodeCredentials: Sendable {
@@ -35,7 +37,9 @@ struct NodeCredentials: Sendable {
     /// The certificates whose end locks out clients or peers. Each path is a certificate, and then its CAs.
     private(set) var certificatePaths: [[Certificate]] = []
     private(set) var secrets: PeerSecrets?
-    private(set) var tokens: TokenFile?
+    private(set) var tokens: TokenSet?
+    /// Only the part that describes the tokens file.
+    var tokensReport = ProtectionReport()
 
     /// Reads the files of `groups`.
     ///
@@ -162,9 +166,10 @@ struct NodeCredentials: Sendable {
     }
 
     private mutating func readTokens(_ path: String) throws(UsageError) {
-        let bytes = try contents(of: path, for: "--tokens", bytesMax: TokenFile.bytesMax)
+        let bytes = try contents(of: path, for: "--tokens", bytesMax: TokenSet.bytesMax)
         do throws(TokenFileError) {
-            tokens = try TokenFile(bytes)
+            tokens = try TokenSet(bytes)
+            tokensReport = ProtectionReport(fileHash: Hexadecimal.digits(of: Crypto.sha256(bytes)))
         } catch {
             throw UsageError("--tokens \(path), \(error).")
         }

@@ -3,6 +3,7 @@ package import RastAccess
 internal import RastFrontend
 package import RastHTTP
 internal import RastJSON
+internal import RastKeyValue
 internal import RastTLS
 
 /// The key of one connection, from the secret and a nonce of each side.

@@ -35,23 +35,30 @@ public struct ForwardedResponse: Sendable {
         // The bodies of etcd's API have etcd's codes.
         let code =
             head.fields.value(named: "rast-error", in: span)
-            ?? (try? Self.code(in: span.extracting(head.count..<span.count)))
+            ?? (try? Self.text(of: "code", in: span.extracting(head.count..<span.count)))
         unavailability = code.flatMap { ErrorCode(rawValue: String(decoding: $0, as: UTF8.self)) }
     }
 
-    /// The member `code` of a problem (RFC 9457).
-    private static func code(in body: Span<UInt8>) throws(JSONSyntaxError) -> [UInt8] {
+    /// The id in the response to a grant, in either API.
+    public var grantedLease: String? {
+        let bytes = Array(body.bytes[body.range])
+        let id = (try? Self.text(of: "id", in: bytes.span)) ?? (try? Self.text(of: "ID", in: bytes.span))
+        return id.map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// The first string with this name in a body.
+    private static func text(
+        of wanted: StaticString, in body: Span<UInt8>
+    ) throws(JSONSyntaxError) -> [UInt8]? {
         var scanner = JSONScanner()
-        var (code, isCode) = ([UInt8](), false)
+        var isWanted = false
         while true {
             switch try scanner.next(in: body) {
-            case .name(let name): isCode = name.equals("code", in: body)
-            case .string(let text) where isCode:
-                text.append(from: body, to: &code)
-                return code
-            case .end: return code
+            case .name(let name): isWanted = name.equals(wanted, in: body)
+            case .string(let text) where isWanted: return text.unescaped(in: body)
+            case .end: return nil
             case .string, .number, .boolean, .null, .objectStart, .objectEnd, .arrayStart, .arrayEnd:
-                isCode = false
+                isWanted = false
             }
         }
     }

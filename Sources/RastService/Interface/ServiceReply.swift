@@ -24,7 +24,7 @@ public struct ServiceReply: Sendable {
 public enum ServiceResult: Sendable {
     /// A write was applied; `revision` is the store's after it.
     case written(Reply, revision: Revision)
-    /// The value may be sent.
+    /// The request may go on.
     case accepted
     /// The request was not executed, or its outcome is not known.
     indirect case failed(ServiceFailure)

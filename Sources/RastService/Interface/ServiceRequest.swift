@@ -16,9 +16,13 @@ public struct ServiceRequest: Sendable {
     /// When the client's time is over.
     public let deadline: Instant
     public let operation: ServiceOperation
+    /// A write is checked against the cluster's tokens again when it is applied (rule 38).
+    public let token: AccessToken?
 
     @inlinable
-    public init(ticket: SlotToken, deadline: Instant, operation: ServiceOperation) {
+    public init(ticket: SlotToken, deadline: Instant, operation: ServiceOperation, token: AccessToken? = nil)
+    {
+        self.token = token
         self.ticket = ticket
         self.deadline = deadline
         self.operation = operation
@@ -34,7 +38,7 @@ public enum ServiceOperation: Sendable {
     indirect case grant(LeaseRequest, IdempotencyKey?)
     /// `within`: the prefixes that all keys of the lease must have; nil for any keys.
     indirect case revoke(lease: UInt64, within: [[UInt8]]?, IdempotencyKey?)
-    case compact(before: Revision)
+    case administer(AdminCommand)
     /// The request needs a format that the frontend has not seen active. Answered by `.failed`.
     case requireFormat(FormatVersion)
     /// Whether a value of this size would be accepted now, so that its client may send it. Answered by
@@ -64,6 +68,23 @@ public enum ServiceOperation: Sendable {
     case peer(PeerCall, body: ByteSlice, number: UInt8, (any VerifiedCertificate)?)
 }
 
+/// A write that changes no key.
+public enum AdminCommand: Sendable {
+    case compact(before: Revision)
+    case createToken(AccessToken)
+    case revokeToken(name: [UInt8])
+
+    var format: FormatVersion { if case .compact = self { .pastRevisions } else { .tokens } }
+
+    func append(at time: ClusterTime, to out: inout [UInt8]) {
+        switch self {
+        case .compact(let revision): Command.appendCompact(before: revision, at: time, to: &out)
+        case .createToken(let token): Command.appendCreate(token, at: time, to: &out)
+        case .revokeToken(let name): Command.appendRevoke(token: name, at: time, to: &out)
+        }
+    }
+}
+
 /// A value to be stored under a key.
 public struct PutOperation: Sendable {
     public let key: ByteSlice
@@ -90,6 +111,8 @@ public struct PutOperation: Sendable {
 
 /// The part of the state that a read needs.
 public enum ReadQuery: Sendable {
+    /// Only the tokens in ``ServiceState``; answered by `.accepted`.
+    case tokens
     /// The record of a key; answered by `.record`.
     case record(key: ByteSlice)
     /// The records of all keys, for a group of reads; answered by `.records`.

@@ -29,6 +29,10 @@ public struct ServiceState: Sendable {
     public internal(set) var clusterTime = ClusterTime.zero
     /// The reason why no watch and no long poll goes on at this node (rule 37); nil if they do.
     public internal(set) var endOfStreams: NoLeader?
+    /// The cluster's tokens, as far as this node has applied them.
+    public internal(set) var tokens: TokenSet?
+    /// Clients need a token, even if this node knows none (rule 39).
+    public internal(set) var requiresTokens = false
     /// The number of log batches that this node has synced. Lists are throttled while it rises.
     public internal(set) var logBatches: UInt64 = 0
 

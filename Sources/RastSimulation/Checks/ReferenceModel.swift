@@ -31,6 +31,8 @@ struct ReferenceModel {
     /// Keys with this prefix have a TTL, and are never deleted by clients.
     static let ttlPrefix = Array("~passing/".utf8)
     var leases = LeaseHistory()
+    /// By the name of a token: the store's revision when it was revoked.
+    private(set) var revocations: [String: Revision] = [:]
     /// The limit of the store under which entries were admitted.
     var storeLimits: [EntryID: Int] = [:]
     /// The first contradiction within the committed log.
@@ -81,6 +83,13 @@ struct ReferenceModel {
         let reply = store.apply(command.span, index: UInt64(index))
         replies.append((reply, store.revision))
         leases.follow(reply, at: index, in: store)
+        if store.tokens !== before.tokens {
+            let names = store.tokens?.valid.map(\.name) ?? []
+            for token in before.tokens?.valid ?? [] where !names.contains(token.name) {
+                revocations[token.name] = store.revision
+            }
+            revocations["none"] = revocations["none"] ?? store.revision
+        }
         guard store.revision > before.revision else { return }
         checkIdempotency(command, index)
         var found: [KeyChange] = []
@@ -107,6 +116,12 @@ struct ReferenceModel {
             }
         }
         changes.append(found)
+        // Each token writes a key with its name.
+        if let key = found.first?.key, key.starts(with: "~token/".utf8),
+            revocations[Self.text(Array(key[7...]))] != nil
+        {
+            problem = "access: entry \(index) writes \(Self.text(key)) after the revocation of its token"
+        }
         guard found.contains(where: { $0.key.starts(with: ListTraversal.prefix) }) else { return }
         var keys: [[UInt8]] = []
         store.forEach(in: KeyRange(prefix: ListTraversal.prefix)) { record in
@@ -130,7 +145,10 @@ struct ReferenceModel {
     /// The key is parsed here, and not by the store's reader.
     private mutating func checkIdempotency(_ command: [UInt8], _ index: Int) {
         let mark = Array(",\"once\":{\"key\":\"".utf8)
-        guard let comma = command.firstIndex(of: UInt8(ascii: ",")), command[comma...].starts(with: mark)
+        guard
+            let comma = command.indices.prefix(200).first(where: {
+                command[$0] == mark[0] && command[$0...].starts(with: mark)
+            })
         else { return }
         let name = command[(comma + mark.count)...].prefix { $0 != UInt8(ascii: "\"") }
         let now = store.clusterTime

@@ -11,6 +11,8 @@ final class SimulatedWatcher {
     /// The node that it connects to.
     var node: Int
     var connection: SimulatedConnection?
+    /// A token that will be revoked; nil for the usual one.
+    var token: SimulatedToken?
     /// The last event id that it received.
     var id = EventID.end(of: .empty)
     /// The keys of the events that it received at the revision of `id`, if more events of that revision may

@@ -61,6 +61,7 @@ extension Workloads {
         drawWatchers()
         drawLeaseContenders()
         drawEtcdClients()
+        drawTokenClients()
     }
 
     /// Starts one or several calls at once, by idle clients, and schedules the next ones.
@@ -77,7 +78,7 @@ extension Workloads {
                 break
             }
         }
-        if network.hasTokens, random.happens(100_000) { network.intrude() }
+        if network.hasTokensFile, random.happens(100_000) { network.intrude() }
         queue.add(.startCalls, at: after(random.draw(1...2 * Self.callPause * UInt64(count))))
     }
 

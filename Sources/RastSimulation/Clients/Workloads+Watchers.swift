@@ -83,11 +83,12 @@ extension Workloads {
             connection.pipe.capacity = 200 + watcher.random.index(3_000)
         }
         watcher.connection = connection
-        network.send(network.request(target, fields), on: connection)
+        watcher.token = hasFaults && watcher.index == 0 ? anyToken(&watcher.random) : nil
+        network.send(network.request(target, fields, as: watcher.token?.secret ?? "app"), on: connection)
     }
 
     private func take(_ refusal: ReceivedResponse, by watcher: SimulatedWatcher) throws(Violation) {
-        if refusal.status >= 429 { return }
+        if refusal.status >= 429 || refusal.status == 401 && watcher.token != nil { return }
         // Only events that are no longer retained may be refused, and none that another node has sent.
         guard refusal.status == 410, refusal.number("rast-revision") ?? 0 >= watcher.id.revision.rawValue
         else {
@@ -100,6 +101,7 @@ extension Workloads {
         guard let event = ReceivedEvent(line) else {
             throw Violation("watch: \(String(decoding: line, as: UTF8.self)) is no event")
         }
+        if let token = watcher.token, event.record != nil { try check(event.id.revision, seenWith: token) }
         switch (event.kind, watcher.currentKeys) {
         case ("lagging", _): return
         case ("progress", let keys?):

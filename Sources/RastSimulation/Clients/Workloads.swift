@@ -6,6 +6,8 @@ internal import RastKeyValue
 final class Workloads: SimulationPart {
     var clients: [KeyClient] = []
     var etcdClients: [EtcdClient] = []
+    var tokenClients: [TokenClient] = []
+    var tokenPlan = TokenPlan()
     var workloadClients: [WorkloadClient] = []
     var watchers: [SimulatedWatcher] = []
     var history = CallHistory()
@@ -87,7 +89,10 @@ final class Workloads: SimulationPart {
             return write("POST /leases?", #"{"ttl":"\#(ttl)ms"\#(id.map { #","id":"\#($0)""# } ?? "")}"#)
         case .putWithLease: return write("PUT /kv/~lease/\(client.index)?lease=\(lease)&", "held")
         // A token with a prefix needs the command of format 2.
-        case .revoke: return write("DELETE /leases/\(lease)?", as: client.index % 2 == 1 ? "tenant" : "app")
+        case .revoke:
+            return write(
+                "DELETE /leases/\(lease)?",
+                as: client.index % 2 == 1 && network.hasTokensFile ? "tenant" : "app")
         case .keepAlive: return read("POST /leases/\(lease)/keepalive?", "")
         case .localRead(let key, let least, let age):
             let limit = age.map { "max-staleness=\($0.milliseconds)ms&" } ?? ""
@@ -99,7 +104,7 @@ final class Workloads: SimulationPart {
         case .audit(let past): return network.request("POST /v3/kv/txn", body: Array(audit(at: past).utf8))
         case .compact(let first):
             return network.request(
-                "POST /v3/kv/compaction", body: Array(#"{"revision":\#(first)}"#.utf8), as: "root")
+                "POST /v3/kv/compaction", body: Array(#"{"revision":\#(first)}"#.utf8), as: network.admin)
         case .add(let from, let to, let money): return write("POST /txn?", addition(from, to, money))
         case .readAccounts: return read("POST /txn?", transaction(then: Self.accounts.map(get)))
         case .openAccounts:

@@ -34,6 +34,7 @@ enum SimulationEvent {
     case clientTimeout(SimulatedConnection, request: Int)
     /// A client of etcd's API sends its next request.
     case etcdStep(Int)
+    case tokenStep(Int)
     /// A workload client sends its next request, or repeats the last one.
     case workloadStep(Int)
     /// A watcher receives events, or connects to another node.

@@ -57,7 +57,7 @@ final class NodeProcess {
     }
 
     init(_ service: consuming Service, _ settings: FrontendSettings, _ credentials: AccessCredentials) {
-        let host = MemoryHost()
+        let host = MemoryHost(seed: service.replica.raft.incarnation.rawValue)
         exchanges = PeerExchanges(
             electionTimeout: settings.electionTimeout, seed: service.replica.raft.incarnation.rawValue)
         self.service = service

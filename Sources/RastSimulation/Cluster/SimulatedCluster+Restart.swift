@@ -121,8 +121,13 @@ extension SimulatedCluster {
         node.knowsCorruption = read.recovered.corruption != nil
         node.log = read.log
         node.checkedIndex = 0
-        let replica = Replica(
+        var replica = Replica(
             settings: replicaSettings(node), recovered: origin(node, read), seed: node.random.next())
+        faults.installTokensFile(
+            on: node, isEmpty: replica.raft.log.lastIndex == .zero && !node.knowsCorruption)
+        if node.installation.hasTokensFile {
+            replica.protection.report = .init(.tokensFile, fileHash: [0x30])
+        }
         var settings = ServiceSettings()
         (settings.logTailBytes, settings.loadBytesMax) = (16 << 10, 32 << 10)
         node.process = NodeProcess(
@@ -130,7 +135,7 @@ extension SimulatedCluster {
                 settings, replica, read.journal,
                 Scrubber(scrubSettings, replacing: read.recovered.unneededCorruption),
                 addresses: AnyAddress(), now: node.clock(at: now)), frontendSettings(node),
-            network.hasTokens ? SimulatedNetwork.credentials : AccessCredentials())
+            node.installation.hasTokensFile ? SimulatedNetwork.credentials : AccessCredentials())
         node.process?.host.nanosecondsPerReading = node.random.happens(200_000) ? 400_000 : 0
         describePeers(to: node)
         let found = read.recovered
@@ -156,7 +161,6 @@ extension SimulatedCluster {
 
     private func frontendSettings(_ node: SimulatedNode) -> FrontendSettings {
         var settings = FrontendSettings(node: node.id)
-        settings.access.authenticatesClients = network.hasTokens
         settings.idleTime = .milliseconds(node.random.draw(2_000...20_000))
         return settings
     }

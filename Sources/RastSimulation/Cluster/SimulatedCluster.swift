@@ -107,6 +107,9 @@ final class SimulatedCluster {
         for client in workloads.etcdClients {
             queue.add(.etcdStep(client.index), at: random.draw(0...3_000_000_000))
         }
+        for client in workloads.tokenClients {
+            queue.add(.tokenStep(client.index), at: random.draw(0...9_000_000_000))
+        }
         for watcher in workloads.watchers {
             queue.add(.watcherStep(watcher.index), at: random.draw(0...900_000_000))
         }
@@ -154,6 +157,7 @@ final class SimulatedCluster {
         case .clientTimeout(let connection, let request):
             if connection.isWaiting, connection.requestCount == request { try network.end(connection, .lost) }
         case .etcdStep(let index): workloads.step(workloads.etcdClients[index])
+        case .tokenStep(let index): workloads.step(workloads.tokenClients[index])
         case .workloadStep(let index): workloads.workloadStep(workloads.workloadClients[index])
         case .watcherStep(let index): try workloads.take(workloads.watchers[index])
         case .outlivedLeader: faults.continueOutlivedLeader()

@@ -80,6 +80,9 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case requestForwarded
     /// A client of etcd's API has got a lock.
     case lockAcquired
+    case tokenRevoked
+    /// A node has come back with an empty disk, and without `--tokens`.
+    case tokensFileForgotten
     /// A check has failed after a node with an old volume was cut off from its leader (recovery.md).
     case limitReached
 

@@ -29,6 +29,8 @@ struct Installation {
     var isJoining = false
     /// The response to its `join`, for the next start.
     var joined: ReportedMembers?
+    var hasTokensFile = false
+    var hasLackedTokensFile = false
     var format = FormatVersion.newest
     /// The newest format of any version that it ever ran.
     var highestFormat = FormatVersion.first

@@ -5,6 +5,21 @@ internal import RastReplica
 internal import RastWire
 
 extension FaultInjector {
+    /// The operator may forget `--tokens` on the new machine of the last node, until the faults end. The
+    /// cluster knows by then that its members have the option (rule 39).
+    func installTokensFile(on node: SimulatedNode, isEmpty: Bool) {
+        let record = admin.committed?.membership.roster[node.id]
+        let forgets =
+            isEmpty && node === nodes.last && nodes.count > 2
+            && record?.protection.contains(.tokensFile) == true
+        if forgets {
+            counts.count(.tokensFileForgotten)
+            node.installation.hasLackedTokensFile = true
+        }
+        let wasForgotten = node.installation.hasLackedTokensFile && !node.installation.hasTokensFile
+        node.installation.hasTokensFile = network.hasTokensFile && !(hasFaults && (forgets || wasForgotten))
+    }
+
     /// Whether all nodes begin with 0.1.0.
     var mixesVersions: Bool {
         plan.faults.contains(.versionChanged) && (plan.seed % 8 == 4 || plan.seed % 32 == 3)

@@ -129,7 +129,7 @@ final class FaultInjector: SimulationPart {
             switch event {
             case .process, .toNode, .toClient, .dialed: isKept = true
             case .tick, .request, .answer, .lost, .crash, .restart, .pause, .wake, .heal, .nodeFault,
-                .stepLastingFault, .startCalls, .repeatCall, .etcdStep, .clientTimeout,
+                .stepLastingFault, .startCalls, .repeatCall, .etcdStep, .tokenStep, .clientTimeout,
                 .workloadStep, .watcherStep, .outlivedLeader, .grow,
                 .operatorStep:
                 break

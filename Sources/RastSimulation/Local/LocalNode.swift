@@ -38,15 +38,16 @@ public final class LocalNode {
             node: settings.node, peers: (1...count).map { NodeID($0) },
             url: Array("http://127.0.0.1:800\(settings.node)".utf8))
         let host = MemoryHost()
+        var replica = Replica(settings: options, recovered: recovered.origin, seed: settings.node.rawValue)
+        if credentials.tokens != nil { replica.protection.report = .init(.tokensFile, fileHash: [0x30]) }
         service = Service(
-            ServiceSettings(),
-            Replica(settings: options, recovered: recovered.origin, seed: settings.node.rawValue),
+            ServiceSettings(), replica,
             recovered.journal, Scrubber(.init(interval: nil)), addresses: AnyAddress(),
             now: Instant(nanoseconds: 0))
         frontend = Frontend(
             settings, FrontendIdentity(0, in: FrontendGroup(ioThreads: 0)), credentials, host: host)
         self.host = host
-        hasCallers = credentials.tokens != nil
+        hasCallers = credentials.tokens != nil || settings.access.isAudited
     }
 
     /// Begins an iteration after this time.

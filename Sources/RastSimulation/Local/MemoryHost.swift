@@ -4,6 +4,7 @@ public import RastAPI
 public import RastAccess
 public import RastFrontend
 internal import RastIO
+public import RastKeyValue
 internal import RastReplica
 public import RastService
 internal import RastWire
@@ -76,6 +77,7 @@ private final class NodeEnd: Transport {
     var unacknowledgedBytes: Int { pipe.written.count }
     func announceEnd() {}
     func resetWhenClosed(_ resets: Bool) {}
+    var remote: (address: String, isLoopback: Bool) { ("here:1", true) }
     var localPort: UInt16? { nil }
 }
 
@@ -88,7 +90,9 @@ public final class MemoryHost: FrontendHost, Clocks {
     public var nanosecondsPerReading: UInt64 = 0
     public private(set) var logged: [String] = []
 
-    public init() {}
+    private var random: Random
+
+    public init(seed: UInt64 = 0) { random = Random(seed: seed) }
 
     public var clocks: any Clocks { self }
     public var monotonicNanoseconds: UInt64 {
@@ -99,7 +103,9 @@ public final class MemoryHost: FrontendHost, Clocks {
     public var wallClockMilliseconds: UInt64 { 1_800_000_000_000 + time / 1_000_000 }
 
     public func log(_ message: LogMessage) { logged.append(message.text) }
-    public func audit(_ line: [UInt8]) { logged.append(String(decoding: line, as: UTF8.self)) }
+    public func audit(_ line: [UInt8], from sender: String) {
+        logged.append(String(decoding: line, as: UTF8.self))
+    }
     public func document(_ name: DocumentName) -> [UInt8] { Array("\(name)".utf8) }
     public func nodeURL(_ text: String, in field: String) -> String { text }
     public func etcdMembers(_ members: [Status.Member]) -> [Status.Member] { members }
@@ -110,6 +116,10 @@ public final class MemoryHost: FrontendHost, Clocks {
     public func sha256(_ bytes: [UInt8]) -> [UInt8] {
         var random = Random(seed: digest(bytes.span, bytes.indices, after: 0))
         return (0..<32).map { _ in UInt8(truncatingIfNeeded: random.next()) }
+    }
+
+    public func randomBytes(_ count: Int) -> [UInt8] {
+        (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
     }
 
     public func acceptSession(
@@ -128,11 +138,10 @@ public final class MemoryHost: FrontendHost, Clocks {
     public func credentials(_ grants: [(name: String, Grant?)]) -> AccessCredentials {
         let tokens = grants.map {
             AccessToken(
-                name: $0, hash: sha256(Array($0.utf8)), grants: $1.map { [$0] } ?? [], isAdmin: $1 == nil,
-                expires: nil)
+                name: $0, hash: sha256(Array($0.utf8)), grants: $1.map { [$0] } ?? [], isAdmin: $1 == nil)
         }
         var credentials = AccessCredentials()
-        credentials.tokens = try? TokenFile(TokenFile.text(of: tokens))
+        credentials.tokens = TokenSet(tokens: tokens)
         return credentials
     }
 }

@@ -4,6 +4,7 @@ internal import RastAccess
 internal import RastFrontend
 internal import RastHTTP
 internal import RastIO
+internal import RastKeyValue
 internal import RastService
 
 /// A connection of a client, or of a node to its peer.
@@ -12,6 +13,7 @@ final class SimulatedConnection {
         case keyClient(Int)
         case etcdClient(Int)
         case workloadClient(Int)
+        case tokenClient(Int)
         /// It takes its bytes when it wants to.
         case watcher
         /// A request that must be refused.
@@ -53,10 +55,13 @@ enum RequestEnd {
 }
 
 extension SimulatedNetwork {
-    /// In these runs, clients need tokens.
-    var hasTokens: Bool { plan.seed % 5 == 1 }
+    /// In these runs, nodes have `--tokens`. In further ones, the cluster gets its first token while it runs.
+    var hasTokensFile: Bool { plan.seed % 5 == 1 }
+    var sendsTokens: Bool { hasTokensFile || plan.seed % 10 == 2 }
+    var admin: String { hasTokensFile ? "root" : "app" }
     static let credentials = MemoryHost().credentials([
         ("root", nil), ("app", Grant(prefix: [], mayRead: true, mayWrite: true)),
+        ("leaver", Grant(prefix: [], mayRead: true, mayWrite: true)),
         ("tenant", Grant(prefix: Array("~".utf8), mayRead: true, mayWrite: true)),
         ("guest", Grant(prefix: Array("b/".utf8), mayRead: true, mayWrite: false)),
     ])
@@ -66,7 +71,7 @@ extension SimulatedNetwork {
         _ line: String, _ fields: String = "", body: [UInt8]? = nil, as token: String = "app"
     ) -> [UInt8] {
         var text = "\(line) HTTP/1.1\r\nHost: node\r\n\(fields)"
-        if hasTokens, !token.isEmpty { text += "Authorization: Bearer \(token)\r\n" }
+        if sendsTokens, !token.isEmpty { text += "Authorization: Bearer \(token)\r\n" }
         guard let body else { return Array(text.utf8) + "\r\n".utf8 }
         guard random.happens(50_000), !body.isEmpty else {
             return Array("\(text)Content-Length: \(body.count)\r\n\r\n".utf8) + body
@@ -137,7 +142,8 @@ extension SimulatedNetwork {
         cluster.updateClock(of: node)
         pipe.notify(
             &process.frontend,
-            as: hasTokens ? Caller(address: "here", isLoopback: true, isAtPeerPort: false) : nil)
+            as: node.installation.hasTokensFile
+                ? Caller(address: "here", isLoopback: true, isAtPeerPort: false) : nil)
         try cluster.endIterationSoon(node)
     }
 
@@ -204,11 +210,14 @@ extension SimulatedNetwork {
         case .keyClient(let index): try workloads.take(end, for: workloads.clients[index])
         case .etcdClient(let index): try workloads.take(end, for: workloads.etcdClients[index])
         case .workloadClient(let index): try workloads.take(end, for: workloads.workloadClients[index])
+        case .tokenClient(let index): try workloads.take(end, for: workloads.tokenClients[index])
         case .intruder(let line):
             close(connection)
             guard case .response(let response) = end, response.status != 401, response.status != 403 else {
                 return
             }
+            // A node that knows no token cannot judge one.
+            if response.status >= 500, nodes[connection.node].installation.hasLackedTokensFile { return }
             throw Violation("access: \(line) gets \(response.status) without the right")
         case .watcher, .peer: return
         }

@@ -27,6 +27,12 @@ struct MembersClient {
         learnEndpoints(from: try client.send(ClientRequest(.get, path: "/status")))
     }
 
+    /// The security options that the members have, as words with placeholders.
+    mutating func serveOptions() -> [String] {
+        let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
+        return status?["access"]?["serveOptions"]?.elements?.compactMap(\.bytes).map { printable($0) } ?? []
+    }
+
     /// An id that no member has or had.
     mutating func freeID(besides members: [NodeStatus.MemberReport]) throws -> UInt64 {
         let status = JSONValue(try client.send(ClientRequest(.get, path: "/status")).body)

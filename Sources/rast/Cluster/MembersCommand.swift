@@ -70,7 +70,9 @@ struct MembersAddCommand: ParsableCommand {
             added?.isVoter == true
             ? "a voter" : added?.isRising == true ? "a learner, and votes once it has caught up" : "a learner"
         try writeLine("Member \(id) is \(state).")
-        if added?.hasStarted == false { try writeLine(new.startAdvice(id: id, joining: members)) }
+        if added?.hasStarted == false {
+            try writeLine(new.startAdvice(id: id, joining: members, options: client.serveOptions()))
+        }
     }
 }
 
@@ -152,7 +154,7 @@ struct MembersReplaceCommand: ParsableCommand {
             if response.members.contains(where: { $0.id == id && !$0.hasStarted }) {
                 // The old member is the last choice, because the command should also work after the swap.
                 let contacts = response.members.sorted { $0.id != old && $1.id == old }
-                text += "\n" + new.startAdvice(id: id, joining: contacts)
+                text += "\n" + new.startAdvice(id: id, joining: contacts, options: client.serveOptions())
             }
             if limit == 0 { return try client.report(text, response) }
             writeText(text + "\nWaiting for it. Ctrl-C does not cancel the replacement.\n", to: STDERR_FILENO)

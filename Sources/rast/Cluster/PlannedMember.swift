@@ -45,7 +45,7 @@ struct PlannedMember {
     }
 
     /// The command that starts the node, with a healthy voter to join through.
-    func startAdvice(id: UInt64, joining members: [NodeStatus.MemberReport]) -> String {
+    func startAdvice(id: UInt64, joining members: [NodeStatus.MemberReport], options: [String]) -> String {
         let others = members.filter { $0.id != id }
         let contact = others.first { $0.isVoter && $0.isHealthy != false } ?? others.first
         var words = ["--join", printable(Array((contact?.peerURL ?? "URL").utf8)), "--id", "\(id)"]
@@ -53,8 +53,9 @@ struct PlannedMember {
         if let peer, peer != endpoint {
             words += ["--peer-listen", peer.authority, "--advertise-peer", peer.description]
         }
+        words += ["--data", "DIR"] + options
         return "Start it, with the same security options as the other nodes:\n"
-            + "  rast serve \(words.map(shellWord).joined(separator: " ")) --data DIR"
+            + "  rast serve \(words.map(shellWord).joined(separator: " "))"
     }
 }
 

@@ -44,6 +44,11 @@ struct LockCommand: ParsableCommand {
     var parent: Int32?
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
+    /// The lock's key, and the prefix of its queue.
+    static func keys(of name: String) -> (key: [UInt8], queue: [UInt8]) {
+        (Array("lock/\(name)".utf8), Array("lock-queue/\(name)/".utf8))
+    }
+
     func run() throws {
         guard !name.isEmpty else { throw UsageError("NAME expects at least one byte.") }
         let key = try keyBytes("lock/\(name)")
@@ -66,7 +71,7 @@ struct LockCommand: ParsableCommand {
         // Only the holder reads the credentials, which may come from a pipe.
         let client = try options.client()
         var holder = LockHolder(
-            client, key: key, queue: Array("lock-queue/\(name)/".utf8), lease, signals: signals,
+            client, key: key, queue: Self.keys(of: name).queue, lease, signals: signals,
             parent: try parent.map { try ParentProcess($0) })
         defer { holder.release() }
         guard let revision = try holder.acquire(within: timeout) else {

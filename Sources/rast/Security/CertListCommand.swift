@@ -1,8 +1,8 @@
 // `rast cert list`: shows the certificates in a folder, with their expiry dates.
 internal import ArgumentParser
 internal import Glibc
-internal import RastAccess
 internal import RastJSON
+internal import RastKeyValue
 internal import RastTLS
 
 struct CertListCommand: ParsableCommand {

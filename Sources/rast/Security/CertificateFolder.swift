@@ -1,6 +1,6 @@
 // A folder with a CA and the certificates that it issued: NAME.pem and NAME-key.pem.
 internal import Glibc
-internal import RastAccess
+internal import RastKeyValue
 internal import RastNetwork
 internal import RastServer
 internal import RastTLS

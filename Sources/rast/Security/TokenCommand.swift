@@ -1,35 +1,42 @@
-// `rast token`: creates, lists and removes the tokens in the file of `--tokens`.
+// `rast token`: creates, lists, removes and imports the tokens of a cluster, or those in a file.
 internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
-internal import RastAccess
+internal import RastBlockingClient
+internal import RastKeyValue
 internal import RastNetwork
 internal import RastServer
 
 struct TokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "token",
-        abstract: "Create, list and remove access tokens.",
+        abstract: "Create, list, remove and import access tokens.",
         discussion: """
-            The file holds only hashes. Each node needs a copy (`rast serve --tokens FILE`), and notices \
-            changes within a second.
+            The cluster stores only hashes. Its first token must be an admin. From then on, every node \
+            requires a token, and these commands need an admin's.
+
+            With --file, they change a file for `rast serve --tokens FILE` instead. Each node needs a copy.
 
             EXAMPLES:
-              rast token create root --admin --file tokens.json > root.token
-              rast token create ci --grant app/:rw --grant shared/:r --expires 90d --file tokens.json
-              rast token remove ci --file tokens.json
+              rast token create root --admin > root.token
+              export RAST_TOKEN_FILE=root.token
+              rast token create ci --grant app/:rw --grant shared/:r --lock deploy --expires 90d
+              rast token create api --certificate api.example.com --grant app/:r
+              rast token remove ci
+              rast token import tokens.json
             """,
-        subcommands: [CreateToken.self, ListTokens.self, RemoveToken.self])
+        subcommands: [CreateToken.self, ListTokens.self, RemoveToken.self, ImportTokens.self])
 }
 
-private struct TokenFileOption: ParsableArguments {
-    @Option(help: .file("The tokens file."), completion: .file())
-    var file: String
+private struct TokenOptions: ParsableArguments {
+    @Option(help: .file("Use this tokens file instead of the cluster."), completion: .file())
+    var file: String?
+    @OptionGroup(title: "Cluster") var cluster: ClientOptions
 }
 
 private struct CreateToken: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Add a token to the file, and print it once.")
+        commandName: "create", abstract: "Create a token, and print its secret once.")
 
     @Argument(help: "The token's name in errors and in the audit log.")
     var name: String
@@ -38,21 +45,48 @@ private struct CreateToken: ParsableCommand {
             "prefix:r|w|rw",
             "Allow reading (r) or writing (w) the keys with a prefix; \":r\" reads all. May be repeated."))
     var grant: [String] = []
-    @Flag(help: "Allow all keys, and members, backups, snapshots and leadership.")
+    @Option(help: .value("name", "Allow `rast lock` with this name. May be repeated."))
+    var lock: [String] = []
+    @Flag(help: "Allow backups, which have all keys.")
+    var backup = false
+    @Flag(help: "Allow all keys, and tokens, members, backups, snapshots and leadership.")
     var admin = false
+    @Option(
+        help: .value("name", "No secret: the rights belong to client certificates with this common name."))
+    var certificate: String?
     @Option(help: .time("The end of its validity: 12h, 90d, 2027-01-01 or 2027-01-01T00:00:00Z."))
     var expires: String?
-    @OptionGroup var options: TokenFileOption
+    @OptionGroup var options: TokenOptions
 
     func run() throws {
-        let secret = try TokenFileEditor(path: options.file).create(
-            name: name, grants: try grant.map(Self.grant), isAdmin: admin,
-            expires: try expires.map(Self.expiry))
-        printLine(secret)
-        if grant.isEmpty, !admin {
+        let locks = lock.map(LockCommand.keys(of:)).flatMap {
+            [
+                Grant(prefix: $0.key, mayRead: true, mayWrite: true, isExact: true),
+                Grant(prefix: $0.queue, mayRead: true, mayWrite: true),
+            ]
+        }
+        let token = AccessToken(
+            name: name, hash: [], certificate: certificate, grants: try grant.map(Self.grant) + locks,
+            isAdmin: admin, mayBackUp: backup, expires: try expires.map(Self.expiry))
+        do throws(TokenFileError) {
+            _ = try AccessToken.read(token.encoded(as: .file), as: .file)
+        } catch {
+            throw UsageError("The token is not valid: \(error.problem).")
+        }
+        let secret: String?
+        if let file = options.file {
+            secret = try TokenFileEditor(path: file).create(token)
+        } else {
+            var client = try TokensClient(options.cluster)
+            secret = try client.create(token)
+        }
+        if let secret { try writeLine(secret) }
+        if token.grants.isEmpty, !admin, !backup {
             printError("\"\(name)\" has no --grant: it reads only /status and /metrics.")
         }
-        if isatty(STDOUT_FILENO) == 1 { printError("keep this token: \(options.file) has only its hash.") }
+        if secret != nil, isatty(STDOUT_FILENO) == 1 {
+            printError("keep this token: only its hash is stored.")
+        }
     }
 
     private static func grant(_ text: String) throws(UsageError) -> Grant {
@@ -83,20 +117,29 @@ private struct CreateToken: ParsableCommand {
 
 private struct ListTokens: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "Check the file, and print the names, expiry dates and grants.")
+        commandName: "list", abstract: "Print the names, expiry dates and grants of the tokens.")
 
-    @OptionGroup var options: TokenFileOption
+    @OptionGroup var options: TokenOptions
 
     func run() throws {
         let now = Timestamp(seconds: Int(wallClockSeconds()))
-        let tokens = try TokenFileEditor(path: options.file).read()
+        let tokens: [AccessToken]
+        if let file = options.file {
+            tokens = try TokenFileEditor(path: file).read()
+        } else {
+            var client = try TokensClient(options.cluster)
+            tokens = try client.list()
+        }
         let rows = tokens.map { token in
             let expiry = token.isExpired(at: now) ? "expired" : token.expires?.description ?? "never"
-            let grants = token.grants.map { grant in
+            var rights = token.grants.map { grant in
                 let rights = (grant.mayRead ? "r" : "") + (grant.mayWrite ? "w" : "")
-                return "\(String(decoding: grant.prefix, as: UTF8.self)):\(rights)"
+                return "\(grant.isExact ? "=" : "")\(String(decoding: grant.prefix, as: UTF8.self)):\(rights)"
             }
-            return [token.name, expiry, token.isAdmin ? "admin" : grants.joined(separator: " ")]
+            if token.mayBackUp { rights.append("backup") }
+            if token.isAdmin { rights = ["admin"] }
+            if let name = token.certificate { rights.append("(certificate \(name))") }
+            return [token.name, expiry, rights.joined(separator: " ")]
         }
         try writeTable([["NAME", "EXPIRES", "GRANTS"]] + rows)
     }
@@ -104,11 +147,53 @@ private struct ListTokens: ParsableCommand {
 
 private struct RemoveToken: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove a token from the file. Nodes end its streams.")
+        commandName: "remove", abstract: "Revoke a token. Nodes end its streams and waiting requests.")
 
     @Argument(help: "The token's name.")
     var name: String
-    @OptionGroup var options: TokenFileOption
+    @Flag(help: "Also if it is your own token, and the cluster's last admin.")
+    var force = false
+    @OptionGroup var options: TokenOptions
 
-    func run() throws { try TokenFileEditor(path: options.file).remove(name: name) }
+    func run() throws {
+        if let file = options.file { return try TokenFileEditor(path: file).remove(name: name) }
+        var client = try TokensClient(options.cluster)
+        if !force, try client.isOnlyAdmin(name) {
+            throw failed("This is the last admin token: create another one first, or add --force.")
+        }
+        try client.remove(name)
+    }
+}
+
+private struct ImportTokens: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "import",
+        abstract: "Move the tokens of a file into the cluster. Their secrets stay the same.",
+        discussion: """
+            It can be repeated. From then on, `rast token remove` revokes a token on all nodes, also on \
+            those that still have it in their file.
+            """)
+
+    @Argument(help: .file("The file of `rast serve --tokens`."), completion: .file())
+    var file: String
+    @OptionGroup(title: "Cluster") var cluster: ClientOptions
+
+    func run() throws {
+        let now = Timestamp(seconds: Int(wallClockSeconds()))
+        let all = try TokenFileEditor(path: file).read()
+        let tokens = all.filter { !$0.isExpired(at: now) }
+        var client = try TokensClient(cluster)
+        var refusals = 0
+        // In a cluster without tokens, the first one must be an admin.
+        for token in tokens.filter(\.isAdmin) + tokens.filter({ !$0.isAdmin }) {
+            guard let reason = try client.import(token) else { continue }
+            printError("\(quoted(Array(token.name.utf8))) is not imported: \(reason)")
+            refusals += 1
+        }
+        let expired = all.count > tokens.count ? " \(all.count - tokens.count) had expired." : ""
+        try writeLine(
+            "The cluster has \(tokens.count - refusals) of the file's \(all.count) tokens.\(expired)")
+        if refusals > 0 { throw ExitCode(1) }
+        try writeLine("Nodes no longer need --tokens: remove it at their next restart.")
+    }
 }

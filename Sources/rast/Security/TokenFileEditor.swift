@@ -1,6 +1,7 @@
 // Changes a tokens file atomically, so that a running node never reads half of it.
 internal import Glibc
 internal import RastAccess
+internal import RastKeyValue
 internal import RastNetwork
 internal import RastServer
 internal import RastTLS
@@ -8,21 +9,19 @@ internal import RastTLS
 struct TokenFileEditor {
     let path: String
 
-    /// Adds a token, and returns its secret: 256 random bits after a prefix that secret scanners can match.
-    func create(name: String, grants: [Grant], isAdmin: Bool, expires: Timestamp?) throws -> String {
-        let secret = Array("rast_".utf8) + Hexadecimal.digits(of: Crypto.randomBytes(32))
+    /// Adds a token with these rights, and returns its secret; nil for a certificate's token.
+    func create(_ rights: AccessToken) throws -> String? {
+        let secret = rights.certificate == nil ? AccessToken.secret(from: Crypto.randomBytes) : nil
         try change { tokens in
-            if tokens.contains(where: { $0.name == name }) {
+            if tokens.contains(where: { $0.name == rights.name }) {
                 throw StartFailure(
-                    "\(path) has a token \"\(name)\" already: choose a new name, or use `rast token remove`."
+                    "\(path) has a token \"\(rights.name)\" already: choose a new name, "
+                        + "or use `rast token remove`."
                 )
             }
-            tokens.append(
-                AccessToken(
-                    name: name, hash: Crypto.sha256(secret), grants: grants, isAdmin: isAdmin,
-                    expires: expires))
+            tokens.append(rights.with(hash: secret.map { Crypto.sha256($0) } ?? [], origin: .file))
         }
-        return String(decoding: secret, as: UTF8.self)
+        return secret.map { String(decoding: $0, as: UTF8.self) }
     }
 
     func remove(name: String) throws {
@@ -36,9 +35,9 @@ struct TokenFileEditor {
     }
 
     func read() throws -> [AccessToken] {
-        let bytes = try contents(of: path, for: "--file", bytesMax: TokenFile.bytesMax)
+        let bytes = try contents(of: path, for: "--file", bytesMax: TokenSet.bytesMax)
         do throws(TokenFileError) {
-            return bytes.isEmpty ? [] : try TokenFile(bytes).tokens
+            return bytes.isEmpty ? [] : try TokenSet(bytes).tokens
         } catch {
             throw StartFailure("\(path), \(error).")
         }
@@ -50,11 +49,11 @@ struct TokenFileEditor {
         do {
             var tokens = access(path, F_OK) != 0 && errno == ENOENT ? [] : try read()
             try edit(&tokens)
-            let text = TokenFile.text(of: tokens)
-            if text.count > TokenFile.bytesMax {
+            let text = TokenSet.text(of: tokens)
+            if text.count > TokenSet.bytesMax {
                 throw StartFailure("\(path) is full: remove unused tokens.")
             }
-            _ = try TokenFile(text)
+            _ = try TokenSet(text)
             try draft.keepOwnerAndMode()
             try draft.write(text[...])
             try draft.commit()

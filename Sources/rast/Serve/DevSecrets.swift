@@ -2,6 +2,7 @@
 internal import Glibc
 internal import RastAccess
 internal import RastBlockingClient
+internal import RastKeyValue
 internal import RastTLS
 
 /// Absolute paths, so that printed commands work in any folder.
@@ -35,7 +36,7 @@ struct DevSecrets {
             if CertificateFolder.exists(hashes), try editor.read().contains(where: { $0.name == "admin" }) {
                 try editor.remove(name: "admin")
             }
-            let secret = try editor.create(name: "admin", grants: [], isAdmin: true, expires: nil)
+            let secret = try editor.create(AccessToken(name: "admin", hash: [], isAdmin: true)) ?? ""
             try AtomicFile.replace(tokenFile, with: secret + "\n", mode: 0o600)
         }
         let (certificate, key) = (folder.certificate("node"), folder.key("node"))

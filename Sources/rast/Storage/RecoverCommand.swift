@@ -59,15 +59,17 @@ struct RecoverCommand: ParsableCommand {
         let revision = Revision(highest.rawValue + bump)
         let cluster = ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
         try survivor.rewrite(kept.store, as: cluster, revision: revision)
+        let protection = kept.members?.roster.protection ?? []
+        let options = protection.serveOptions
         try writeLine(
             """
 
             Node \(survivor.node) is the only member of the new cluster \(cluster), at revision \(revision).
             A copy of the old data is in \(survivor.copyPath).
             Start it without --peers, and then new members with empty directories:
-              rast serve --id \(survivor.node) --data \(shellWord(data)) --listen HOST:PORT
-              rast serve --join URL --role voter --data DIR --listen HOST:PORT
-            Give each the security options of the old nodes.
+              rast serve --id \(survivor.node) --data \(shellWord(data)) --listen HOST:PORT\(options)
+              rast serve --join URL --role voter --data DIR --listen HOST:PORT\(options)
+            \(protection.advice(hasTokens: kept.store.tokens != nil))
             Then give this node --join too, so that it starts no empty cluster if it loses its disk.
             """)
     }

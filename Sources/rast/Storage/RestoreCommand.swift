@@ -58,7 +58,7 @@ struct RestoreCommand: ParsableCommand {
         _ = try newRevision(after: .empty)
         // Keeps the directory locked until the end.
         let restoring = try RestoredDirectory(at: data)
-        let backup = try read()
+        let (backup, protection) = try read()
         let revision = try newRevision(after: backup.store.revision)
         // Cluster time has the same upper limit as revisions, and must be able to advance.
         guard backup.store.clusterTime.milliseconds <= maxSafeInteger / 2 else {
@@ -84,7 +84,10 @@ struct RestoreCommand: ParsableCommand {
                 "\(data): node \(node) of the new cluster \(cluster), "
                     + "\(keyCount(keys)) at revision \(revision)"
             )
-            try writeLine(RestoreInstructions(node: node, data: data).text)
+            let hasTokens = backup.store.tokens != nil
+            try writeLine(
+                RestoreInstructions(node: node, data: data, protection: protection, hasTokens: hasTokens).text
+            )
         }
     }
 
@@ -114,7 +117,7 @@ struct RestoreCommand: ParsableCommand {
     }
 
     /// Reads and verifies the backup.
-    private func read() throws -> SnapshotDecoder.Decoded {
+    private func read() throws -> (SnapshotDecoder.Decoded, Protection) {
         let raw = file == "-" ? 0 : open(file, O_RDONLY | O_CLOEXEC)
         guard raw >= 0 else { throw failed("\(file): \(String(cString: strerror(errno))).") }
         defer { if raw > 0 { close(raw) } }
@@ -127,7 +130,10 @@ struct RestoreCommand: ParsableCommand {
         do throws(BackupError) {
             while true {
                 let count = Glibc.read(raw, &chunk, chunk.count)
-                if count == 0 { return try decoder.finish() }
+                if count == 0 {
+                    let protection = decoder.protection
+                    return (try decoder.finish(), protection)
+                }
                 if count < 0 {
                     if errno == EINTR { continue }
                     break
@@ -140,46 +146,5 @@ struct RestoreCommand: ParsableCommand {
             throw failed("\(file) is not a complete backup: it is \(error). Nothing was restored.")
         }
         throw failed("\(file): \(String(cString: strerror(errno))).")
-    }
-}
-
-/// Commands to start a restored node alone, or as one of three.
-struct RestoreInstructions {
-    let node: NodeID
-    /// The restored directory.
-    let data: String
-
-    var text: String {
-        let others = (1...3).map { NodeID($0) }.filter { $0 != node }.prefix(2)
-        let nodes = (others + [node]).sorted()
-        let addresses = nodes.indices.map { "127.0.0.1:\(8_001 + $0)" }
-        let peers = zip(nodes, addresses).map { "\($0)=http://\($1)" }.joined(separator: ",")
-        let commands = zip(nodes, addresses).map { id, address in
-            let data = shellWord(directory(of: id))
-            return "  rast serve --id \(id) --data \(data) --listen \(address) --peers \(peers)"
-        }
-        return """
-
-            Start it as a cluster of one:
-              rast serve --id \(node) --data \(shellWord(data))
-
-            Or start a cluster of three, each node in a terminal of its own:
-            \(commands.joined(separator: "\n"))
-
-            Nodes \(others.map { "\($0)" }.joined(separator: " and ")) start with empty directories and copy \
-            all data from node \(node).
-            Do not restore the backup there: each restored node is a cluster of its own.
-            A backup has no certificates or tokens. For a secured cluster, add its options, and use https://.
-            On several machines, put their addresses in place of 127.0.0.1, and add --peer-secret-file.
-            """
-    }
-
-    /// The data directory of another node: `data/2` next to `data/1`.
-    private func directory(of id: NodeID) -> String {
-        if id == node { return data }
-        var path = data[...]
-        while path.count > 1, path.last == "/" { path.removeLast() }
-        if path.hasSuffix("/\(node)") { return "\(path.dropLast("\(node)".count))\(id)" }
-        return "\(path)-\(id)"
     }
 }

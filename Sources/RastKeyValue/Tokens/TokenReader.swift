@@ -1,6 +1,5 @@
 // Parses tokens in JSON. Unknown names are errors, because a mistyped "expires" must not go unnoticed.
 internal import RastJSON
-internal import RastKeyValue
 
 struct TokenReader {
     private let text: [UInt8]
@@ -20,9 +19,13 @@ struct TokenReader {
         var tokens: [AccessToken] = []
         var names: Set<String> = []
         var hashes: Set<[UInt8]> = []
+        var certificates: Set<String> = []
         while try beginsObject() {
             let start = scanner.position - 1
-            let token = try token()
+            var token = try token(as: .file)
+            if token.hash.isEmpty, let hash = token.derivedHash {
+                token = token.with(hash: hash, origin: .file)
+            }
             if token.hash.isEmpty { throw error("add \"sha256\" to the token \"\(token.name)\"", at: start) }
             guard names.insert(token.name).inserted else {
                 throw error("duplicate name \"\(token.name)\": rename or remove one of the tokens", at: start)
@@ -30,26 +33,36 @@ struct TokenReader {
             guard hashes.insert(token.hash).inserted else {
                 throw error("\"\(token.name)\" has the hash of another token: create a new one", at: start)
             }
+            guard token.certificate.map({ certificates.insert($0).inserted }) ?? true else {
+                throw error("\"\(token.name)\" has the certificate of another token: merge them", at: start)
+            }
             tokens.append(token)
         }
         guard try nextName(of: ["tokens"], &seen) == nil, try next() == .end else { throw error(expected) }
         return tokens
     }
 
-    /// Reads a text that is one token without a hash.
-    mutating func forwardedToken() throws(TokenFileError) -> AccessToken? {
-        guard try beginsObject() else { return nil }
-        let token = try token()
-        return try next() == .end ? token : nil
+    /// Reads a text that is one token.
+    mutating func singleToken(as form: AccessToken.Form) throws(TokenFileError) -> AccessToken {
+        guard try next() == .objectStart else {
+            throw error("an object such as {\"name\":\"ci\"} was expected")
+        }
+        let token = try token(as: form)
+        guard try next() == .end, form != .stored || !token.hash.isEmpty && token.origin != .file else {
+            throw error("one complete token was expected")
+        }
+        return token
     }
 
-    private mutating func token() throws(TokenFileError) -> AccessToken {
-        var (name, hash, grants, isAdmin) = ("", [UInt8](), [Grant](), false)
-        var expires: Timestamp?
-        var seen: [String] = []
-        while let member = try nextName(of: ["name", "sha256", "grants", "admin", "expires"], &seen) {
+    private mutating func token(as form: AccessToken.Form) throws(TokenFileError) -> AccessToken {
+        var (name, hash, grants, isAdmin, mayBackUp) = ("", [UInt8](), [Grant](), false, false)
+        var (certificate, expires, origin) = (String?.none, Timestamp?.none, AccessToken.Origin.file)
+        var (known, seen) = (["name", "grants", "admin", "backup", "certificate", "expires"], [String]())
+        if form != .visible { known += form == .stored ? ["sha256", "origin"] : ["sha256"] }
+        while let member = try nextName(of: known, &seen) {
             switch member {
-            case "name": name = try self.name()
+            case "name": name = try self.name(member)
+            case "certificate": certificate = try self.name(member)
             case "sha256":
                 guard let bytes = Hexadecimal.bytes(try string(member)[...], count: 32) else {
                     throw error("\"sha256\" expects the token's hash in 64 hexadecimal digits, not the token")
@@ -57,15 +70,19 @@ struct TokenReader {
                 hash = bytes
             case "grants": grants = try self.grants()
             case "admin": isAdmin = try boolean(member)
+            case "backup": mayBackUp = try boolean(member)
+            case "origin": origin = AccessToken.Origin(rawValue: try self.name(member)) ?? .file
             default: expires = try expiry()
             }
         }
         if name.isEmpty { throw error("add a \"name\" to the token") }
-        return AccessToken(name: name, hash: hash, grants: grants, isAdmin: isAdmin, expires: expires)
+        return AccessToken(
+            name: name, hash: hash, certificate: certificate, grants: grants, isAdmin: isAdmin,
+            mayBackUp: mayBackUp, expires: expires, origin: origin)
     }
 
-    private mutating func name() throws(TokenFileError) -> String {
-        let bytes = try string("name")
+    private mutating func name(_ member: String) throws(TokenFileError) -> String {
+        let bytes = try string(member)
         guard (1...AccessToken.nameBytesMax).contains(bytes.count), !bytes.contains(where: Self.isControl)
         else { throw error("a name has 1 to \(AccessToken.nameBytesMax) bytes, and no control characters") }
         return String(decoding: bytes, as: UTF8.self)
@@ -102,14 +119,16 @@ struct TokenReader {
     private mutating func grant() throws(TokenFileError) -> Grant {
         var grant = Grant(prefix: [], mayRead: false, mayWrite: false)
         var seen: [String] = []
-        while let member = try nextName(of: ["prefix", "read", "write"], &seen) {
+        while let member = try nextName(of: ["prefix", "read", "write", "exact"], &seen) {
             switch member {
             case "prefix": grant.prefix = try string(member)
+            case "exact": grant.isExact = try boolean(member)
             case "read": grant.mayRead = try boolean(member)
             default: grant.mayWrite = try boolean(member)
             }
         }
         guard seen.contains("prefix") else { throw error("add a \"prefix\" to the grant; \"\" is all keys") }
+        if grant.isExact, grant.prefix.isEmpty { throw error("an exact grant needs a key as its \"prefix\"") }
         guard grant.prefix.count <= Command.keyBytesMax else {
             throw error("a prefix has at most \(Command.keyBytesMax) bytes, like a key")
         }

@@ -1,14 +1,12 @@
-// The keys that a list of prefixes covers.
-internal import RastKeyValue
+// The keys that a list of grants covers.
 
 /// A set of keys. Each lookup is a binary search.
-struct KeyCoverage: Sendable {
+package struct KeyCoverage: Sendable {
     /// Sorted, with a gap between any two. So a covered range lies within one of them.
-    private var ranges: [KeyRange] = []
+    private(set) var ranges: [KeyRange] = []
 
-    init(prefixes: [[UInt8]]) {
-        for prefix in prefixes.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            let range = KeyRange(prefix: prefix)
+    init(_ parts: [KeyRange]) {
+        for range in parts.sorted(by: { $0.start.lexicographicallyPrecedes($1.start) }) {
             guard let last = ranges.last, Self.reaches(last.end, range.start) else {
                 ranges.append(range)
                 continue
@@ -17,11 +15,11 @@ struct KeyCoverage: Sendable {
         }
     }
 
-    var isEmpty: Bool { ranges.isEmpty }
+    package var isEmpty: Bool { ranges.isEmpty }
 
-    func contains(_ key: [UInt8]) -> Bool { range(around: key) != nil }
+    package func contains(_ key: [UInt8]) -> Bool { range(around: key) != nil }
 
-    func contains(_ keys: KeyRange) -> Bool {
+    package func contains(_ keys: KeyRange) -> Bool {
         range(around: keys.start).map { Self.reaches($0.end, keys.end) } ?? false
     }
 

@@ -24,6 +24,16 @@ public enum Hexadecimal {
         return bytes
     }
 
+    /// The value of at most 16 digits.
+    static func number(_ digits: Span<UInt8>) -> UInt64? {
+        var number: UInt64 = 0
+        for index in digits.indices {
+            guard let digit = value(digits[index]) else { return nil }
+            number = number << 4 | UInt64(digit)
+        }
+        return number
+    }
+
     private static func digit(_ value: UInt8) -> UInt8 {
         value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "a") + value - 10
     }

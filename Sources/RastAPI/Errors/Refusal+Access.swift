@@ -1,0 +1,52 @@
+// Errors of requests that lack a token, a certificate or a right (http-api.md §11).
+public import RastKeyValue
+
+extension Refusal {
+    /// `401`: the request has no token.
+    public static let missingToken = Refusal(
+        401, .unauthorized, "Send a token: Authorization: Bearer TOKEN, or as the password of curl -u :TOKEN."
+    )
+    public static let unknownToken = Refusal(401, .unauthorized, "This node does not know the token.")
+    public static let expiredToken = Refusal(401, .unauthorized, "The token has expired.")
+    public static let noTokensHere = Refusal.notReady(
+        "The cluster requires tokens, and this node has none: add --tokens, or run `rast token import FILE`.")
+    public static let leaseForbidden = Refusal.forbidden(
+        "The lease has keys that this token may not write; nothing was changed.")
+    /// `400`: plain HTTP has arrived at a port with TLS.
+    public static let tlsRequired = Refusal(
+        400, .tlsRequired, "This port expects TLS (HTTPS), and received plain HTTP: use https:// in the URL.")
+
+    /// `403`: the caller lacks a right.
+    public static func forbidden(_ detail: String) -> Refusal { Refusal(403, .forbidden, detail) }
+
+    /// `403`: the client has not shown a certificate that the node trusts.
+    public static func certificateRequired(_ reason: String) -> Refusal {
+        Refusal(
+            403, .clientCertificateRequired,
+            "This node requires a client certificate (curl --cert FILE --key FILE): \(reason)")
+    }
+
+    public init(_ refusal: TokenRefusal) {
+        func exists(_ detail: String) -> Refusal { Refusal(409, .tokenExists, detail) }
+        let limits = "\(TokenRefusal.countMax) tokens with \(TokenRefusal.bytesMax >> 20) MiB"
+        self =
+            switch refusal {
+            case .unauthorized: .unknownToken
+            case .nameTaken: exists("A token has this name: choose another one, or remove that token.")
+            case .hashTaken: exists("The cluster has this token already, with another name or other rights.")
+            case .certificateTaken:
+                exists("Another token has the grants of this certificate: remove it first.")
+            case .wasRevoked: exists("This token was revoked, and cannot be imported again.")
+            case .tooMany:
+                Refusal(409, .tooManyTokens, "A cluster has at most \(limits): remove unused ones.")
+            // The name is not repeated, because it may be the token itself.
+            case .notFound:
+                Refusal(
+                    404, .tokenNotFound,
+                    "The cluster has no token of this name. Those of --tokens are in that file.")
+            }
+    }
+
+    /// Whether the caller is refused, and not the request.
+    public var deniesAccess: Bool { [.unauthorized, .forbidden, .clientCertificateRequired].contains(code) }
+}

@@ -1,0 +1,140 @@
+// A token as nodes know it: its name, the hash of its secret, and its rights (http-api.md §11).
+public import RastJSON
+
+/// The right to read or write the keys with a prefix.
+public struct Grant: Equatable, Sendable {
+    /// Empty for all keys.
+    public var prefix: [UInt8]
+    public var mayRead: Bool
+    public var mayWrite: Bool
+    /// Only the key that equals the prefix.
+    public var isExact: Bool
+
+    public init(prefix: [UInt8], mayRead: Bool, mayWrite: Bool, isExact: Bool = false) {
+        (self.prefix, self.mayRead, self.mayWrite, self.isExact) = (prefix, mayRead, mayWrite, isExact)
+    }
+
+    fileprivate var keys: KeyRange { isExact ? KeyRange(key: prefix) : KeyRange(prefix: prefix) }
+}
+
+/// A token of a file or of the cluster. It is immutable, so connections and threads share it.
+public final class AccessToken: Sendable {
+    public enum Origin: String, Sendable {
+        case file, created, imported
+        /// It was imported and then revoked. Its hash stays, so that no file makes it valid again.
+        case revoked
+    }
+
+    /// The members that a JSON object has besides name and rights.
+    public enum Form {
+        /// None: for clients, and in forwarded requests.
+        case visible
+        /// The hash, unless it follows from the certificate.
+        case file
+        /// The hash, in a request that imports the token.
+        case imported
+        /// The hash and the origin, in entries and snapshots.
+        case stored
+    }
+
+    public let name: String
+    /// The SHA-256 hash of the secret that clients send. With a certificate, it is only an identifier.
+    public let hash: [UInt8]
+    /// The common name of the clients' certificates, if they need no secret.
+    public let certificate: String?
+    public let grants: [Grant]
+    /// An admin may use all keys and all routes of clients.
+    public let isAdmin: Bool
+    public let mayBackUp: Bool
+    /// The first second in which the token is not valid; nil if it does not expire.
+    public let expires: Timestamp?
+    public let origin: Origin
+    /// Identifies the hash in log entries, and does not reveal it.
+    public let fingerprint: UInt64
+    package let readable: KeyCoverage
+    package let writable: KeyCoverage
+
+    public static let nameBytesMax = 128
+    public static let grantsMax = 1_000
+    /// The limit for all prefixes together. They travel in forwarded requests and in log entries.
+    public static let prefixBytesMax = 64 << 10
+
+    public init(
+        name: String, hash: [UInt8], certificate: String? = nil, grants: [Grant] = [], isAdmin: Bool = false,
+        mayBackUp: Bool = false, expires: Timestamp? = nil, origin: Origin = .file, fingerprint: UInt64? = nil
+    ) {
+        (self.name, self.hash, self.certificate, self.origin) = (name, hash, certificate, origin)
+        (self.grants, self.isAdmin, self.mayBackUp, self.expires) = (grants, isAdmin, mayBackUp, expires)
+        self.fingerprint = fingerprint ?? Self.fingerprint(of: hash)
+        readable = KeyCoverage(isAdmin ? [.all] : grants.filter(\.mayRead).map(\.keys))
+        writable = KeyCoverage(isAdmin ? [.all] : grants.filter(\.mayWrite).map(\.keys))
+    }
+
+    /// Parses a JSON object. Only a stored token needs a hash.
+    public static func read(_ text: [UInt8], as form: Form) throws(TokenFileError) -> AccessToken {
+        var reader = TokenReader(text)
+        return try reader.singleToken(as: form)
+    }
+
+    /// The same rights with another identity.
+    public func with(hash: [UInt8], origin: Origin, fingerprint: UInt64? = nil) -> AccessToken {
+        AccessToken(
+            name: name, hash: hash, certificate: certificate, grants: grants, isAdmin: isAdmin,
+            mayBackUp: mayBackUp, expires: expires, origin: origin, fingerprint: fingerprint)
+    }
+
+    static func fingerprint(of hash: [UInt8]) -> UInt64 {
+        var mixed = StateHash()
+        mixed.mix(hash.span)
+        return mixed.value
+    }
+
+    /// The identifier of a certificate's token in a file. It must stay the same when the token is imported.
+    var derivedHash: [UInt8]? {
+        certificate.map { certificate in
+            (0..<4).flatMap {
+                Leases.bytes(Self.fingerprint(of: Array("\($0) \(name)\n\(certificate)".utf8)))
+            }
+        }
+    }
+
+    /// Its size, as the cluster's limit counts it.
+    var byteCount: Int { grants.reduce(name.utf8.count + 256) { $0 + $1.prefix.count + 48 } }
+
+    /// Compares bytes, because the equality of strings depends on the version of Unicode.
+    func isNamed(_ bytes: some Sequence<UInt8>) -> Bool {
+        origin != .revoked && name.utf8.elementsEqual(bytes)
+    }
+
+    public func isExpired(at now: Timestamp) -> Bool { expires.map { now >= $0 } ?? false }
+
+    /// The prefixes of the keys that it may write, as commands about leases name them; nil if it may write
+    /// all.
+    public var writablePrefixes: [[UInt8]]? {
+        let prefixes = grants.filter(\.mayWrite).map(\.prefix)
+        return isAdmin || prefixes.contains([]) ? nil : prefixes
+    }
+
+    /// Whether the token may learn that this key exists. A write reveals that as well as a read.
+    public func maySee(_ key: [UInt8]) -> Bool { readable.contains(key) || writable.contains(key) }
+
+    public func encoded(as form: Form) -> [UInt8] { JSONWriter.object { write(to: &$0, as: form) } }
+
+    public func write(to json: inout JSONWriter, as form: Form = .visible) {
+        json.field("name", name)
+        if form != .visible, !hash.isEmpty, form != .file || hash != derivedHash {
+            json.field("sha256", utf8: Hexadecimal.digits(of: hash))
+        }
+        json.field("certificate", certificate)
+        json.objects("grants", grants) {
+            $0.field("prefix", utf8: $1.prefix)
+            if $1.isExact { $0.field("exact", true) }
+            $0.field("read", $1.mayRead)
+            $0.field("write", $1.mayWrite)
+        }
+        json.field("admin", isAdmin)
+        if mayBackUp { json.field("backup", true) }
+        json.field("expires", expires?.description)
+        if form == .stored { json.field("origin", origin.rawValue) }
+    }
+}

@@ -1,0 +1,106 @@
+// The token with which a write was sent, as its log entry names it (rule 38).
+internal import RastJSON
+
+/// The sender of a client's command, from format 4 on. The command itself is the member `do`:
+///
+/// ```json
+/// {"by":"16 hex","do":{"at":123456,"put":{"key":"a","value":"x"}}}
+/// {"by":"16 hex","file":true,"leases":["7"],"within":["app/"],"do":{…}}
+/// ```
+public struct Author: Equatable, Sendable {
+    public let fingerprint: UInt64
+    /// The token is in the file of the node that has checked it. Other nodes may not know it.
+    public let isFromFile: Bool
+    /// The leases to which the command may attach keys. Each of their keys must have one of the prefixes.
+    var leases: [UInt64] = []
+    var prefixes: [[UInt8]] = []
+
+    public init(fingerprint: UInt64, isFromFile: Bool) {
+        self.fingerprint = fingerprint
+        self.isFromFile = isFromFile
+    }
+
+    public init(_ token: AccessToken, attachingTo leases: [UInt64] = []) {
+        self.init(fingerprint: token.fingerprint, isFromFile: token.origin == .file)
+        guard !leases.isEmpty, let prefixes = token.writablePrefixes else { return }
+        (self.leases, self.prefixes) = (leases, prefixes)
+    }
+
+    @usableFromInline
+    func appendOpening(to out: inout [UInt8]) {
+        out.append(literal: "{\"by\":\"")
+        out.append(hexadecimal16: fingerprint)
+        out.append(literal: isFromFile ? "\",\"file\":true" : "\"")
+        if !leases.isEmpty {
+            out.append(literal: ",\"leases\":[")
+            out.append(separated: leases) { Command.append(lease: $0, to: &$1) }
+            out.append(literal: "],\"within\":[")
+            out.append(separated: prefixes) { Command.append(bytes: $0, to: &$1) }
+            out.append(literal: "]")
+        }
+        out.append(literal: ",\"do\":")
+    }
+}
+
+extension [UInt8] {
+    /// Appends a command, with its author if it has one.
+    @inlinable @inline(__always)
+    public mutating func append(commandBy author: Author?, _ command: (inout [UInt8]) -> Void) {
+        author?.appendOpening(to: &self)
+        command(&self)
+        if author != nil { append(UInt8(ascii: "}")) }
+    }
+}
+
+extension CommandReader {
+    /// Decodes an author, and finds its command.
+    static func readAuthor(_ bytes: Span<UInt8>) throws(MalformedCommand) -> (Author, command: Range<Int>) {
+        var reader = CommandReader()
+        try reader.expectObject(bytes)
+        guard try reader.nextName(bytes)?.equals("by", in: bytes) == true,
+            case .string(let text) = try reader.next(bytes), text.range.count == 16,
+            let fingerprint = Hexadecimal.number(bytes.extracting(text.range))
+        else { throw MalformedCommand() }
+        var name = try reader.nextName(bytes)
+        var author = Author(fingerprint: fingerprint, isFromFile: name?.equals("file", in: bytes) == true)
+        if author.isFromFile {
+            guard try reader.next(bytes) == .boolean(true) else { throw MalformedCommand() }
+            name = try reader.nextName(bytes)
+        }
+        if name?.equals("leases", in: bytes) == true {
+            author.leases = try reader.readLeases(bytes)
+            guard try reader.nextName(bytes)?.equals("within", in: bytes) == true else {
+                throw MalformedCommand()
+            }
+            author.prefixes = try reader.readPrefixes(bytes)
+            name = try reader.nextName(bytes)
+        }
+        guard name?.equals("do", in: bytes) == true, bytes[bytes.count - 1] == UInt8(ascii: "}") else {
+            throw MalformedCommand()
+        }
+        try reader.expectObject(bytes)
+        return (author, reader.position - 1..<bytes.count - 1)
+    }
+}
+
+extension Transaction {
+    /// The leases that the operations of both branches name, each once.
+    public var attachedLeases: [UInt64] { Set((then + otherwise).flatMap(\.attachedLeases)).sorted() }
+}
+
+extension Transaction.Step {
+    fileprivate var attachedLeases: [UInt64] {
+        switch self {
+        case .put(_, _, _, let lifetime), .add(_, _, let lifetime), .update(_, _, let lifetime?):
+            lifetime.leases
+        case .withPrevious(let step), .conditional(_, _, let step): step.attachedLeases
+        case .nested(let transaction): transaction.attachedLeases
+        case .get, .list, .delete, .deleteAll, .deleteRange, .count, .select, .update: []
+        }
+    }
+}
+
+extension Lifetime {
+    /// Its lease, if it names a possible one.
+    public var leases: [UInt64] { if case .lease(let id) = self, Lease.isValid(id: id) { [id] } else { [] } }
+}

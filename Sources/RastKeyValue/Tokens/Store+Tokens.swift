@@ -1,0 +1,74 @@
+// Creates and revokes the cluster's tokens, and checks each write against them (rule 38).
+internal import RastJSON
+
+/// Why the cluster's tokens refuse a command. Nothing has changed.
+public enum TokenRefusal: Equatable, Sendable {
+    /// The command has no token, or a revoked one.
+    case unauthorized
+    case nameTaken, hashTaken, certificateTaken, wasRevoked, tooMany, notFound
+
+    /// The limits of all tokens of a cluster, including imported ones that were revoked.
+    public static let countMax = 10_000
+    public static let bytesMax = 4 << 20
+}
+
+extension Command {
+    /// The first format with tokens, and with the ``Author`` of a command.
+    static let tokensFormat: UInt64 = 4
+
+    /// Appends `{"at":123456,"createToken":{"name":"ci","sha256":"…",…}}`.
+    public static func appendCreate(_ token: AccessToken, at: ClusterTime, to out: inout [UInt8]) {
+        append(at: at, to: &out)
+        out += ",\"createToken\":".utf8 + token.encoded(as: .stored) + "}".utf8
+    }
+
+    /// Appends `{"at":123456,"revokeToken":"ci"}`.
+    public static func appendRevoke(token name: [UInt8], at: ClusterTime, to out: inout [UInt8]) {
+        append(at: at, to: &out)
+        out.append(literal: ",\"revokeToken\":")
+        append(bytes: name, to: &out)
+        out.append(literal: "}")
+    }
+}
+
+extension Store {
+    /// The reply to a command whose author may not send it at this place of the log; nil if it may.
+    mutating func refusal(of author: Author?) -> Reply? {
+        if let tokens, !tokens.admits(author) { return finish(.refused, .tokenRefused(.unauthorized)) }
+        guard let author, !author.leases.isEmpty else { return nil }
+        let writable = KeyCoverage(author.prefixes.map { KeyRange(prefix: $0) })
+        let isOwner = author.leases.allSatisfy { leases.hasKeys(of: $0, onlyIn: writable.ranges) }
+        return isOwner ? nil : finish(.refused, .leaseForbidden)
+    }
+
+    mutating func create(_ token: AccessToken, _ at: ClusterTime) -> Reply {
+        guard token.origin != .revoked else { return malformed() }
+        advance(to: at)
+        let text = token.encoded(as: .stored)
+        // An import can be repeated.
+        if tokens?.token(withHash: token.hash)?.encoded(as: .stored) == text { return finish(.none, .none) }
+        if let refusal = tokens?.conflict(with: token) { return finish(.refused, .tokenRefused(refusal)) }
+        return replaceTokens(with: (tokens?.tokens ?? []) + [token], changing: text)
+    }
+
+    mutating func revoke(token name: [UInt8], _ at: ClusterTime) -> Reply {
+        advance(to: at)
+        var all = tokens?.tokens ?? []
+        guard let index = all.firstIndex(where: { $0.isNamed(name) }) else {
+            return finish(.refused, .tokenRefused(.notFound))
+        }
+        let old = all.remove(at: index)
+        // A node may still have it in its file.
+        if old.origin == .imported {
+            all.append(AccessToken(name: old.name, hash: old.hash, origin: .revoked))
+        }
+        return replaceTokens(with: all, changing: name)
+    }
+
+    private mutating func replaceTokens(with all: [AccessToken], changing text: [UInt8]) -> Reply {
+        tokens = TokenSet(tokens: all)
+        effort += all.count
+        stateHash.mix(text.span)
+        return finish(.tokens, .none)
+    }
+}

@@ -1,0 +1,74 @@
+// All tokens of a file or of the cluster, found by their secrets and certificates.
+internal import RastJSON
+
+/// Why the text of a token is not valid. It never has a value of that text, which might be a secret.
+public struct TokenFileError: Error, Equatable, Sendable, CustomStringConvertible {
+    public let line: Int
+    public let column: Int
+    /// The problem and its fix.
+    public let problem: String
+
+    public var description: String { "line \(line), column \(column): \(problem)" }
+}
+
+/// Tokens whose hashes are unique. So are the names and certificates of those that are not revoked.
+public final class TokenSet: Sendable {
+    /// In the order of the file, or of their creation.
+    public let tokens: [AccessToken]
+    private let byFingerprint: [UInt64: AccessToken]
+    private let byCertificate: [[UInt8]: AccessToken]
+
+    public static let bytesMax = 16 << 20
+
+    public init(tokens: [AccessToken]) {
+        self.tokens = tokens
+        byFingerprint = Dictionary(tokens.map { ($0.fingerprint, $0) }) { first, _ in first }
+        let named = tokens.compactMap { token in token.certificate.map { (Array($0.utf8), token) } }
+        byCertificate = Dictionary(named) { first, _ in first }
+    }
+
+    /// Parses and checks a file.
+    public convenience init(_ bytes: [UInt8]) throws(TokenFileError) {
+        var reader = TokenReader(bytes)
+        self.init(tokens: try reader.file())
+    }
+
+    /// The tokens that are not revoked.
+    public var valid: [AccessToken] { tokens.filter { $0.origin != .revoked } }
+
+    /// The token with this hash, even if it is expired or revoked. Hashes are compared in constant time.
+    public func token(withHash hash: [UInt8]) -> AccessToken? {
+        guard let token = byFingerprint[AccessToken.fingerprint(of: hash)], token.hash.count == hash.count
+        else { return nil }
+        return zip(token.hash, hash).reduce(0) { $0 | $1.0 ^ $1.1 } == 0 ? token : nil
+    }
+
+    public func token(forCertificate name: String) -> AccessToken? { byCertificate[Array(name.utf8)] }
+
+    /// Whether the cluster's tokens permit a request of this author. A file's token needs no entry here.
+    public func admits(_ author: Author?) -> Bool {
+        guard let author else { return false }
+        return byFingerprint[author.fingerprint].map { $0.origin != .revoked } ?? author.isFromFile
+    }
+
+    func conflict(with new: AccessToken) -> TokenRefusal? {
+        if let old = byFingerprint[new.fingerprint] {
+            return old.origin == .revoked ? .wasRevoked : .hashTaken
+        }
+        if tokens.contains(where: { $0.isNamed(new.name.utf8) }) { return .nameTaken }
+        if new.certificate.flatMap(token(forCertificate:)) != nil { return .certificateTaken }
+        let bytes = tokens.reduce(new.byteCount) { $0 + $1.byteCount }
+        return tokens.count < TokenRefusal.countMax && bytes <= TokenRefusal.bytesMax ? nil : .tooMany
+    }
+
+    /// A file with one line for each token.
+    public static func text(of tokens: [AccessToken]) -> [UInt8] {
+        var out = Array("{\"tokens\":[".utf8)
+        for (index, token) in tokens.enumerated() {
+            out.append(literal: index == 0 ? "\n  " : ",\n  ")
+            out += token.encoded(as: .file)
+        }
+        out.append(literal: "\n]}\n")
+        return out
+    }
+}

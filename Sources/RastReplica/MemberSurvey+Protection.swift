@@ -1,0 +1,103 @@
+// Records the protection of each member, and warns about differences between them (rule 39).
+internal import RaftCore
+public import RastWire
+
+/// Decides whether a node must refuse clients without a token, though it may know no token itself.
+public struct OwnProtection: Sendable {
+    /// The host keeps it current.
+    public var report = ProtectionReport()
+    public private(set) var requiresTokens = false
+    /// This node came with an empty disk to members that require tokens, and its record does not say so yet.
+    private var hasJoinedClosed = false
+
+    /// Members that were there before keep serving, so that a cluster can get tokens node by node.
+    mutating func update(of node: NodeID, in roster: Roster, peers: [Contact], isJoining: Bool) {
+        let all = peers.reduce(roster.protection) { $0.union($1.report?.protection?.options ?? []) }
+        let isRecorded = roster[node]?.protection.contains(.requiresTokens) == true
+        hasJoinedClosed =
+            (hasJoinedClosed || isJoining) && !isRecorded && all.hasTokens
+        requiresTokens = isRecorded || hasJoinedClosed
+    }
+
+    var announced: ProtectionReport {
+        var report = report
+        if hasJoinedClosed { report.options.insert(.requiresTokens) }
+        return report
+    }
+}
+
+extension MemberSurvey {
+    /// The options for a further member.
+    public var serveOptions: String {
+        raft.membership.roster.protection.union(own.protection?.options ?? []).serveOptions
+    }
+
+    /// `isComplete`: all members have reported.
+    func recordProtection(_ reports: [NodeReport], isComplete: Bool, in roster: inout Roster) {
+        let isOpen =
+            isComplete && reports.allSatisfy { $0.protection?.options.contains(.tokensFile) == false }
+        for record in roster.records {
+            let report = reports.first {
+                $0.node == record.id && !roster.supersedes($0.incarnation, of: $0.node)
+            }
+            let reported = report?.protection?.options
+            var options = (reported ?? record.protection).union(
+                record.protection.intersection(.requiresTokens))
+            if isOpen || reported?.contains(.tokensFile) == true { options.remove(.requiresTokens) }
+            if hasClusterTokens { options.insert(.requiresTokens) }
+            roster[record.id]?.protection = options
+        }
+    }
+
+    /// The warnings about members whose protection is known.
+    func protectionWarnings(about members: Membership) -> [MemberWarning] {
+        let reports = members.all.compactMap { id in
+            (id == raft.id ? own : contacts[id]?.report)?.protection.map { (id: id, report: $0) }
+        }
+        var warnings = reports.compactMap {
+            lack(of: $0.id, $0.report.options, beside: reports.map(\.report.options))
+        }
+        for (id, report) in reports where report.isFileRefused {
+            let text =
+                "Member \(id) cannot use its changed tokens file, and keeps the old tokens. See its log."
+            warnings.append(MemberWarning("tokens_reload_failed", id, text))
+        }
+        let files = reports.filter { !$0.report.fileHash.isEmpty }
+        guard files.contains(where: { $0.report.fileHash != files[0].report.fileHash }) else {
+            return warnings
+        }
+        let hashes = files.map {
+            "\(String(decoding: $0.report.fileHash.prefix(8), as: UTF8.self)) on \($0.id)"
+        }
+        let text =
+            "The members' tokens files differ: \(hashes.joined(separator: ", ")). "
+            + "Copy one to all, or import it."
+        return warnings + [MemberWarning("tokens_differ", nil, text, command: "rast token import FILE")]
+    }
+
+    private func lack(of id: NodeID, _ options: Protection, beside all: [Protection]) -> MemberWarning? {
+        let parts: [(text: String, fix: String, has: (Protection) -> Bool)] = [
+            ("tokens", "add --tokens", { hasClusterTokens || $0.contains(.tokensFile) }),
+            (
+                "TLS for all clients",
+                options.contains(.tls) ? "remove --allow-plain-http" : "add --tls-cert",
+                { $0.contains(.tls) && !$0.contains(.plainHTTP) }
+            ),
+            ("check of client certificates", "add --tls-client-ca", { $0.contains(.clientCertificates) }),
+            ("audit log", "add --audit-log", { $0.contains(.auditLog) }),
+            ("check of peers' names", "add --peer-allow-name", { $0.contains(.peerNames) }),
+        ]
+        var lacks = parts.filter { !$0.has(options) && all.contains(where: $0.has) }.map { ($0.text, $0.fix) }
+        if options.contains(.insecurePeers),
+            hasClusterTokens || all.contains(where: { !$0.contains(.insecurePeers) })
+        {
+            lacks.append(("check of peers", "remove --insecure-peers"))
+        }
+        if lacks.isEmpty { return nil }
+        return MemberWarning(
+            "less_protected", id,
+            "Member \(id) is less protected than its cluster: "
+                + "it has no \(lacks.map(\.0).joined(separator: ", no ")). "
+                + "Restart it, and \(lacks.map(\.1).joined(separator: ", ")).")
+    }
+}

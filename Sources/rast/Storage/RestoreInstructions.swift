@@ -1,0 +1,65 @@
+// The commands that `rast restore` prints, to start the restored node and its cluster.
+internal import RaftCore
+internal import RastWire
+
+/// Commands to start a restored node alone, or as one of three.
+struct RestoreInstructions {
+    let node: NodeID
+    /// The restored directory.
+    let data: String
+    /// Of the old cluster's members.
+    let protection: Protection
+    let hasTokens: Bool
+
+    var text: String {
+        let others = (1...3).map { NodeID($0) }.filter { $0 != node }.prefix(2)
+        let nodes = (others + [node]).sorted()
+        let addresses = nodes.indices.map { "127.0.0.1:\(8_001 + $0)" }
+        let peers = zip(nodes, addresses).map {
+            "\($0)=\(protection.contains(.tls) ? "https" : "http")://\($1)"
+        }.joined(separator: ",")
+        let commands = zip(nodes, addresses).map { id, address in
+            let data = shellWord(directory(of: id))
+            return
+                "  rast serve --id \(id) --data \(data) --listen \(address) --peers \(peers)"
+                + protection.serveOptions
+        }
+        return """
+
+            Start it as a cluster of one:
+              rast serve --id \(node) --data \(shellWord(data))\(protection.serveOptions)
+
+            Or start a cluster of three, each node in a terminal of its own:
+            \(commands.joined(separator: "\n"))
+
+            Nodes \(others.map { "\($0)" }.joined(separator: " and ")) start with empty directories and copy \
+            all data from node \(node).
+            Do not restore the backup there: each restored node is a cluster of its own.
+            On several machines, put their addresses in place of 127.0.0.1. Peers then need a proof, such as \
+            --peer-secret-file.
+            \(protection.advice(hasTokens: hasTokens))
+            """
+    }
+
+    /// The data directory of another node: `data/2` next to `data/1`.
+    private func directory(of id: NodeID) -> String {
+        if id == node { return data }
+        var path = data[...]
+        while path.count > 1, path.last == "/" { path.removeLast() }
+        if path.hasSuffix("/\(node)") { return "\(path.dropLast("\(node)".count))\(id)" }
+        return "\(path)-\(id)"
+    }
+}
+
+extension Protection {
+    /// Explains the security options in printed commands.
+    func advice(hasTokens: Bool) -> String {
+        let options =
+            serveOptions.isEmpty
+            ? "No security options are recorded. If the old nodes had any, add them."
+            : "The security options are those of the old nodes: put your files in place of the capital words."
+        return options
+            + (hasTokens
+                ? "\nThe tokens are those of that time: remove any that you have revoked since." : "")
+    }
+}

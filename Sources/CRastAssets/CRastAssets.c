@@ -24,6 +24,7 @@ static const unsigned char dashboard[] = {
 #embed "dashboard/changes.js" suffix(, )
 #embed "dashboard/live.js" suffix(, )
 #embed "dashboard/leases.js" suffix(, )
+#embed "dashboard/tokens.js" suffix(, )
 #embed "dashboard/start.js" suffix(, )
 #embed "dashboard/end.html"
 };
@@ -35,8 +36,8 @@ static const unsigned char openapi[] = {
 // `Tests/Acceptance/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-LbuVkF8DOQFIzqudJq9wOa5DIgy0wAftx0FOXqLdGM4='; "
-    "style-src 'sha256-brO8+/E96bEN0TY8h3pzTBYibIA6t5agPBP3/r8iouM='; "
+    "script-src 'sha256-vVOX0TXd8g/NROXeT88YTuxow1n8jod3jr4+m54udus='; "
+    "style-src 'sha256-oICYyfyLUUX2V6zfaZQ2sJiZOr5J/lFB0SmcxRVEido='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 const unsigned char *rast_asset_dashboard(size_t *count) {

@@ -51,7 +51,7 @@ function clearViews() {
   closeEditor();
   listing++;
   listed.folder = null;
-  for (const id of ['list', 'lease-list', 'done', 'json', 'bytes']) $(id).replaceChildren();
+  for (const id of ['list', 'lease-list', 'token-list', 'done', 'json', 'bytes']) $(id).replaceChildren();
   $('value').value = '';
   for (const each of document.querySelectorAll('dialog[open]')) each.close('no');
 }
@@ -83,6 +83,14 @@ async function signIn() {
   isSignedOut = false;
   setAccess(accessOf(answer));
 }
+/** Signs the same user in with the cluster's first token. Another request may have been refused already. */
+async function continueWith(secret, name) {
+  token = secret;
+  lastName = name;
+  isSignedOut = false;
+  accessAt = 0;
+  await keepAccess();
+}
 async function signOut() {
   keepDraft();
   if (drafts.size && !await confirmed('Sign out, and discard your unsaved changes?', 'Sign out', true)) return;
@@ -103,6 +111,8 @@ function showAccess() {
   // Links cannot carry the token, so the browser would ask for it again.
   $('to-status').hidden = $('to-metrics').hidden = !!token || isSignedOut;
   $('to-leases').hidden = !isAdmin();
+  // Older nodes keep no tokens in the cluster, and report no `access`.
+  $('to-tokens').hidden = !isAdmin() || !status?.access;
   $('new').hidden = !granted('write').length;
   if (!access) return;
   const end = Date.parse(access.expires), now = Date.now();

@@ -13,7 +13,7 @@ const folderOf = key => key.slice(0, key.lastIndexOf('/', key.length - 2) + 1);
 
 function routeOf(hash) {
   const path = hash.replace(/^#\/?/, '');
-  if (path === 'leases' || path === 'cluster') return { view: path };
+  if (['leases', 'tokens', 'cluster'].includes(path)) return { view: path };
   if (path === 'new') return { view: 'keys', isNew: true };
   if (path.startsWith('kv/') && path.length > 3) {
     try {
@@ -28,7 +28,7 @@ function routeOf(hash) {
 function arrive() {
   keepDraft();
   route = routeOf(location.hash);
-  for (const view of ['keys', 'leases', 'cluster']) {
+  for (const view of ['keys', 'leases', 'tokens', 'cluster']) {
     $(view).hidden = !access || view !== route.view;
     $(`to-${view}`).setAttribute('aria-current', view === route.view ? 'page' : 'false');
   }
@@ -37,6 +37,7 @@ function arrive() {
   if (route.view === 'keys') showPane(hasEditor);
   $('to-keys').href = route.view === 'keys' ? '#/kv' : keysAddress;
   if (route.view === 'leases') showLeases();
+  if (route.view === 'tokens') showTokens();
   if (route.view === 'keys') {
     if (listed.folder === null && hasEditor) openFolder(folderOf(route.key || ''));
     if (!hasEditor) returnTo(route.folder || '', route.search || '');

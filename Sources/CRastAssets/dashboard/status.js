@@ -34,6 +34,7 @@ async function refresh() {
   keepListed(now);
   keepOpen();
   keepLeases(now);
+  keepTokens(now);
 }
 /** Forgets the state of an earlier cluster. */
 function forget() {
@@ -181,6 +182,7 @@ function show() {
   setText($('version'), `rast ${node.version}`);
   setText($('lease-count'), status.store.leases ? number(status.store.leases) : '');
   setText($('warning-count'), status.warnings?.length ? String(status.warnings.length) : '');
+  if (route.view !== 'tokens') $('token-dialog').close();
   if (route.view !== 'cluster') { $('member-dialog').close(); return; }
   showFacts();
   showMembers();

@@ -1,0 +1,177 @@
+// Lists, creates and revokes the cluster's tokens.
+/** The tokens on display, their rows by content, and the time and number of the last request. */
+const tokens = { all: [], rows: new Map(), at: 0, reading: 0 };
+const wayBack = 'The way back in is a node that is restarted with an admin token in a --tokens file.';
+
+/** Only a cluster that requires no tokens gives rights without a name. */
+const isClusterOpen = () => !!access && !access.name;
+const hasEnded = ({ expires }) => Date.parse(expires) <= Date.now();
+
+function showTokens() {
+  tokens.at = 0;
+  $('token-table').hidden = $('new-token').hidden = $('tokens-open').hidden = true;
+  setText($('tokens-note'), isAdmin() ? '' : 'The list of tokens needs an admin token.');
+  keepTokens(Date.now());
+}
+/** Reads the tokens every five seconds. */
+function keepTokens(now) {
+  if (route.view !== 'tokens' || document.hidden || !isAdmin() || lostAt !== null || now - tokens.at < 5000) return;
+  readTokens();
+}
+async function readTokens() {
+  const reading = ++tokens.reading;
+  tokens.at = Date.now();
+  const answer = await request('cluster/tokens?redirect=no&timeout=3s');
+  if (reading !== tokens.reading || !isAdmin()) return;
+  if (answer.status !== 200) {
+    const isOld = answer.body?.code === 'no_route';
+    setText($('tokens-note'), isOld ? 'This node’s version keeps no tokens in the cluster.' : explain(answer));
+    return;
+  }
+  tokens.all = answer.body.tokens;
+  tokens.rows = new Map(tokens.all.map(each => {
+    const content = JSON.stringify([each, hasEnded(each)]);
+    return [content, tokens.rows.get(content) || newTokenRow(each)];
+  }));
+  setChildren($('token-list'), [...tokens.rows.values()]);
+  const file = status?.access?.tokensFile ? ' Tokens of a --tokens file are not listed.' : '';
+  setText($('tokens-note'), `The cluster has ${count(tokens.all.length, 'token')}.${file}`);
+  $('token-table').hidden = !tokens.all.length;
+  $('tokens-open').hidden = !isClusterOpen();
+  $('new-token').hidden = false;
+}
+function newTokenRow(shown) {
+  const { name, certificate, expires } = shown, end = button('Revoke…', 'danger small', () => revokeToken(name));
+  end.setAttribute('aria-label', `Revoke ${name}`);
+  const head = make('th', { scope: 'row' }, make('bdi', { class: 'mono' }, name));
+  if (certificate) head.append(make('p', { class: 'quiet small' }, 'certificate ', make('bdi', null, certificate)));
+  const time = new Date(expires).toLocaleString([], { dateStyle: 'medium', timeStyle: 'short' });
+  const expiry = hasEnded(shown) ? make('span', { class: 'pill trouble', title: time }, 'expired')
+    : expires ? time : 'never';
+  const rights = make('ul', null, ...rightsOf(shown).map(text => make('li', null, text)));
+  return make('tr', null, head, ...[rights, expiry, end].map(cell => make('td', null, cell)));
+}
+function rightsOf({ admin, backup, grants }) {
+  if (admin) return ['admin'];
+  const texts = grants.filter(({ read, write }) => read || write).map(({ prefix, exact, read, write }) => {
+    const keys = exact ? `the key “${prefix}”` : prefix ? `“${prefix}”` : 'all keys';
+    return `${read && write ? 'read and write' : read ? 'read' : 'write'} ${keys}`;
+  });
+  if (backup) texts.push('backup');
+  return texts.length ? texts : ['no keys'];
+}
+
+function openTokenDialog() {
+  $('token-form').reset();
+  for (const id of ['token-grants', 'token-error']) $(id).replaceChildren();
+  $('token-admin').checked = $('token-admin').disabled = isClusterOpen();
+  $('token-first').hidden = !isClusterOpen();
+  showRightsFields();
+  $('token-dialog').showModal();
+}
+function showRightsFields() { $('token-rights').hidden = $('token-admin').checked; }
+function addGrantRow() {
+  const row = $('grant-row').content.firstElementChild.cloneNode(true);
+  row.querySelector('button').addEventListener('click', () => { row.remove(); $('add-grant').focus(); });
+  $('token-grants').append(row);
+  row.querySelector('input').focus();
+}
+function typedToken() {
+  const admin = $('token-admin').checked, end = $('token-expires').value;
+  const grants = [...$('token-grants').children].map(row => {
+    const rights = row.querySelector('select').value;
+    return { prefix: row.querySelector('input').value, read: rights.includes('r'), write: rights.includes('w') };
+  });
+  return {
+    name: $('token-name').value.trim(), admin, ...(admin ? {} : { grants, backup: $('token-backup').checked }),
+    certificate: $('token-certificate').value.trim() || undefined,
+    expires: end ? new Date(end).toISOString().replace('.000', '') : undefined,
+  };
+}
+async function createToken() {
+  const wanted = typedToken(), { name } = wanted, isFirst = isClusterOpen();
+  $('token-yes').disabled = true;
+  for (const id of ['token-error', 'done']) $(id).replaceChildren();
+  const answer = await request('cluster/tokens?redirect=no&timeout=10s', {
+    method: 'POST', patience: 15000, body: JSON.stringify(wanted), headers: { 'Content-Type': 'application/json' },
+  });
+  $('token-yes').disabled = false;
+  if (answer.status !== 201 && !isUnconfirmed(answer)) {
+    if ($('token-dialog').open) setText($('token-error'), explain(answer));
+    else if (access) announce('bad', explain(answer));
+    return;
+  }
+  $('token-dialog').close();
+  const secret = answer.body?.token;
+  if (secret && isFirst) await continueWith(secret, name);
+  if (secret) showSecret(name, secret, isFirst);
+  else if (answer.status === 201) announce('good', `Created token “${name}” for clients with that certificate.`);
+  else showUnconfirmedToken(wanted, isFirst);
+  if (isAdmin()) readTokens();
+}
+/** A proxy's error can follow a request that the node has received. */
+const isUnconfirmed = ({ status, body }) => status === -1 || body?.outcome === 'unknown' || (!body && status >= 502);
+function showUnconfirmedToken({ name, certificate }, isFirst) {
+  const next = isFirst ? `If this page asks for a token, the cluster is closed. ${wayBack}`
+    : 'If it appears in the list, revoke it and create it again.';
+  const text = `Token “${name}” is unconfirmed, and may still be created.`;
+  pinNotice('bad', certificate ? text : `${text} Its secret is lost. ${next}`);
+}
+function showSecret(name, secret, isFirst) {
+  const box = make('pre', { tabindex: '0', 'aria-label': 'Secret' }, secret), result = make('span', { role: 'status' });
+  const copy = button('Copy', 'main', async () => {
+    getSelection().selectAllChildren(box);
+    // Pages without TLS have no `navigator.clipboard`.
+    const isCopied = await navigator.clipboard?.writeText(secret).then(() => true, () => false)
+      || document.execCommand('copy');
+    setText(result, isCopied ? 'Copied.' : 'The browser refuses: copy the selected text.');
+  });
+  const first = isFirst ? ' You are signed in with it, and need it again after a reload.' : '';
+  const text = `Created token “${name}”. Store its secret now: it is shown only once.${first}`;
+  pinNotice('good', text, [box], [copy, result]);
+}
+/** Shows a notice until it is dismissed. It outlasts changes of view and rights, because a secret comes only once. */
+function pinNotice(kind, text, content = [], actions = []) {
+  const dismiss = button('Dismiss', '', () => { notice.remove(); $('new-token').focus(); });
+  const notice = make('div', { class: `notice ${kind}`, role: 'group', 'aria-label': text },
+    make('p', null, text), ...content, make('div', { class: 'row' }, ...actions, dismiss));
+  $('pinned').append(notice);
+  notice.querySelector('button').focus();
+}
+
+async function revokeToken(name) {
+  // Browsers resolve these path segments, even if they are escaped.
+  if (name === '.' || name === '..') {
+    announce('bad', 'A browser cannot send this name. Use the command:', ...commandBox(`rast token remove ${name}`));
+    return;
+  }
+  // Another admin may have revoked a token since the last reading.
+  await readTokens();
+  if (!isAdmin()) return;
+  const admins = tokens.all.filter(each => each.admin && !hasEnded(each));
+  const isLast = admins.length === 1 && admins[0].name === name, isOwn = name === access.name;
+  const parts = [`Revoke token “${name}”? Its clients lose access.`];
+  if (isOwn) parts.push('This is your own token: you will be signed out.');
+  if (isLast) {
+    const rest = status?.access?.tokensFile ? 'Only admins in a --tokens file remain.' : wayBack;
+    parts.push(`It is the cluster’s last admin token, and requests still need a token afterwards. ${rest}`);
+  }
+  if (!await confirmed(parts.join(' '), isOwn || isLast ? 'Revoke anyway' : 'Revoke', true)) return;
+  const answer = await request(`cluster/tokens/${encodeURIComponent(name)}?redirect=no&timeout=10s`, {
+    method: 'DELETE', patience: 15000,
+  });
+  if (!isAdmin()) return;
+  const isGone = answer.status === 200 || answer.body?.code === 'token_not_found';
+  if (isGone) announce('good', `Token “${name}” is revoked.`);
+  else if (isUnconfirmed(answer)) announce('bad', 'The revocation is unconfirmed. You can repeat it.');
+  else announce('bad', explain(answer));
+  $('new-token').focus();
+  $('done').scrollIntoView({ block: 'nearest' });
+  readTokens();
+}
+$('new-token').addEventListener('click', openTokenDialog);
+$('add-grant').addEventListener('click', addGrantRow);
+$('token-admin').addEventListener('change', showRightsFields);
+$('token-no').addEventListener('click', () => $('token-dialog').close());
+$('token-form').addEventListener('submit', event => { event.preventDefault(); createToken(); });
+addEventListener('beforeunload', event => { if ($('pinned').querySelector('pre')) event.preventDefault(); });

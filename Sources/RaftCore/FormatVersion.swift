@@ -41,6 +41,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     package static var healthReports: Self { Self(4) }
     /// The cluster's tokens, the authors of commands, and the protection of members.
     package static var tokens: Self { Self(4) }
+    /// Writes have times, and keys keep their last versions.
+    package static var versions: Self { Self(4) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(4) }
 }

@@ -13,7 +13,7 @@ public enum PeerCall: String, CaseIterable, Sendable, Equatable {
 
 /// The route of a request, by its path.
 public enum Route: Sendable, Equatable {
-    case key, list, transaction, watch, leases, lease, keepalive
+    case key, list, transaction, watch, leases, lease, keepalive, revert
     case livez, healthz, readyz, status, metrics, openapi, dashboard, token
     case members, member, promote, demote, replace, leader, snapshot, backup, tokens, namedToken
     /// The paths of etcd's API. Its clients call those of `etcdLogin` before they have a token.
@@ -61,6 +61,7 @@ public enum Route: Sendable, Equatable {
         case .health: ("/health", .get, 28)
         case .tokens: ("/cluster/tokens", .getPost, 29)
         case .namedToken: ("/cluster/tokens/{name}", .delete, 30)
+        case .revert: ("/revert", .post, 31)
         }
     }
 
@@ -124,6 +125,7 @@ extension Route {
         if path.equals("/txn") { return .transaction }
         if path.equals("/watch") { return .watch }
         if path.equals("/leases") { return .leases }
+        if path.equals("/revert") { return .revert }
         if path.equals("/backup") { return .backup }
         if path.equals("/version") { return .version }
         if path.equals("/health") { return .health }

@@ -10,11 +10,10 @@ extension AccessToken {
     public static let node = AccessToken(name: "rast", hash: [], isAdmin: true)
 
     /// Appends the fields `Rast-Token` and `Rast-Author`. The leader needs the grants only for requests with
-    /// a lease, because the first node cannot know its keys. Older leaders ignore the second field.
-    public func appendForwardedFields(withGrants: Bool, to out: inout [UInt8]) {
-        let prefixes =
-            withGrants
-            ? grants.map { Grant(prefix: $0.prefix, mayRead: $0.mayRead, mayWrite: $0.mayWrite) } : []
+    /// a lease, because the first node cannot know its keys. Older leaders ignore the second field, and do
+    /// not know exact grants.
+    public func appendForwardedFields(withGrants: Bool, in format: UInt64 = .max, to out: inout [UInt8]) {
+        let prefixes = (withGrants ? grants : []).filter { !$0.isExact || format >= Command.tokensFormat }
         let rights = AccessToken(name: name, hash: [], grants: prefixes, isAdmin: isAdmin)
         let object = rights.encoded(as: .visible)
         out.append(literal: "Rast-Token: ")
@@ -38,7 +37,7 @@ extension AccessToken {
     }
 
     /// A new secret, from 256 random bits. Secret scanners can match its prefix.
-    public static func secret(from random: (_ count: Int) -> [UInt8]) -> [UInt8] {
-        "rast_".utf8 + Hexadecimal.digits(of: random(32))
+    public static func secret(from draw: (_ count: Int) -> [UInt8]) -> [UInt8] {
+        "rast_".utf8 + Hexadecimal.digits(of: draw(32))
     }
 }

@@ -5,7 +5,7 @@ internal import RastJSON
 public struct AuditBacklog: Sendable {
     private var bytes: [UInt8] = []
     private var bytesBySender: [String: Int] = [:]
-    private var droppedBySender: [String: Int] = [:]
+    private var droppers: [(sender: String, count: Int)] = []
 
     public static let bytesMax = 16 << 20
     /// Further senders of dropped lines are counted without a name.
@@ -13,14 +13,17 @@ public struct AuditBacklog: Sendable {
 
     public init() {}
 
-    public var hasDropped: Bool { !droppedBySender.isEmpty }
+    public var hasDropped: Bool { !droppers.isEmpty }
 
     /// A sender gets no more memory than it leaves free for the others.
     public mutating func append(_ line: [UInt8], from sender: String) {
         let own = bytesBySender[sender, default: 0] + line.count
         guard own <= Self.bytesMax - bytes.count - line.count else {
-            let isNamed = droppedBySender.count < Self.sendersMax || droppedBySender[sender] != nil
-            droppedBySender[isNamed ? sender : "", default: 0] += 1
+            let isNamed = droppers.count < Self.sendersMax || droppers.contains { $0.sender == sender }
+            let name = isNamed ? sender : ""
+            let index = droppers.firstIndex { $0.sender == name } ?? droppers.count
+            if index == droppers.count { droppers.append((name, 0)) }
+            droppers[index].count += 1
             return
         }
         bytesBySender[sender] = own
@@ -29,11 +32,11 @@ public struct AuditBacklog: Sendable {
 
     /// The lines, and one more for each sender that has lost some.
     public func lines(at time: String) -> [UInt8] {
-        droppedBySender.sorted { $0.key < $1.key }.reduce(into: bytes) { lines, dropped in
+        droppers.reduce(into: bytes) { lines, dropped in
             lines += JSONWriter.line {
                 $0.field("time", time)
-                $0.field("dropped", dropped.value)
-                $0.field("sender", untrusted: Array(dropped.key.utf8))
+                $0.field("dropped", dropped.count)
+                $0.field("sender", untrusted: Array(dropped.sender.utf8))
             }
         }
     }

@@ -23,6 +23,7 @@ public enum Permission: Equatable, Sendable {
     /// The right that the head of a request shows. A transaction also needs ``all(of:)``.
     public init(for request: Request, key: @autoclosure () -> [UInt8]) {
         switch request.action {
+        case .delete where request.isHistory, .deleteRange where request.isHistory: self = .admin
         case .read: self = .key(key(), .read)
         case .put, .delete:
             self = .key(
@@ -35,12 +36,13 @@ public enum Permission: Equatable, Sendable {
         case .backup: self = .backup
         case .leases, .tokens, .changeTokens, .members, .changeMembers, .transfer, .snapshot, .peer:
             self = .admin
-        case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options, .etcd:
+        case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options, .etcd,
+            .revert:
             self = .anyToken
         }
     }
 
-    private init(_ keys: WatchedKeys?, _ use: KeyUse) {
+    public init(_ keys: WatchedKeys?, _ use: KeyUse) {
         switch keys ?? .prefix([]) {
         case .key(let key): self = .key(key, use)
         case .prefix(let prefix): self = .prefix(prefix, use)

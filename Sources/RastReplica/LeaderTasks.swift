@@ -16,6 +16,8 @@ struct LeaderTasks: Sendable {
     var leaseClock: LeaseClock?
     var leaseEnds = ProposedLeaseEnds()
     var hasProposedSettings = false
+    /// The epoch of the last ``LeaderClock`` that it has proposed.
+    var epoch: UInt64?
 
     /// The next lines for a peer among the blocks that were read for it.
     func loadedLines(
@@ -39,7 +41,7 @@ struct LeaderTasks: Sendable {
         case .none, .malformed: finishExpiry(through: index, in: store, now: now)
         case .written, .deleted, .conditionFailed, .transacted, .tooManyKeys, .answerTooLarge, .leaseExists,
             .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull, .leaseForbidden, .tokenRefused,
-            .failed:
+            .failed, .reverted:
             return
         }
     }

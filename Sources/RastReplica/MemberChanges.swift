@@ -34,6 +34,7 @@ struct PendingMemberRequest: Sendable {
     }
 
     let request: MemberRequest
+    let author: Author?
     let isForced: Bool
     let requester: Requester
     let deadline: Instant
@@ -160,7 +161,7 @@ extension Replica {
         }
         leading.memberChanges.requests.append(
             PendingMemberRequest(
-                request: request, isForced: isForced, requester: requester, deadline: deadline,
+                request: request, author: author, isForced: isForced, requester: requester, deadline: deadline,
                 patienceEnd: now + settings.electionTimeout, round: round, commit: raft.commit))
         raft.advanceHeartbeat()
         step(.tick(now: now))
@@ -186,6 +187,9 @@ extension Replica {
             return requester.effect(of: .timedOut(pending.proposal == nil ? .notApplied : .unknown))
         }
         guard pending.proposal == nil, let cluster = bootstrap.cluster else { return nil }
+        if case .client(let ticket) = requester, let author = pending.author, store.tokens?.admits(author) == false {
+            return .replied(ticket, .tokenRefused(.unauthorized), revision: store.revision)
+        }
         guard mayChangeMembers else {
             return requester.effect(
                 of: raft.lacksDiskSpace ? .diskFull : .noLeader(identity.unavailability ?? unavailability))

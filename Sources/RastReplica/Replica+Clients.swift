@@ -100,13 +100,14 @@ extension Replica {
         if let place { leading.leaseEnds.addRevocation(of: lease, at: place.index) }
     }
 
-    /// Proposes an administrator's command, which adds no key. Answered by `.replied` or `.failed`.
+    /// Proposes a rare command. By default it adds no key. Answered by `.replied` or `.failed`.
     public mutating func administer(
-        in format: FormatVersion, for ticket: Ticket, until deadline: Instant,
+        in format: FormatVersion, growth: StoreGrowth? = nil, idempotencyKey: IdempotencyKey? = nil,
+        for ticket: Ticket, until deadline: Instant,
         _ append: (ClusterTime, inout [UInt8]) -> Void
     ) {
         if refuses(format, ticket) { return }
-        propose(StoreGrowth(idempotencyKey: nil), nil, for: ticket, until: deadline, append)
+        propose(growth ?? StoreGrowth(idempotencyKey: nil), idempotencyKey, for: ticket, until: deadline, append)
     }
 
     /// Fails a request that needs a format which the leader has not activated. Returns whether it does.
@@ -168,8 +169,15 @@ extension Replica {
     ) {
         let time = clusterTime
         let before = cache.bytes
+        var clock = wallClock.map {
+            LeaderClock(wallClockMilliseconds: $0, at: time, versionBytesMax: settings.versionBytesMax)
+        }
+        if clock?.isClose(to: leading.epoch) != false || logFormat < .versions { clock = nil }
+        if let clock { leading.epoch = clock.epoch }
         cache.append(index: place.index, term: place.term) {
+            clock?.appendOpening(to: &$0)
             $0.append(commandBy: author) { append(time, &$0) }
+            if clock != nil { $0.append(UInt8(ascii: "}")) }
         }
         proposalBytes += cache.bytes - before
     }

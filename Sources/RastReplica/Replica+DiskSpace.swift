@@ -88,7 +88,7 @@ extension Replica {
         effects.append(.report(.majorityDiskFull(lack)))
     }
 
-    /// Drops the watch history if large deletes have not made enough space. The history keeps deleted values
+    /// Drops events and versions if large deletes have not made enough space. They keep deleted values
     /// in every snapshot, and no write would ever displace them.
     private mutating func dropDeletedValues() {
         let (bytes, most) = (store.memoryBytes, max(disk.storeBytesWhenFull, store.memoryBytes))
@@ -99,12 +99,16 @@ extension Replica {
             return
         }
         guard now - deleted.at >= Self.historyGraceTime, nextSnapshot.inProgress == nil else { return }
-        guard store.history.memoryBytes >= Self.snapshotWorthBytes, usableFormat >= .pastRevisions else {
+        let hasVersions = store.versions.bytes >= Self.snapshotWorthBytes
+        guard hasVersions || store.history.memoryBytes >= Self.snapshotWorthBytes, usableFormat >= .pastRevisions else {
             disk.deleted = nil
             return
         }
         guard mayProposeUpkeep, let place = proposeEntry() else { return }
-        append(at: place) { Command.appendCompact(before: deleted.through, at: $0, to: &$1) }
+        append(at: place, by: logFormat >= .tokens ? .leader : nil) {
+            guard hasVersions else { return Command.appendCompact(before: deleted.through, at: $0, to: &$1) }
+            Command.appendForget(.all, through: deleted.through, at: $0, to: &$1)
+        }
         (disk.deleted, disk.droppedHistory) = (nil, deleted.through)
     }
 

@@ -46,6 +46,8 @@ extension Replica {
         public var storeBytesMax = Int.max
         /// The memory for stored replies that does not count toward that limit (rule 34).
         public var replyBytes = defaultReplyBytes
+        /// The memory for the last versions of keys while this node leads (rule 40).
+        public var versionBytesMax = Versions.defaultBytesMax
         /// The number of leases of earlier leaders whose deadlines a new leader sets in one iteration.
         public var leasesPerIteration = 4_000
         public var readsMax = 20_000

@@ -21,6 +21,7 @@ extension Service {
             switch request.operation {
             case .put(let put): put.lifetime.leases
             case .transact(let transaction, _): transaction.attachedLeases
+            case .revoke(let lease, _, _): Lifetime.lease(lease).leases
             default: []
             }
         replica.author = Author(token, attachingTo: leases)
@@ -48,8 +49,7 @@ extension Service {
         case .revoke(let lease, let prefixes, let idempotencyKey):
             replica.revoke(
                 lease, within: prefixes, idempotencyKey: idempotencyKey, for: ticket, until: deadline)
-        case .administer(let command):
-            replica.administer(in: command.format, for: ticket, until: deadline, command.append)
+        case .administer(let command): administer(command, for: ticket, until: deadline)
         case .requireFormat(let format): require(format, for: request.ticket)
         case .offer(let key, let valueBytes): offer(valueBytes, for: key, request.ticket)
         case .read(let query, let guarantee): read(query, guarantee, for: request.ticket, until: deadline)
@@ -78,6 +78,15 @@ extension Service {
             }
             takePeerRequest(call, body, Exchange(request.ticket, number: number))
         }
+    }
+
+    private mutating func administer(_ command: AdminCommand, for ticket: Ticket, until deadline: Instant) {
+        guard case .revert(_, _, let key) = command else {
+            return replica.administer(in: command.format, for: ticket, until: deadline, command.append)
+        }
+        replica.administer(
+            in: .versions, growth: StoreGrowth(revertIn: replica.store, idempotencyKey: key),
+            idempotencyKey: key, for: ticket, until: deadline, command.append)
     }
 
     private mutating func put(_ put: PutOperation, for ticket: Ticket, until deadline: Instant) {

@@ -122,6 +122,7 @@ extension Service {
         metrics.bytes = UInt64(replica.store.bytes)
         metrics.memoryBytes = UInt64(replica.store.memoryBytes)
         metrics.memoryBytesMax = UInt64(replica.settings.storeBytesMax)
+        metrics.versionsMemoryBytes = UInt64(replica.store.versions.bytes)
         metrics.historyMemoryBytes = UInt64(replica.store.history.memoryBytes)
         metrics.freeBytes = diskSpace.usage.freeBytes ?? 0
         metrics.reserveBytes = diskReserve

@@ -107,6 +107,8 @@ public struct Survivor {
         // For each gap in the log, and the last one in the snapshot: the revision before the data behind it.
         var starts = gaps.isEmpty ? [] : [salvaged.store.revision]
         let lost = log.gaps(after: salvaged.last.index)
+        salvaged.store.mayLackTokens = !gaps.isEmpty
+        defer { salvaged.store.mayLackTokens = false }
         let count = try salvaged.apply(log, after: salvaged.last.index, from: storage).entries
         if !gaps.isEmpty {
             gaps[gaps.count - 1].entries = count
@@ -115,6 +117,7 @@ public struct Survivor {
         }
         for (indexes, next) in lost {
             starts.append(salvaged.store.revision)
+            salvaged.store.mayLackTokens = true
             let count = try salvaged.apply(log, behind: indexes, from: storage)
             gaps.append(Gap(lost: .entries(indexes, before: next), entries: count))
         }

@@ -28,6 +28,8 @@ public struct SnapshotEncoder: Sendable {
         case answers(after: UInt64)
         /// Continue with the events after this one.
         case events(after: EventID)
+        /// Continue with the versions of the keys in this range, after some of the first key.
+        case versions(KeyRange, skipping: Int)
         case end, complete
     }
 
@@ -64,6 +66,7 @@ public struct SnapshotEncoder: Sendable {
         if case .keys(let range) = phase { appendKeys(range, to: &chunk) }
         if case .answers(let index) = phase { appendAnswers(after: index, to: &chunk) }
         if case .events(let id) = phase { appendEvents(after: id, to: &chunk) }
+        if case .versions(let range, let count) = phase { appendVersions(range, skipping: count, to: &chunk) }
         chunk.endBlock()
         blocks += chunk.blocks
         if case .end = phase {
@@ -98,8 +101,9 @@ public struct SnapshotEncoder: Sendable {
 
     private mutating func appendKeys(_ range: KeyRange, to chunk: inout ChunkBuilder) {
         var last: Record?
+        let hasTimes = store.versions.summary != nil
         store.forEach(in: range) { record in
-            chunk.append { SnapshotRow.append(record, to: &$0) }
+            chunk.append { SnapshotRow.append("{\"key\":", record, hasTime: hasTimes, to: &$0) }
             if chunk.isFull { last = record }
             return last == nil
         }
@@ -130,7 +134,29 @@ public struct SnapshotEncoder: Sendable {
             if chunk.isFull { last = event.id }
             return last == nil
         }
-        phase = last.map { .events(after: $0) } ?? .end
+        phase = last.map { .events(after: $0) } ?? .versions(.all, skipping: 0)
+    }
+
+    private mutating func appendVersions(_ range: KeyRange, skipping count: Int, to chunk: inout ChunkBuilder) {
+        phase = .end
+        guard let summary = store.versions.summary else { return }
+        if range == .all {
+            chunk.append { SnapshotRow.append(summary, to: &$0) }
+            for mark in store.versions.vanishedMarks {
+                chunk.append { SnapshotRow.append("{\"vanished\":", mark, to: &$0) }
+            }
+        }
+        var (next, rest) = (count, EncodingPhase.end)
+        store.versions.forEachKey(in: range) { entries in
+            while next < entries.count, !chunk.isFull {
+                chunk.append { SnapshotRow.append("{\"versionOf\":", entries[next], to: &$0) }
+                next += 1
+            }
+            if chunk.isFull { rest = .versions(KeyRange(start: entries[0].key), skipping: next) }
+            next = 0
+            return !chunk.isFull
+        }
+        phase = rest
     }
 }
 

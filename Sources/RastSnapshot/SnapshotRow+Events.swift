@@ -24,23 +24,26 @@ extension SnapshotRow {
         }
         event.record.withKey { Command.append(bytes: $0, to: &out) }
         out.append(",\"revision\":", event.revision.rawValue)
+        if event.kind != .put, event.record.time != 0 { out.append(",\"time\":", UInt64(event.record.time)) }
         out.append(literal: "}\n")
     }
 }
 
 extension SnapshotRowReader {
-    /// Reads the next row as an event, or as the record that an event replaces.
+    /// Reads the next row as an event, as the record that an event replaces, or as a version.
     ///
     /// - Throws: as ``nextKey(_:into:)``.
     mutating func nextEvent(
         _ bytes: Span<UInt8>, into restoration: inout Restoration
     ) throws(WireError) {
         let start = offset
+        if try nextVersion(bytes, into: &restoration) { return }
         if accept("{\"previous\":", bytes) {
             let isAdded = try rest(bytes, of: try key(bytes)) { key, value, type, numbers in
                 restoration.addPrevious(
                     key: key, value: value, contentType: type, revision: numbers.revision,
-                    createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry)
+                    createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
+time: numbers.time)
             }
             guard isAdded else { throw WireError(offset: start, problem: .order) }
             return
@@ -60,16 +63,18 @@ extension SnapshotRowReader {
             isAdded = try rest(bytes, of: key) { key, value, type, numbers in
                 restoration.addPut(
                     key: key, value: value, contentType: type, revision: numbers.revision,
-                    createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry)
+                    createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
+time: numbers.time)
             }
         } else {
             if kind != .put { try expect(",\"revision\":", bytes) }
             let revision = Revision(try number(bytes))
+            let time = kind == .put ? 0 : try time(bytes)
             try expect("}\n", bytes)
             isAdded = withUnescaped(key, bytes) { key in
                 kind == .put
                     ? restoration.addPut(key: key, revision: revision)
-                    : restoration.addRemoval(kind, key: key, revision: revision)
+                    : restoration.addRemoval(kind, key: key, revision: revision, time: time)
             }
         }
         guard isAdded else { throw WireError(offset: start, problem: .order) }

@@ -13,15 +13,10 @@ internal import RastKeyValue
 ///
 /// A key has `base64` instead of `value` if that is shorter, or if the value is not UTF-8. Without `type`,
 /// the content type is `application/octet-stream`. Instead of `lease`, a key may have `end`: the cluster time
-/// at which it expires. From format 3 on, a key that is not UTF-8 is `{"base64":"…"}`.
+/// at which it expires. From format 3 on, a key that is not UTF-8 is `{"base64":"…"}`. While versions are kept, the row ends with `time`.
 enum SnapshotRow {
-    /// Appends a key and a newline.
-    static func append(_ record: Record, to out: inout [UInt8]) {
-        append("{\"key\":", record, to: &out)
-    }
-
     /// Appends a row for a record. The row begins with `name`, and the key follows.
-    static func append(_ name: StaticString, _ record: Record, to out: inout [UInt8]) {
+    static func append(_ name: StaticString, _ record: Record, hasTime: Bool = true, to out: inout [UInt8]) {
         out.append(literal: name)
         record.withKey { Command.append(bytes: $0, to: &out) }
         record.withValue { Command.append(value: $0, to: &out) }
@@ -40,6 +35,7 @@ enum SnapshotRow {
         } else if let end = record.expiry.end {
             out.append(",\"end\":", end.milliseconds)
         }
+        if hasTime, record.time != 0 { out.append(",\"time\":", UInt64(record.time)) }
         out.append(literal: "}\n")
     }
 

@@ -26,7 +26,8 @@ struct SnapshotRowReader {
         let isAdded = try rest(bytes, of: key) { key, value, type, numbers in
             restoration.add(
                 key: key, value: value, contentType: type, revision: numbers.revision,
-                createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry)
+                createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
+time: numbers.time)
         }
         guard isAdded else { throw WireError(offset: start, problem: .order) }
     }
@@ -63,6 +64,7 @@ struct SnapshotRowReader {
         let created: Revision
         let version: UInt64
         let expiry: KeyExpiry
+        let time: UInt32
     }
 
     /// Reads the rest of a row after its key, and passes key, value and content type to `add`.
@@ -77,9 +79,10 @@ struct SnapshotRowReader {
         let revision = Revision(try number(",\"revision\":", bytes))
         let created = Revision(try number(",\"createdRevision\":", bytes))
         let version = try number(",\"version\":", bytes)
-        let expiry = try expiry(bytes)
+        let numbers = RecordNumbers(
+            revision: revision, created: created, version: version, expiry: try expiry(bytes),
+            time: try time(bytes))
         try expect("}\n", bytes)
-        let numbers = RecordNumbers(revision: revision, created: created, version: version, expiry: expiry)
         guard isBase64 || key.isEscaped || value.isEscaped || type?.isEscaped ?? false else {
             return add(
                 bytes.extracting(key.range), bytes.extracting(value.range),
@@ -109,6 +112,11 @@ struct SnapshotRowReader {
         unescaped.removeAll(keepingCapacity: true)
         string.append(from: bytes, to: &unescaped)
         return body(unescaped.span)
+    }
+
+    @inline(__always)
+    mutating func time(_ bytes: Span<UInt8>) throws(WireError) -> UInt32 {
+        accept(",\"time\":", bytes) ? UInt32(clamping: try number(bytes)) : 0
     }
 
     private mutating func expiry(_ bytes: Span<UInt8>) throws(WireError) -> KeyExpiry {

@@ -148,7 +148,7 @@ private struct BlockReader<Source: Storage> {
             let newline = block[..<offset].lastIndex(of: 0x0A), newline + 3 < block.count
         else { return false }
         let kind = block[newline + 3] ^ (offset == newline + 3 ? mask : 0)
-        return "pde".utf8.contains(kind)
+        return "pdev".utf8.contains(kind)
     }
 
     /// Moves to the next text with which a block begins, or else to the end of the file.

@@ -96,6 +96,15 @@ struct CommandGenerator: RandomNumberGenerator {
                 origin: origin)
             Command.appendCreate(token, at: at, to: &out)
         case .revokeToken: Command.appendRevoke(token: Array("t\"\(below(9))".utf8), at: at, to: &out)
+        case .revert, .forget:
+            let past = Revision(UInt64(1 + below(Int(store.revision.rawValue))))
+            let range = happens(50) ? KeyRange.all : KeyRange(start: [UInt8(below(128))])
+            if kind == .forget {
+                Command.appendForget(range, through: past, at: at, to: &out)
+            } else {
+                Command.appendRevert(
+                    range, to: .revision(past), idempotencyKey: idempotencyKey, at: at, to: &out)
+            }
         case .settings:
             let limits = Store.HistoryLimits(historyEvents: 1 + below(300), historyBytes: 1 + below(200_000))
             Command.append(limits, at: at, to: &out)
@@ -104,10 +113,18 @@ struct CommandGenerator: RandomNumberGenerator {
             let command = exchange(&out, with: [])
             out.append(commandBy: Author(fingerprint: 1, isFromFile: true)) { $0 += command }
         }
+        if store.history.previousFloor != nil, happens(5) {
+            let command = exchange(&out, with: [])
+            let (time, budget) = (UInt64(below(1 << 30)) << 11, one(of: [0, 3_000, 50_000, 1 << 24]))
+            LeaderClock(wallClockMilliseconds: time, at: at, versionBytesMax: budget).appendOpening(to: &out)
+            out += command + "}".utf8
+        }
         switch kind {
-        case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin:
+        case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin, .revert:
             if idempotencyKey != nil { named.append(out) }
-        case .none, .members, .expire, .settings, .compact, .expireReplies, .createToken, .revokeToken: break
+        case .none, .members, .expire, .settings, .compact, .expireReplies, .createToken, .revokeToken,
+            .forget:
+            break
         }
         return out
     }

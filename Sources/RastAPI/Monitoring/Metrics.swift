@@ -70,6 +70,7 @@ public struct Metrics: Sendable {
     public var memoryBytes: UInt64 = 0
     public var memoryBytesMax: UInt64 = 0
     public var historyMemoryBytes: UInt64 = 0
+    public var versionsMemoryBytes: UInt64 = 0
     public var leases: UInt64 = 0
     public var watchers: UInt64 = 0
     public var freeBytes: UInt64 = 0
@@ -177,6 +178,7 @@ public struct Metrics: Sendable {
         text.gauge(
             "rast_history_memory_bytes", "Maximum memory of the event history.",
             historyMemoryBytes)
+        text.gauge("rast_versions_memory_bytes", "Memory of the kept versions of keys.", versionsMemoryBytes)
         text.gauge("rast_leases", "Number of leases.", leases)
         text.gauge("rast_watchers", "Number of open watches on this node.", watchers)
         text.gauge("rast_disk_free_bytes", "Free space of the data directory's file system.", freeBytes)

@@ -1,11 +1,13 @@
-// Rare parameters of a request for one key: a past revision, the previous value, a counter (http-api.md §2).
+// Rare parameters of a request for one key: its past, the previous value, a counter (http-api.md §2).
 internal import RastHTTP
 public import RastKeyValue
 
 /// A class, so that other requests stay small. It is immutable.
 public final class KeyOptions: Sendable {
-    /// The revision that a read asks for (`at`).
-    public let revision: Revision?
+    /// The state that a read asks for (`at`).
+    let point: PastPoint?
+    /// Whether the request is about the versions (`history`).
+    let isHistory: Bool
     /// Whether the response to a write has the record before it (`previous`).
     let hasPrevious: Bool
     /// The number that is added to a counter (`add`).
@@ -13,12 +15,12 @@ public final class KeyOptions: Sendable {
 
     /// Nil if the request has none. A failable initializer would allocate first.
     static func of(_ parameters: ListParameters) -> KeyOptions? {
-        let hasAny = parameters.revision != nil || parameters.hasPrevious || parameters.amount != nil
+        let hasAny = parameters.point != nil || parameters.isHistory || parameters.hasPrevious || parameters.amount != nil
         return hasAny ? KeyOptions(parameters) : nil
     }
 
     private init(_ parameters: ListParameters) {
-        revision = parameters.revision
+        (point, isHistory) = (parameters.point, parameters.isHistory)
         hasPrevious = parameters.hasPrevious
         amount = parameters.amount
     }
@@ -35,13 +37,16 @@ extension Request {
         return false
     }
 
-    /// The revision at which a key or a list is read; nil for the present one.
-    public var pastRevision: Revision? { keyOptions?.revision ?? listing?.parameters.revision }
+    /// The point at which a key or a list is read; nil for the present.
+    public var pastPoint: PastPoint? { keyOptions?.point ?? listing?.parameters.point }
+
+    /// Whether it lists or purges versions.
+    public var isHistory: Bool { keyOptions?.isHistory ?? listing?.parameters.isHistory ?? false }
 
     /// Whether it is a write whose response shows values. The store executes it as a transaction.
     public var isReadingWrite: Bool {
         switch details {
-        case .key(let options): options.revision == nil
+        case .key(let options): options.point == nil && !options.isHistory
         case .listing(let listing): listing.parameters.hasPrevious
         case .nothing, .member, .watch, .wait: false
         }

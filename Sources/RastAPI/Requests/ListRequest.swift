@@ -83,7 +83,8 @@ struct ListParameters: Sendable, Equatable {
     var consistency = ReadConsistency.linearizable
     var isCount = false
     /// See ``KeyOptions``.
-    var revision: Revision?
+    var point: PastPoint?
+    var isHistory = false
     var hasPrevious = false
     var amount: Int64?
     /// For a watch: whether a prefix was given, the watched key, and the last known event.

@@ -91,7 +91,7 @@ extension Request {
         case .changeMembers:
             if route != .members { try readMember(head, in: bytes) }
             fallthrough
-        case .transaction, .deleteRange:
+        case .transaction, .deleteRange, .revert:
             try readManyFields(head)
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
             let isTransaction = action == .transaction
@@ -114,6 +114,11 @@ extension Request {
         case .live, .ready, .status, .token, .options: break
         }
         if let key = head[.idempotencyKey] { try readIdempotencyKey(key, in: bytes) }
+        try readDetails(head, in: bytes)
+    }
+
+    @inline(__always)
+    private mutating func readDetails(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
         if action == .list || action == .deleteRange || action == .leases {
             try readListing(head, in: bytes)
         } else if action == .watch {

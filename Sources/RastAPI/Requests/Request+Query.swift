@@ -9,7 +9,7 @@ private enum QueryParameter: UInt8, CaseIterable {
     case ttl, lease, wait, after, minRevision, maxStaleness, force
     case prefix, start, end, limit, keys, delimiter, reverse, cursor, all
     case key, since, initial
-    case at, previous, add, count
+    case at, previous, add, count, history
 
     var text: StaticString {
         switch self {
@@ -41,6 +41,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .previous: "previous"
         case .add: "add"
         case .count: "count"
+        case .history: "history"
         }
     }
 
@@ -54,6 +55,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .format: action == .read
         case .previous: action == .put || action == .delete || action == .deleteRange || action == .watch
         case .wait, .after, .at: action == .read || action == .list
+        case .history: [.read, .list, .delete, .deleteRange].contains(action)
         case .ttl, .lease, .add: action == .put
         case .verbose: if case .ready = action { true } else { false }
         case .prefix where action == .watch: true
@@ -72,7 +74,7 @@ private enum QueryParameter: UInt8, CaseIterable {
             .force:
             true
         case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
-            .since, .initial, .at, .previous, .add, .count:
+            .since, .initial, .at, .previous, .add, .count, .history:
             false
         }
     }
@@ -111,7 +113,7 @@ extension Request {
             switch name {
             case .cursor: cursor = value
             case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial,
-                .at, .previous, .add, .count:
+                .at, .previous, .add, .count, .history:
                 try read(name, value, into: &list)
             case .wait:
                 guard let time = milliseconds(value.span), time <= WaitRequest.millisecondsMax else {
@@ -141,7 +143,12 @@ extension Request {
         if stalenessMax != nil, consistency != .local {
             throw Refusal.badRequest("max-staleness goes with consistency=local.")
         }
-        if waits, list.revision != nil { throw Refusal.badRequest("at or wait is given, not both.") }
+        let isPlain = !waits && list.point == nil && !list.hasPrevious && !list.isCount && precondition.isEmpty
+        if list.isHistory, !isPlain || !list.delimiter.isEmpty || list.isReverse {
+            throw Refusal.badRequest(
+                "history does not go with at, wait, previous, count, delimiter, reverse or a condition.")
+        }
+        if waits, list.point != nil { throw Refusal.badRequest("at or wait is given, not both.") }
         if list.amount != nil, method != .post {
             throw Refusal(400, .unknownParameter, "add goes with POST.")
         }
@@ -225,7 +232,7 @@ extension Request {
             }
             try setExpiry(id)
         case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .wait, .after, .key,
-            .since, .initial, .at, .previous, .add, .count:
+            .since, .initial, .at, .previous, .add, .count, .history:
             break
         }
     }
@@ -254,8 +261,9 @@ extension Request {
             }
             list.since = id
         case .at:
-            list.revision = Revision(tag: value.span)
-            if list.revision == nil { throw Refusal.badRequest("at is a revision, a number from 1.") }
+            list.point = PastPoint(value)
+            if list.point == nil { throw Refusal.badRequest("at is \(PastPoint.forms).") }
+        case .history: list.isHistory = try flag(value.span, of: name)
         case .add:
             list.amount = counterValue(value.span)
             if list.amount == nil { throw Refusal.badRequest("add is an integer of 64 bits, as in add=-5.") }

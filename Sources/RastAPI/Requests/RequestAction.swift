@@ -11,6 +11,8 @@ public enum RequestAction: Sendable, Equatable {
     case transaction
     /// DELETE of a range of keys.
     case deleteRange
+    /// `/revert`: makes keys what they were.
+    case revert
     /// GET or HEAD of a list of keys.
     case list
     /// `/leases`: lists all leases, or grants a new one.
@@ -57,6 +59,7 @@ extension RequestAction {
             case .peer(let call): .peer(call)
             case .list: method == .delete ? .deleteRange : .list
             case .transaction: .transaction
+            case .revert: .revert
             case .metrics: .metrics
             case .openapi: .openapi
             case .dashboard: .dashboard
@@ -79,7 +82,7 @@ extension RequestAction {
 
     public var traits: ActionTraits {
         switch self {
-        case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers:
+        case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert:
             [.forLeader, .held, .timed, .keyed]
         case .read, .list, .tokens: [.read, .held, .timed]
         case .leases, .lease, .keepAlive: [.read, .forLeader, .held, .timed]

@@ -35,6 +35,11 @@ extension ResponseWriter {
             appendConditionFailed(current: current, storeRevision: revision, to: &out)
         case .transacted(let transaction) where isTransaction: append(transaction, to: &out)
         case .transacted(let transaction): append(single: transaction, key: key, to: &out)
+        case .reverted(let reply): append(reply, to: &out)
+        case .failed(let failure, _) where route == .revert:
+            append(Refusal(revertFailure: failure), storeRevision: revision, to: &out)
+        case .tooManyKeys(let count, _) where route == .revert:
+            appendTooMany(.tooManyReverts(count), count: count, revision, to: &out)
         case .failed(let failure, let position):
             append(Refusal(failure).at(position?.text, if: isTransaction), storeRevision: revision, to: &out)
         case .tooManyKeys(let count, let position):

@@ -61,11 +61,11 @@ extension CallTable {
     func authorize(_ request: EtcdRequest, _ call: EtcdCall, _ caller: Caller) throws(Refusal) {
         let permissions = request.permissions
         let isSingle = permissions.count == 1 && call != .watch
-        if isSingle { caller.permission = permissions[0] } else { caller.unaudited?.operations = permissions }
+        if isSingle { caller.permission = permissions[0] } else { caller.audit { $0.operations = permissions } }
         guard let token = caller.token, let lacking = permissions.first(where: { !token.has($0) }) else {
             return
         }
-        if call == .watch { caller.unaudited?.isDenied = true } else { try token.require(lacking) }
+        if call == .watch { caller.audit { $0.isDenied = true } } else { try token.require(lacking) }
     }
 
     /// The sender on a connection that may be older than the cluster's first token.
@@ -138,13 +138,15 @@ extension CallTable {
                 close(id)
                 continue
             }
+            let isRead =
+                calls[id].request.action.traits.contains(.read) || calls[id].etcd?.needsLeader == false
             switch calls[id].phase {
             case .watching, .following, .streaming, .encoding: if lapse(id) != nil { close(id) }
             // A write is judged at its place in the log. Any other reply is checked when it comes.
-            case .waiting where !calls[id].request.action.traits.contains(.read), .idle, .submitting,
-                .forwarded:
+            case .waiting where !isRead, .idle, .submitting, .forwarded:
                 continue
-            case .waiting where calls[id].tokenCheck.confirmation == .awaited: continue
+            // It has asked for the tokens, or waits for a leader that it can ask.
+            case .waiting where calls[id].tokenCheck.generation == nil: continue
             case .polling, .receiving, .waiting:
                 guard let refusal = lapse(id) else { continue }
                 watches.leave(&calls[id])

@@ -32,6 +32,13 @@ public final class Caller {
     /// Nil unless the audit log still lacks the latest request.
     var unaudited: AuditDetails?
 
+    /// Adds to the audit line of the latest request, if one is due.
+    func audit(_ change: (inout AuditDetails) -> Void) {
+        guard var details = unaudited else { return }
+        change(&details)
+        unaudited = details
+    }
+
     /// The parts of a line of the audit log that neither the head nor the status shows.
     struct AuditDetails {
         /// The rights for a transaction's body.

@@ -52,7 +52,7 @@ extension CallTable {
 
     /// Answers with a refusal. `closing`: nothing more can be read on the connection.
     mutating func refuse(_ id: CallID, _ refusal: Refusal, closing: Bool = false) {
-        if refusal.deniesAccess { calls[id].caller?.unaudited?.isDenied = true }
+        if refusal.deniesAccess { calls[id].caller?.audit { $0.isDenied = true } }
         // A stream that has begun can only be cut off.
         if calls[id].etcd?.isStreaming == true { return stopReading(id) }
         // A peer would take the refusal for the response to an earlier request, which may be applied.

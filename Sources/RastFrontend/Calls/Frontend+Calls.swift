@@ -101,9 +101,12 @@ extension Frontend {
         case .written(.tokenRefused(.unauthorized), _): calls.refusedByTokens(id)
         case .written(let reply, _):
             if case .granted(let lease, _) = reply {
-                calls[id].caller?.unaudited?.lease = "\(Int64(bitPattern: lease))"
+                calls[id].caller?.audit { $0.lease = "\(Int64(bitPattern: lease))" }
             }
             deliver(toAPI: result, id)
+        // The change has taken effect, whatever has happened to its token since.
+        case .memberChange: deliver(toAPI: result, id)
+        case .members where calls[id].request.action == .transfer: deliver(toAPI: result, id)
         default: if calls.keepsAccess(id) { deliver(toAPI: result, id) }
         }
     }

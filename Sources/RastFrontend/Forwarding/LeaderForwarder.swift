@@ -42,7 +42,7 @@ final class LeaderForwarder {
     /// Has the leader execute a request, once.
     func forward(_ id: CallID, to leader: NodeID, _ body: ByteSlice, _ calls: inout CallTable) {
         let milliseconds = calls[id].remainingMilliseconds(at: calls.now)
-        let request = Self.request(calls[id].message, body, calls[id].request, calls[id].caller?.token)
+        let request = Self.request(calls[id].message, body, calls[id].request, calls[id].caller?.token, calls.service.format)
         calls.notify(.forward(request: request, to: leader, timeout: .milliseconds(milliseconds)), for: id)
         calls[id].phase = .forwarded(to: leader)
         calls.setDeadline(id, after: .milliseconds(milliseconds + Self.graceMilliseconds))
@@ -50,7 +50,7 @@ final class LeaderForwarder {
 
     /// The request as the leader gets it: without the fields that concern the client's connection only.
     private static func request(
-        _ message: RequestMessage, _ body: ByteSlice, _ request: Request, _ token: AccessToken?
+        _ message: RequestMessage, _ body: ByteSlice, _ request: Request, _ token: AccessToken?, _ format: FormatVersion
     ) -> [UInt8] {
         let (head, bytes) = (message.head, message.bytes)
         var out = message.slice(head.methodName.lowerBound..<head.target.upperBound).copied
@@ -72,7 +72,7 @@ final class LeaderForwarder {
         appendLines("Idempotency-Key", .idempotencyKey)
         let isPlainWrite =
             [.put, .delete, .deleteRange].contains(request.action) && request.lifetime.leases.isEmpty
-        token?.appendForwardedFields(withGrants: !isPlainWrite, to: &out)
+        token?.appendForwardedFields(withGrants: !isPlainWrite, in: format.rawValue, to: &out)
         if head.framing != .none { MessageWriter.appendField("Content-Length", body.count, to: &out) }
         MessageWriter.appendEnd(to: &out)
         body.withSpan { out.append(bytes: $0) }

@@ -124,6 +124,9 @@ final class BackgroundResponse {
             defer { calls.host.release(kept, on: queue) }
             guard let store = kept.store else { return calls.close(id) }
             end(id, &calls)
+            if let failure = rewound.failure {
+                return calls.respond(id) { $0.appendUnreadable(failure, of: store, to: &$1) }
+            }
             RestAPI.respond(past: store, kept.staleness, id, &calls)
         }
     }

@@ -71,22 +71,24 @@ final class SingleChunk: ChunkSource, @unchecked Sendable {
 final class RewoundStore: ChunkSource, @unchecked Sendable {
     private(set) var store: Store?
     let staleness: Staleness?
-    private let revision: Revision
+    /// If it is set, ``store`` is the present one.
+    private(set) var failure: OperationFailure?
+    private let point: PastPoint
     private let keys: PastKeys
 
-    init(_ store: Store?, to revision: Revision, for keys: PastKeys, _ staleness: Staleness?) {
+    init(_ store: Store?, to point: PastPoint, for keys: PastKeys, _ staleness: Staleness?) {
         self.store = store
-        self.revision = revision
+        self.point = point
         self.keys = keys
         self.staleness = staleness
     }
 
     func next() -> [UInt8]? {
-        store = try? store?.rewound(to: revision, for: keys)
+        do throws(OperationFailure) { store = try store?.rewound(to: point, for: keys) } catch { failure = error }
         return []
     }
 
-    func copy() -> RewoundStore { RewoundStore(store, to: revision, for: keys, staleness) }
+    func copy() -> RewoundStore { RewoundStore(store, to: point, for: keys, staleness) }
 
     func cancel() { store = nil }
 }

@@ -8,9 +8,11 @@ internal import RastWire
 extension RestAPI {
     /// Answers a list, or a read that names a revision.
     static func read(from store: Store, _ staleness: Staleness?, _ id: CallID, _ calls: inout CallTable) {
-        guard let past = calls[id].request.pastRevision else { return list(id, store, staleness, &calls) }
+        guard let past = calls[id].request.pastPoint else { return list(id, store, staleness, &calls) }
         defer { calls.budget.noteLargeResponse() }
-        calls[id].pin?.pastRevision = past
+        if case .revision(let revision) = past, revision >= store.oldestReadable {
+            calls[id].pin?.pastRevision = revision
+        }
         let keys = calls[id].request.listing?.pastKeys ?? PastKeys(KeyRange(key: calls[id].key.copied))
         do throws(OperationFailure) {
             let rewound = try store.rewound(to: past, for: keys, scansMax: TimeBudget.loopScansMax)

@@ -15,7 +15,10 @@ enum RestAPI {
         if calls.service.format < .pastRevisions, let format = requiredFormat(id, body, calls) {
             return calls.ask(.requireFormat(format), for: id)
         }
-        if calls.service.format < .tokens, action == .changeTokens {
+        if calls.service.format < .tokens,
+            action == .changeTokens || action == .revert
+                || calls[id].request.isHistory && action.traits.contains(.forLeader)
+        {
             return calls.ask(.requireFormat(.tokens), for: id)
         }
         do throws(Refusal) {
@@ -56,6 +59,9 @@ enum RestAPI {
                 if inspector(id, calls) != nil { throw error }
             }
         }
+        if calls[id].request.action == .revert, try revertRequest(id, body, calls).isDryRun {
+            return try revert(id, body, &calls)
+        }
         calls.forwarder.forward(id, to: leader, body, &calls)
     }
 
@@ -66,6 +72,7 @@ enum RestAPI {
         case .read, .list, .backup, .tokens: read(id, &calls)
         case .watch: try watch(id, &calls)
         case .put, .delete, .deleteRange: write(action, id, body, &calls)
+        case .revert: try revert(id, body, &calls)
         case .transaction:
             let transaction = try transaction(id, body, calls)
             if transaction.isReadOnly { return query(transaction, id, &calls) }
@@ -113,6 +120,7 @@ enum RestAPI {
     private static func write(
         _ action: RequestAction, _ id: CallID, _ body: ByteSlice, _ calls: inout CallTable
     ) {
+        if calls[id].request.isHistory { return purge(id, &calls) }
         let contentType = calls[id].request.contentType.map { calls[id].message.slice($0) } ?? ByteSlice([])
         if calls[id].request.isReadingWrite {
             let transaction = calls[id].request.transaction(
@@ -150,8 +158,8 @@ enum RestAPI {
             reading: bytes.span.extracting(body.range), valueBytesMax: calls.settings.valueBytesMax)
         guard let caller = inspector(id, calls) else { return transaction }
         let permissions = Permission.all(of: transaction)
-        caller.unaudited?.operations = permissions
-        caller.unaudited?.lease = transaction.attachedLeases.first?.description
+        caller.audit { $0.operations = permissions }
+        caller.audit { $0.lease = transaction.attachedLeases.first?.description }
         for permission in permissions { try caller.token?.require(permission) }
         return transaction
     }

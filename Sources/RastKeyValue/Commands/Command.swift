@@ -19,6 +19,8 @@ internal import RastJSON
 /// {"at":123456,"expireReplies":true}
 /// {"at":123456,"createToken":{"name":"ci","sha256":"…",…}}
 /// {"at":123456,"revokeToken":"ci"}
+/// {"at":123456,"revert":{"range":{"start":"a/","end":"a0"},"to":7}}
+/// {"at":123456,"forget":{"range":{"start":"a/","end":"a0"},"to":7}}
 /// {"at":123456,"none":true}
 /// {"at":123456,"members":{…}}
 /// ```
@@ -31,7 +33,7 @@ public enum Command {
     /// each new kind there too.
     public enum Kind: CaseIterable, Sendable {
         case none, members, put, delete, deleteRange, transaction, grant, revoke, revokeWithin, expire,
-            settings, compact, expireReplies, createToken, revokeToken
+            settings, compact, expireReplies, createToken, revokeToken, revert, forget
     }
 
     /// From the first membership of this format on, events keep the records that they replace. It also brings

@@ -23,11 +23,14 @@ enum ParsedOperation {
     case expireReplies
     case createToken(AccessToken)
     case revokeToken([UInt8])
+    indirect case revert(KeyRange, PastPoint)
+    indirect case forget(KeyRange, PastPoint)
 
     /// Whether a client has asked for it. Leaders propose the others by themselves.
     var needsAuthor: Bool {
         switch self {
-        case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .compact, .createToken, .revokeToken:
+        case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .compact, .createToken, .revokeToken,
+            .revert, .forget:
             true
         case .none, .expire, .settings, .members, .expireReplies: false
         }
@@ -137,6 +140,8 @@ struct CommandReader {
         if name.equals("expireReplies", in: bytes) { return .expireReplies }
         if name.equals("createToken", in: bytes) { return .createToken }
         if name.equals("revokeToken", in: bytes) { return .revokeToken }
+        if name.equals("revert", in: bytes) { return .revert }
+        if name.equals("forget", in: bytes) { return .forget }
         if name.equals("none", in: bytes) { return .none }
         if name.equals("members", in: bytes) { return .members }
         throw MalformedCommand()
@@ -161,6 +166,9 @@ struct CommandReader {
         case .members: return .members(format: try readFormat(bytes))
         case .compact: return .compact(before: Revision(try number(bytes)))
         case .revokeToken: return .revokeToken(try blob(from: try next(bytes), bytes))
+        case .revert, .forget:
+            let (range, point) = try readPastRange(bytes)
+            return kind == .revert ? .revert(range, point) : .forget(range, point)
         case .createToken:
             let start = position
             guard (try? scanner.skipValue(in: bytes)) != nil else { throw MalformedCommand() }

@@ -61,11 +61,11 @@ extension EventHistory {
     }
 
     /// Adds the deletion or the expiry of a key.
-    mutating func append(_ kind: Event.Kind, key: Span<UInt8>, previous: Record?, at revision: Revision) {
+    mutating func append(_ kind: Event.Kind, key: Span<UInt8>, previous: Record?, at moment: WriteMoment) {
         let name = Record(
-            key: key, value: Span(), contentType: Span(), revision: revision, createdRevision: revision,
-            version: 0)
-        append(kind, name, previous: previous, at: revision)
+            key: key, value: Span(), contentType: Span(), revision: moment.revision,
+            createdRevision: moment.revision, version: 0, time: moment.time)
+        append(kind, name, previous: previous, at: moment.revision)
     }
 
     mutating func append(_ kind: Event.Kind, _ record: Record, previous: Record?, at revision: Revision) {
@@ -102,10 +102,10 @@ extension EventHistory {
 
     /// Drops all events before a revision, and the previous records of its own.
     ///
-    /// - Precondition: `first` is after ``floor`` and ``previousFloor``, and at most ``last``.
+    /// - Precondition: `first` is after ``floor``, and at most ``last``.
     mutating func compact(before first: Revision) {
         while floor.next < first { dropOldestRevision() }
-        dropOldestPrevious()
+        if previousFloor ?? floor < first { dropOldestPrevious() }
     }
 
     private mutating func dropOldestRevision() {
@@ -195,6 +195,19 @@ extension EventHistory {
                 index += 1
             }
         }
+    }
+
+    /// The revision of the last event that is early enough; nil if there is none. O(log n).
+    func lastRevision(where isEarly: (Event) -> Bool) -> Revision? {
+        var (low, high) = (floor.rawValue, last.rawValue)
+        while low < high {
+            let middle = high - (high - low) / 2
+            forEach(after: .end(of: Revision(middle - 1))) { event in
+                if isEarly(event) { low = middle } else { high = middle - 1 }
+                return false
+            }
+        }
+        return low > floor.rawValue ? Revision(low) : nil
     }
 
     /// The number of the open chunk.

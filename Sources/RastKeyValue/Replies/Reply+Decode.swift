@@ -41,6 +41,8 @@ extension CommandReader {
         let reply: Reply
         if name.equals("transacted", in: bytes) {
             reply = .transacted(try readTransactionReply(bytes, at))
+        } else if name.equals("reverted", in: bytes) {
+            reply = .reverted(try readRevertReply(bytes))
         } else if name.equals("leaseExists", in: bytes) {
             reply = .leaseExists
             guard try next(bytes) == .boolean(true) else { throw MalformedCommand() }

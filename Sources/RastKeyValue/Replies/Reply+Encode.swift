@@ -14,6 +14,7 @@ extension Reply {
     /// {"leaseNotFound":true}
     /// {"leaseNotFound":{"then":1}}
     /// {"revoked":{"lease":"7","count":3,"revision":9}}
+    /// {"reverted":[9,2,1,1,["lock"]]}
     /// ```
     func append(to out: inout [UInt8]) {
         switch self {
@@ -33,6 +34,7 @@ extension Reply {
             out.append(literal: "}}")
         case .conditionFailed(nil): out.append(literal: "{\"conditionFailed\":{}}")
         case .transacted(let reply): reply.append(to: &out)
+        case .reverted(let reply): reply.append(to: &out)
         case .granted(let lease, let ttl):
             out.append("{\"granted\":{\"lease\":\"", lease)
             out.append("\",\"ttl\":", ttl)

@@ -28,6 +28,7 @@ public enum Reply: Equatable, Sendable {
     case leaseNotFound(at: Transaction.OperationPosition?)
     /// The lease was revoked, and its keys were deleted. `revision` is the store's revision after that.
     case revoked(lease: UInt64, deleted: Int, revision: Revision)
+    indirect case reverted(RevertReply)
     /// The lease has a key that the sender may not write, and nothing changed.
     case leaseForbidden
     case tokenRefused(TokenRefusal)

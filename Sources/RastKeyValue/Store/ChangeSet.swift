@@ -1,4 +1,5 @@
 // Makes the changes of one revision in the store's trees, and undoes them if an operation fails.
+internal import RastJSON
 
 /// The changes of one revision while they are made in the store's trees. They can be undone.
 struct ChangeSet {
@@ -34,6 +35,7 @@ struct ChangeSet {
     let revision: Revision
     /// Cluster time.
     private let now: ClusterTime
+    let time: UInt32
     private let answerBytesMax: Int
     private(set) var changes: [AppliedChange] = []
     /// The difference in the bytes of all keys and values.
@@ -51,7 +53,8 @@ struct ChangeSet {
     var unreadableRevision: OperationFailure?
     var hasBinaryKey = false
 
-    init(revision: Revision, now: ClusterTime, limits: TransactionLimits = .logged) {
+    init(revision: Revision, now: ClusterTime, time: UInt32, limits: TransactionLimits) {
+        self.time = time
         self.revision = revision
         self.now = now
         answerBytesMax = limits.answerBytesMax
@@ -141,13 +144,21 @@ struct ChangeSet {
             let record = Record(
                 key: key, value: value, contentType: contentType, revision: revision,
                 createdRevision: present?.createdRevision ?? revision, version: (present?.version ?? 0) + 1,
-                expiry: expiry)
+                expiry: expiry, time: time)
             (replaced, stored) = (present, record)
             return record
         }
         guard let record = stored else { throw .malformed }
         try addChecked(.put(record, replaced: replaced))
         return record
+    }
+
+    /// Writes a past record's value again. The caller has checked the number of changes.
+    mutating func restore(_ past: Record) {
+        changesMax = .max
+        let (key, contentType) = (past.key, past.contentType)
+        hasBinaryKey = hasBinaryKey || !isUTF8(key.span)
+        past.withValue { _ = try? put(key.span, $0, contentType.span, expiry: .none) }
     }
 
     private mutating func list(

@@ -9,7 +9,7 @@ enum MemoryUse {
     static func record(_ byteCount: Int) -> Int { (recordHeadBytes + byteCount + 8 + 15) & ~15 }
 
     /// The offset of a record's bytes, after the object's header (16 bytes) and ``RecordHeader``.
-    private static let recordHeadBytes = 55
+    private static let recordHeadBytes = 59
 
     /// A record's share of its tree node. A node has 1,104 bytes, and 31 to 63 records.
     static let nodeBytesPerRecord = 32
@@ -19,7 +19,11 @@ enum MemoryUse {
 
     /// An event without its key, content type and value: the record's header, and the entries in the history
     /// and in its index.
-    static let eventBytes = 116
+    static let eventBytes = 120
+
+    /// An entry in a key's list of versions, whose array is half full; and the list itself.
+    static let versionBytes = 16
+    static let versionListBytes = 64
 }
 
 extension Record {
@@ -67,9 +71,9 @@ extension Store.HistoryLimits {
 /// The maximum by which a write increases ``Store/memoryBytes``, known before it is proposed.
 public struct StoreGrowth: Hashable, Sendable {
     /// The increase from its keys and leases.
-    public private(set) var bytes = 0
+    public internal(set) var bytes = 0
     /// The increase from its stored reply, if it has an idempotency key.
-    public private(set) var answerBytes = 0
+    public internal(set) var answerBytes = 0
     /// The part of ``bytes`` by which existing counters can grow, when they get more digits.
     public private(set) var digitBytes = 0
 

@@ -20,6 +20,7 @@ public struct Restoration: ~Copyable {
     /// For each key, the record that its next event replaces: that of an earlier event, or of a `previous`
     /// row.
     private var replaced = Tree()
+    private var lastVersion: Record?
 
     /// Creates a store without keys, with the metadata of a snapshot's header.
     ///
@@ -94,14 +95,15 @@ public struct Restoration: ~Copyable {
     ///   lease may be absent or full.
     public mutating func add(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
-        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none
+        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none,
+        time: UInt32 = 0
     ) -> Bool {
         guard !isTreeComplete, revision <= store.revision, Command.isValidKey(key),
             Self.areValid(value, contentType, revision, createdRevision, version)
         else { return false }
         let record = Record(
             key: key, value: value, contentType: contentType, revision: revision,
-            createdRevision: createdRevision, version: version, expiry: expiry)
+            createdRevision: createdRevision, version: version, expiry: expiry, time: time)
         // A lease with more keys could never end, because no revision changes so many.
         guard expiry.lease == 0 || store.lease(expiry.lease).map({ $0.keyCount < Lease.keysMax }) ?? false,
             keepsRecords ? tree.append(record) : follows(record)
@@ -171,7 +173,7 @@ extension Restoration {
         endRecords()
         guard isNext(revision), Command.isValidKey(key) else { return false }
         guard keepsRecords else {
-            store.history.append(.put, key: key, previous: nil, at: revision)
+            store.history.append(.put, key: key, previous: nil, at: WriteMoment(revision, time: 0))
             return true
         }
         guard let record = store.tree.record(key), record.revision == revision else { return false }
@@ -181,20 +183,21 @@ extension Restoration {
     /// Adds the next event: the put of a record that was replaced or removed later.
     public mutating func addPut(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
-        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none
+        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none,
+        time: UInt32 = 0
     ) -> Bool {
         endRecords()
         guard isNext(revision), Command.isValidKey(key),
             Self.areValid(value, contentType, revision, createdRevision, version)
         else { return false }
         guard keepsRecords else {
-            store.history.append(.put, key: key, previous: nil, at: revision)
+            store.history.append(.put, key: key, previous: nil, at: WriteMoment(revision, time: 0))
             return true
         }
         return appendPut(
             Record(
                 key: key, value: value, contentType: contentType, revision: revision,
-                createdRevision: createdRevision, version: version, expiry: expiry))
+                createdRevision: createdRevision, version: version, expiry: expiry, time: time))
     }
 
     private mutating func appendPut(_ record: Record) -> Bool {
@@ -213,7 +216,7 @@ extension Restoration {
     /// Adds a record from before the history, which the next event replaces or removes.
     public mutating func addPrevious(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
-        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry
+        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry, time: UInt32
     ) -> Bool {
         guard store.history.previousFloor != nil, revision <= store.history.floor, Command.isValidKey(key),
             Self.areValid(value, contentType, revision, createdRevision, version)
@@ -221,17 +224,17 @@ extension Restoration {
         guard keepsRecords else { return true }
         let record = Record(
             key: key, value: value, contentType: contentType, revision: revision,
-            createdRevision: createdRevision, version: version, expiry: expiry)
+            createdRevision: createdRevision, version: version, expiry: expiry, time: time)
         return replaced.put(record) == nil
     }
 
     /// Adds the next event: the deletion or the expiry of a key.
-    public mutating func addRemoval(_ kind: Event.Kind, key: Span<UInt8>, revision: Revision) -> Bool {
+    public mutating func addRemoval(_ kind: Event.Kind, key: Span<UInt8>, revision: Revision, time: UInt32 = 0) -> Bool {
         endRecords()
         guard isNext(revision), Command.isValidKey(key), kind != .put else { return false }
         let previous = replaced.remove(key)
         guard !hasPrevious(at: revision) || previous != nil else { return false }
-        store.history.append(kind, key: key, previous: previous, at: revision)
+        store.history.append(kind, key: key, previous: previous, at: WriteMoment(revision, time: time))
         return true
     }
 
@@ -239,5 +242,36 @@ extension Restoration {
         let history = store.history
         guard revision <= store.revision else { return false }
         return revision == history.last.next || revision == history.last && history.count > 0
+    }
+}
+
+// MARK: - Versions
+
+extension Restoration {
+    /// Begins the versions. This and the next functions return false if the row is invalid here.
+    public mutating func add(_ summary: Versions.Summary) -> Bool {
+        guard store.versions.summary == nil, Versions.bytesRange.contains(summary.bytesMax),
+            summary.start.revision <= summary.floor.revision, summary.floor.revision <= store.revision
+        else { return false }
+        store.versions.summary = summary
+        return true
+    }
+
+    public mutating func add(vanished mark: Record) -> Bool {
+        guard store.versions.summary != nil, mark.revision <= store.revision else { return false }
+        store.versions.vanished.add(mark.key, at: mark.moment)
+        return true
+    }
+
+    /// Adds the next entry, in the order of keys, and then of revisions.
+    public mutating func add(version entry: Record) -> Bool {
+        let order = lastVersion.map { unsafe $0.keyBytes.compare(entry.keyBytes) } ?? -1
+        guard store.versions.summary != nil, entry.withKey(Command.isValidKey), entry.expiry == .none,
+            entry.revision <= store.revision, entry.version > 0 || entry.mark != nil,
+            order < 0 || order == 0 && entry.mark != .lost && lastVersion?.revision ?? .empty <= entry.revision
+        else { return false }
+        lastVersion = entry
+        if keepsRecords { store.versions.append(entry) }
+        return true
     }
 }

@@ -17,6 +17,18 @@ extension Store {
     public mutating func apply(_ command: Span<UInt8>, index: UInt64, isAwaited: Bool = true) -> Reply {
         precondition(index > appliedIndex, "entries are applied once, and in order")
         appliedIndex = index
+        defer { if versions.isOverBudget { effort += versions.trim(beside: tree) } }
+        var range = command.indices
+        if command.count > 3, command[2] == UInt8(ascii: "e"), command[3] == UInt8(ascii: "p") {
+            guard let (clock, inner) = try? LeaderClock.read(command) else { return malformed() }
+            set(clock)
+            range = inner
+        }
+        return apply(unchecked: command.extracting(range), isAwaited: isAwaited)
+    }
+
+    @inline(__always)
+    private mutating func apply(unchecked command: Span<UInt8>, isAwaited: Bool) -> Reply {
         var range = command.indices
         if command.count > 2, command[2] == UInt8(ascii: "b") {
             guard let (author, inner) = try? CommandReader.readAuthor(command) else { return malformed() }
@@ -70,6 +82,8 @@ extension Store {
         case .expireReplies: return expireReplies(at)
         case .createToken(let token): return create(token, at)
         case .revokeToken(let name): return revoke(token: name, at)
+        case .revert(let range, let point): return revert(range, to: point, at)
+        case .forget(let range, let point): return forget(range, through: point, at)
         case .put(let put): return apply(put, command, at)
         case .delete(let delete): return apply(delete, command, at)
         case .deleteRange(let range): return apply(range, at)
@@ -147,16 +161,18 @@ extension Store {
         let revision = self.revision.next
         self.revision = revision
         var reply = Reply.none
+        let time = versions.time(at: clusterTime)
         tree.put(key) { current in
             let record = Record(
                 key: key, value: value, contentType: contentType, revision: revision,
                 createdRevision: current?.createdRevision ?? revision, version: (current?.version ?? 0) + 1,
-                expiry: expiry)
+                expiry: expiry, time: time)
             if (current?.expiry ?? .none) != expiry { leases.updateIndexes(from: current, to: record) }
             bytes += value.count - (current?.valueCount ?? -key.count)
             stateHash.mix(.put, index: appliedIndex, at: clusterTime)
             stateHash.mix(record)
             history.append(record, previous: current)
+            if let current { versions.keep(current, replacedBy: record) }
             reply = .written(
                 created: current == nil, revision: revision, createdRevision: record.createdRevision,
                 version: record.version)
@@ -197,7 +213,9 @@ extension Store {
         stateHash.mix(.delete, index: appliedIndex, at: clusterTime)
         stateHash.mix(revision.rawValue)
         stateHash.mix(key)
-        history.append(.delete, key: key, previous: current, at: revision)
+        let moment = WriteMoment(revision, time: versions.time(at: clusterTime))
+        history.append(.delete, key: key, previous: current, at: moment)
+        versions.keep(current, .deleted, at: moment)
         return .deleted(count: 1, revision: revision)
     }
 }

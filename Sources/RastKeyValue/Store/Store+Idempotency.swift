@@ -79,7 +79,7 @@ extension Reply {
     fileprivate var isStored: Bool {
         switch self {
         case .written, .deleted, .conditionFailed, .transacted, .granted, .leaseExists, .leaseNotFound,
-            .revoked:
+            .revoked, .reverted:
             true
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
             .tokenRefused, .failed, .none, .malformed:

@@ -28,7 +28,7 @@ extension Store {
         {
             return finish(.refused, .leaseForbidden)
         }
-        var changeSet = ChangeSet(revision: revision.next, now: clusterTime)
+        var changeSet = makeChangeSet(now: clusterTime)
         exchangeTrees(with: &changeSet)
         let keys = changeSet.leases.keys(of: id)
         // Remove the lease first, so that its number of keys is not updated for each key.
@@ -48,7 +48,7 @@ extension Store {
     mutating func expire(_ ids: [UInt64], _ at: ClusterTime) -> Reply {
         guard revision < .largest else { return malformed() }
         advance(to: at)
-        var changeSet = ChangeSet(revision: revision.next, now: clusterTime)
+        var changeSet = makeChangeSet(now: clusterTime)
         exchangeTrees(with: &changeSet)
         for key in changeSet.leases.expired(by: clusterTime, limit: Transaction.changesMax) {
             changeSet.expire(key)

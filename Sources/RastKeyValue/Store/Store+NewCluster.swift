@@ -1,7 +1,7 @@
 // Prepares a store for a new cluster, or for a backup.
 
 extension Store {
-    /// A copy with the same keys, leases and tokens, but without events and stored replies.
+    /// A copy with the same keys, leases and tokens, but without events, versions and stored replies.
     ///
     /// A new cluster has no knowledge of the old cluster's events and requests.
     ///
@@ -11,6 +11,7 @@ extension Store {
         var store = self
         store.revision = max(revision, self.revision)
         store.history = EventHistory(after: store.revision, limits: settings)
+        store.versions = Versions()
         store.storedReplies = IdempotencyTable()
         return store
     }

@@ -13,6 +13,7 @@ public struct Relocation: Sendable {
         case keys(KeyRange)
         case leases(tree: Int, KeyRange)
         case replies(after: UInt64)
+        case versions(chunk: Int)
         case events(after: EventID)
     }
 
@@ -34,7 +35,10 @@ extension Store {
             relocation.phase = .leases(tree: rest == nil ? number + 1 : number, rest ?? .all)
         case .replies(let index):
             let last = storedReplies.relocate(after: index)
-            relocation.phase = last.map { .replies(after: $0) } ?? .events(after: .end(of: Revision(0)))
+            relocation.phase = last.map { .replies(after: $0) } ?? .versions(chunk: 0)
+        case .versions(let chunk):
+            relocation.phase =
+                versions.relocate(chunk: chunk) ? .versions(chunk: chunk + 1) : .events(after: .end(of: Revision(0)))
         case .events(let id):
             let tree = tree
             let last = history.replaceChunk(after: id) { $0.relocated(tree, &relocation.replaced) }
@@ -86,7 +90,7 @@ extension Record {
             return Record(
                 key: bytes.extracting(0..<keyCount), value: bytes.extracting(typeEnd..<bytes.count),
                 contentType: bytes.extracting(keyCount..<typeEnd), revision: revision,
-                createdRevision: createdRevision, version: version, expiry: expiry)
+                createdRevision: createdRevision, version: version, expiry: expiry, time: time)
         }
     }
 }

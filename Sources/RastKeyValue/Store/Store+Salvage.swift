@@ -9,6 +9,7 @@ extension Store {
         store.revision = revision
         store.history = EventHistory(after: revision, limits: settings)
         if history.previousFloor != nil { store.history.previousFloor = revision }
+        store.versions = Versions()
         return store
     }
 }

@@ -9,7 +9,7 @@ extension Store {
         guard count <= Transaction.changesMax else {
             return finish(.refused, .tooManyKeys(count: count, at: nil))
         }
-        var changeSet = ChangeSet(revision: revision.next, now: clusterTime)
+        var changeSet = makeChangeSet(now: clusterTime)
         exchangeTrees(with: &changeSet)
         changeSet.delete(range)
         exchangeTrees(with: &changeSet)
@@ -35,7 +35,7 @@ extension Store {
         limits: TransactionLimits
     ) -> Reply {
         guard revision < .largest else { return malformed() }
-        var changeSet = ChangeSet(revision: revision.next, now: max(clusterTime, at), limits: limits)
+        var changeSet = makeChangeSet(now: max(clusterTime, at), limits: limits)
         let holds: Bool
         do throws(OperationFailure) {
             holds = try tree.satisfies(transaction.comparisons, &changeSet.budget)
@@ -102,6 +102,10 @@ extension Store {
         return finish(.refused, reply)
     }
 
+    func makeChangeSet(now: ClusterTime, limits: TransactionLimits = .logged) -> ChangeSet {
+        ChangeSet(revision: revision.next, now: now, time: versions.time(at: now), limits: limits)
+    }
+
     /// Exchanges the trees of the store and of `changeSet`, so that nothing is copied. A second call returns
     /// them.
     mutating func exchangeTrees(with changeSet: inout ChangeSet) {
@@ -119,20 +123,24 @@ extension Store {
         stateHash.mix(revision.rawValue)
         bytes += changeSet.bytes
         if changeSet.hasBinaryKey { hasNewerRecords = true }
+        let moment = WriteMoment(revision, time: changeSet.time)
         for change in changeSet.changes {
             switch change {
             case .put(let record, let replaced):
                 stateHash.mix(StateHash.EntryEffect.put.rawValue)
                 stateHash.mix(record)
                 history.append(record, previous: replaced)
+                if let replaced { versions.keep(replaced, replacedBy: record) }
             case .delete(let record):
                 stateHash.mix(StateHash.EntryEffect.delete.rawValue)
                 record.withKey { stateHash.mix($0) }
-                record.withKey { history.append(.delete, key: $0, previous: record, at: revision) }
+                record.withKey { history.append(.delete, key: $0, previous: record, at: moment) }
+                versions.keep(record, .deleted, at: moment)
             case .expire(let record):
                 stateHash.mix(StateHash.EntryEffect.expire.rawValue)
                 record.withKey { stateHash.mix($0) }
-                record.withKey { history.append(.expire, key: $0, previous: record, at: revision) }
+                record.withKey { history.append(.expire, key: $0, previous: record, at: moment) }
+                versions.keep(record, .expired, at: moment)
             }
         }
     }

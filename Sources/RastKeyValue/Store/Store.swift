@@ -1,6 +1,6 @@
 // The replicated state machine. Every node applies the same log to it, entry by entry (rules 20 to 25).
 
-/// The store: keys in byte order, leases, tokens, events, and replies under idempotency keys.
+/// The store: keys in byte order, leases, tokens, events, versions, and replies under idempotency keys.
 ///
 /// It has value semantics. `let frozen = store` takes a few retains. The copy can be read on another thread,
 /// and later writes to `store` do not change it. `apply` depends only on the command and the store, so all
@@ -29,8 +29,14 @@ public struct Store: Sendable {
     /// Nil until the first token is created. From then on, every write of a client needs one.
     public internal(set) var tokens: TokenSet?
 
+    /// Set while entries behind lost data are applied: their authors' tokens may be lost too.
+    public var mayLackTokens = false
+
     /// The latest events.
     public internal(set) var history = EventHistory(after: .empty)
+
+    /// The last versions of keys, beyond the events.
+    public internal(set) var versions = Versions()
 
     var tree = Tree()
     var leases = Leases()

@@ -5,15 +5,20 @@ internal import RastJSON
 ///
 /// ```json
 /// {"by":"16 hex","do":{"at":123456,"put":{"key":"a","value":"x"}}}
-/// {"by":"16 hex","file":true,"leases":["7"],"within":["app/"],"do":{…}}
+/// {"by":"16 hex","file":true,"leases":["7"],"within":["app/"],"or":["lock/a"],"do":{…}}
 /// ```
 public struct Author: Equatable, Sendable {
     public let fingerprint: UInt64
     /// The token is in the file of the node that has checked it. Other nodes may not know it.
     public let isFromFile: Bool
-    /// The leases to which the command may attach keys. Each of their keys must have one of the prefixes.
+    /// The leases to which the command may attach keys, or that it revokes. Each of their keys must have
+    /// one of the prefixes, or be one of the keys.
     var leases: [UInt64] = []
     var prefixes: [[UInt8]] = []
+    var keys: [[UInt8]] = []
+
+    /// The leader itself, in a command that clients can send too.
+    public static var leader: Author { Author(fingerprint: 0, isFromFile: true) }
 
     public init(fingerprint: UInt64, isFromFile: Bool) {
         self.fingerprint = fingerprint
@@ -22,8 +27,10 @@ public struct Author: Equatable, Sendable {
 
     public init(_ token: AccessToken, attachingTo leases: [UInt64] = []) {
         self.init(fingerprint: token.fingerprint, isFromFile: token.origin == .file)
-        guard !leases.isEmpty, let prefixes = token.writablePrefixes else { return }
-        (self.leases, self.prefixes) = (leases, prefixes)
+        guard !leases.isEmpty, !token.writable.contains(KeyRange.all) else { return }
+        self.leases = leases
+        prefixes = token.grants.filter { $0.mayWrite && !$0.isExact }.map(\.prefix)
+        keys = token.grants.filter { $0.mayWrite && $0.isExact }.map(\.prefix)
     }
 
     @usableFromInline
@@ -36,6 +43,8 @@ public struct Author: Equatable, Sendable {
             out.append(separated: leases) { Command.append(lease: $0, to: &$1) }
             out.append(literal: "],\"within\":[")
             out.append(separated: prefixes) { Command.append(bytes: $0, to: &$1) }
+            out.append(literal: "],\"or\":[")
+            out.append(separated: keys) { Command.append(bytes: $0, to: &$1) }
             out.append(literal: "]")
         }
         out.append(literal: ",\"do\":")
@@ -73,6 +82,8 @@ extension CommandReader {
                 throw MalformedCommand()
             }
             author.prefixes = try reader.readPrefixes(bytes)
+            guard try reader.nextName(bytes)?.equals("or", in: bytes) == true else { throw MalformedCommand() }
+            author.keys = try reader.readPrefixes(bytes)
             name = try reader.nextName(bytes)
         }
         guard name?.equals("do", in: bytes) == true, bytes[bytes.count - 1] == UInt8(ascii: "}") else {

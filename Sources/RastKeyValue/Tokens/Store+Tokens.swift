@@ -14,7 +14,7 @@ public enum TokenRefusal: Equatable, Sendable {
 
 extension Command {
     /// The first format with tokens, and with the ``Author`` of a command.
-    static let tokensFormat: UInt64 = 4
+    public static let tokensFormat: UInt64 = 4
 
     /// Appends `{"at":123456,"createToken":{"name":"ci","sha256":"…",…}}`.
     public static func appendCreate(_ token: AccessToken, at: ClusterTime, to out: inout [UInt8]) {
@@ -34,9 +34,9 @@ extension Command {
 extension Store {
     /// The reply to a command whose author may not send it at this place of the log; nil if it may.
     mutating func refusal(of author: Author?) -> Reply? {
-        if let tokens, !tokens.admits(author) { return finish(.refused, .tokenRefused(.unauthorized)) }
+        if let tokens, !tokens.admits(author), !(mayLackTokens && author != nil) { return finish(.refused, .tokenRefused(.unauthorized)) }
         guard let author, !author.leases.isEmpty else { return nil }
-        let writable = KeyCoverage(author.prefixes.map { KeyRange(prefix: $0) })
+        let writable = KeyCoverage(author.prefixes.map { KeyRange(prefix: $0) } + author.keys.map { KeyRange(key: $0) })
         let isOwner = author.leases.allSatisfy { leases.hasKeys(of: $0, onlyIn: writable.ranges) }
         return isOwner ? nil : finish(.refused, .leaseForbidden)
     }

@@ -15,6 +15,8 @@ public struct MemoryPlan: Hashable, Sendable {
     public let replyBytes: Int
     /// The limits of the history.
     public let history: Store.HistoryLimits
+    /// For the last versions of keys.
+    public let versionBytes: Int
     /// For the bodies and responses of all connections.
     public let connectionBytes: Int
     /// For entries that are kept for peers, or not applied yet.
@@ -47,7 +49,8 @@ public struct MemoryPlan: Hashable, Sendable {
         history = Self.fit(configuration.store, into: max(oneCopy / 5 * 2, memory / 16, 1 << 20))
         let wanted = max(Replica.Options.defaultReplyBytes, (configuration.storeBytesMax ?? oneCopy) / 4)
         replyBytes = min(wanted, IdempotencyKey.bytesMax, max(memory / 32, 1 << 20))
-        storeBytes = max(oneCopy - history.memoryBytes - replyBytes, memory / 16, 1 << 20)
+        versionBytes = configuration.versionBytesMax ?? min(Versions.defaultBytesMax, memory / 32)
+        storeBytes = max(oneCopy - history.memoryBytes - versionBytes - replyBytes, memory / 16, 1 << 20)
     }
 
     /// Lowers the default limits of the history to this much memory. Other limits stay.
@@ -110,6 +113,7 @@ extension NodeConfiguration {
         }
         logCacheBytes = plan.logCacheBytes
         replyBytes = plan.replyBytes
+        versionBytesMax = plan.versionBytes
         if let storeBytesMax, storeBytesMax > plan.storeBytes {
             log.warning(
                 """

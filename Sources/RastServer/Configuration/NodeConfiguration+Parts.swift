@@ -26,6 +26,7 @@ extension NodeConfiguration {
         settings.growsSnapshotBytes = snapshotBytes == nil
         settings.growsSnapshotEntries = snapshotEntries == nil
         settings.store = store
+        settings.versionBytesMax = versionBytesMax ?? settings.versionBytesMax
         settings.storeBytesMax = storeBytesMax ?? .max
         settings.replyBytes = replyBytes
         settings.cacheBytesMax = logCacheBytes

@@ -43,6 +43,8 @@ public struct NodeConfiguration: Sendable {
     public var store = Store.HistoryLimits.standard
     /// The memory that the store may take while this node leads; nil: the rest of the process's memory.
     public var storeBytesMax: Int?
+    /// The memory for the last versions of keys; nil for a part of this process's memory.
+    public var versionBytesMax: Int?
     public var connectionsMax = Defaults.connectionsMax
     /// The memory that bodies and responses of all connections may take together.
     public var connectionBytesMax = Defaults.connectionBytesMax
@@ -190,6 +192,7 @@ public struct NodeConfiguration: Sendable {
             ("--max-store-bytes", storeBytesMax, 1...(1 << 50), " bytes"),
             ("--history-events", store.historyEvents, Store.HistoryLimits.historyEventsRange, ""),
             ("--history-bytes", store.historyBytes, Store.HistoryLimits.historyBytesRange, " bytes"),
+            ("--versions-bytes", versionBytesMax, Versions.bytesRange, " bytes"),
         ]
         for case (let flag, let value?, let range, let unit) in limits where !range.contains(value) {
             throw UsageError("\(flag) expects \(range.lowerBound) to \(range.upperBound)\(unit).")

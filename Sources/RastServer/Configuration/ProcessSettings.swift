@@ -87,6 +87,7 @@ extension NodeConfiguration {
         Flag("--scrub-interval", \.scrubInterval),
         Flag("--history-events", \.store.historyEvents),
         Flag("--history-bytes", \.store.historyBytes),
+        Flag("--versions-bytes", \.versionBytesMax),
         Flag("--max-store-bytes", \.storeBytesMax),
         Flag("--max-connections", \.connectionsMax),
         Flag("--max-connection-memory", \.connectionBytesMax),

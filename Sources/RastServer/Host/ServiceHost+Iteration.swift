@@ -22,6 +22,7 @@ extension ServiceHost {
         self.now = now
         exchanges.now = now
         let suspended = suspendedNanoseconds()
+        service.replica.wallClock = wallClockMilliseconds()
         service.beginIteration(at: Instant(nanoseconds: now))
         if suspended > suspendedTime + Self.suspensionMin { service.replica.resumedFromSuspension() }
         suspendedTime = max(suspendedTime, suspended)

@@ -68,11 +68,13 @@ public enum ServiceOperation: Sendable {
     case peer(PeerCall, body: ByteSlice, number: UInt8, (any VerifiedCertificate)?)
 }
 
-/// A write that changes no key.
+/// A rare write.
 public enum AdminCommand: Sendable {
     case compact(before: Revision)
     case createToken(AccessToken)
     case revokeToken(name: [UInt8])
+    indirect case revert(KeyRange, to: PastPoint, IdempotencyKey?)
+    indirect case forget(KeyRange)
 
     var format: FormatVersion { if case .compact = self { .pastRevisions } else { .tokens } }
 
@@ -81,6 +83,9 @@ public enum AdminCommand: Sendable {
         case .compact(let revision): Command.appendCompact(before: revision, at: time, to: &out)
         case .createToken(let token): Command.appendCreate(token, at: time, to: &out)
         case .revokeToken(let name): Command.appendRevoke(token: name, at: time, to: &out)
+        case .revert(let range, let point, let key):
+            Command.appendRevert(range, to: point, idempotencyKey: key, at: time, to: &out)
+        case .forget(let range): Command.appendForget(range, at: time, to: &out)
         }
     }
 }

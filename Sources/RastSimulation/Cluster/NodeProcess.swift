@@ -68,6 +68,7 @@ final class NodeProcess {
 
     func beginIteration(at clock: Instant) {
         (host.time, exchanges.now) = (clock.nanoseconds, clock.nanoseconds)
+        service.replica.wallClock = host.wallClockMilliseconds
         service.beginIteration(at: clock)
         frontend.beginIteration(at: clock.nanoseconds, service.state)
     }

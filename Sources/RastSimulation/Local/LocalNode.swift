@@ -53,6 +53,7 @@ public final class LocalNode {
     /// Begins an iteration after this time.
     public func beginIteration(after interval: Interval) {
         host.time += interval.nanoseconds
+        service.replica.wallClock = host.wallClockMilliseconds
         service.beginIteration(at: Instant(nanoseconds: host.time))
         frontend.beginIteration(at: host.time, service.state)
     }

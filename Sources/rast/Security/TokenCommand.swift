@@ -186,7 +186,7 @@ private struct ImportTokens: ParsableCommand {
         var refusals = 0
         // In a cluster without tokens, the first one must be an admin.
         for token in tokens.filter(\.isAdmin) + tokens.filter({ !$0.isAdmin }) {
-            guard let reason = try client.import(token) else { continue }
+            guard let reason = try client.adopt(token) else { continue }
             printError("\(quoted(Array(token.name.utf8))) is not imported: \(reason)")
             refusals += 1
         }

@@ -26,7 +26,7 @@ struct TokensClient {
     }
 
     /// Returns the reason if the cluster has another token in its place.
-    mutating func `import`(_ token: AccessToken) throws -> String? {
+    mutating func adopt(_ token: AccessToken) throws -> String? {
         var request = ClientRequest(.post, path: "/cluster/tokens")
         request.isRepeatable = true
         request.attach(json: token.encoded(as: .imported))

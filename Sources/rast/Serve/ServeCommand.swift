@@ -81,6 +81,11 @@ struct ServeCommand: ParsableCommand {
     var historyBytes = Store.HistoryLimits.standard.historyBytes
     @Option(
         help: .bytes(
+            "The memory for the last versions of keys. The leader's value applies. Without it: 64 MiB, "
+                + "or a 32nd of the memory."))
+    var versionsBytes: Int?
+    @Option(
+        help: .bytes(
             "The memory limit for keys, leases and stored responses. Without it: the machine's limit."))
     var maxStoreBytes: Int?
     @Option(help: .count("The maximum number of client connections."))
@@ -195,6 +200,7 @@ struct ServeCommand: ParsableCommand {
         configuration.scrubInterval = try checkedScrubInterval()
         configuration.store.historyEvents = historyEvents
         configuration.store.historyBytes = historyBytes
+        configuration.versionBytesMax = versionsBytes
         configuration.storeBytesMax = maxStoreBytes
         configuration.connectionsMax = maxConnections
         configuration.connectionBytesMax = maxConnectionMemory

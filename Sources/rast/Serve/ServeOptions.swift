@@ -8,7 +8,7 @@ enum ServeOptions {
     static let valued = [
         "id", "listen", "advertise", "peers", "data", "heartbeat", "election-timeout", "max-value-size",
         "segment-size", "snapshot-bytes", "snapshot-entries", "log-tail", "disk-reserve", "history-events",
-        "history-bytes", "max-store-bytes", "max-connections", "io-threads",
+        "history-bytes", "versions-bytes", "max-store-bytes", "max-connections", "io-threads",
         "max-connection-memory", "head-time", "idle-time", "allow-origin", "allow-host", "redirect",
         "slow-request", "log-level", "log-format", "drain-time", "tls-cert", "tls-key", "tls-client-ca",
         "tokens", "audit-log", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-secret-file",

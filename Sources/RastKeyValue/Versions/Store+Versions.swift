@@ -1,0 +1,179 @@
+// Finds the past of keys in the events, or else in the kept versions (rule 40).
+
+/// A key that has changed since a point in the past.
+struct ChangedKey {
+    /// Any record of that key.
+    let name: Record
+    let past: PastState
+}
+
+/// The keys that one revision has changed.
+public struct RevisionChanges: Sendable {
+    public let moment: WriteMoment
+    public internal(set) var putCount = 0
+    public internal(set) var deletedCount = 0
+    /// The first ones in byte order.
+    public internal(set) var keys: [[UInt8]] = []
+}
+
+extension Store {
+    /// The point's revision; nil for a time that the events do not reach.
+    ///
+    /// - Throws: if the revision lies in the future.
+    func revision(at point: PastPoint) throws(OperationFailure) -> Revision? {
+        switch point {
+        case .revision(let past):
+            guard past <= revision else { throw .futureRevision }
+            return past
+        case .time:
+            guard let start = versions.summary?.start, point.includes(start) else { throw .compacted }
+            let last = history.lastRevision { point.includes($0.record.moment) }
+            return last ?? (history.floor <= start.revision ? start.revision : nil)
+        }
+    }
+
+    /// A copy for reading some keys as they were at a point. It may lack all others.
+    ///
+    /// - Throws: also if that takes more than `scansMax` visits of records.
+    public func rewound(
+        to point: PastPoint, for keys: PastKeys, scansMax: Int = .max
+    ) throws(OperationFailure) -> Store {
+        let past = try revision(at: point)
+        if let past, past >= oldestReadable { return try rewound(to: past, for: keys, scansMax: scansMax) }
+        let point = past.map(PastPoint.revision) ?? point
+        var budget = ScanBudget(limit: scansMax)
+        var store = forNewCluster()
+        let (changed, last) = try keptChanges(in: keys.range, since: point, &budget)
+        for key in changed {
+            try budget.spend(40)
+            switch key.past {
+            case .record(let record): store.tree.put(record)
+            case .absent: key.name.withKey { _ = store.tree.remove($0) }
+            case .expiring, .unknown: throw .compacted
+            }
+        }
+        let isKnownKey = keys.range == KeyRange(key: keys.range.start) && store.count(in: keys.range) == 1
+        guard isKnownKey || !versions.vanished.hasAny(in: keys.range, after: point) else { throw .compacted }
+        store.revision = past ?? last
+        return store
+    }
+
+    /// The keys of a range that have changed since a point, in byte order. All members get the same result.
+    func changes(in range: KeyRange, since point: PastPoint) throws(OperationFailure) -> [ChangedKey] {
+        let past = try revision(at: point)
+        guard let past, past >= oldestReadable else {
+            var budget = ScanBudget(limit: .max)
+            return try keptChanges(in: range, since: past.map(PastPoint.revision) ?? point, &budget).changed
+        }
+        var (seen, changed) = (Tree(), [ChangedKey]())
+        history.forEach(after: .end(of: past)) { event in
+            if event.record.withKey({ range.contains($0) }), seen.put(event.record) == nil {
+                let state = event.previous.map(PastState.record) ?? .absent
+                changed.append(ChangedKey(name: event.record, past: state))
+            }
+            return true
+        }
+        return changed.sorted { $0.name.precedes($1.name) }
+    }
+
+    /// Also returns a revision at which the range had that state.
+    private func keptChanges(
+        in range: KeyRange, since point: PastPoint, _ budget: inout ScanBudget
+    ) throws(OperationFailure) -> (changed: [ChangedKey], last: Revision) {
+        guard let summary = versions.summary, point.includes(summary.start),
+            point.includes(summary.floor) || range == KeyRange(key: range.start)
+        else { throw .compacted }
+        var changed: [ChangedKey] = []
+        var last = point.includes(summary.floor) ? summary.floor.revision : summary.start.revision
+        func add(_ name: Record, _ list: VersionList, current: Record?) {
+            let entry = list.entries.last { point.includes($0.moment) }
+            last = max(last, entry?.revision ?? last)
+            let past = list.state(at: point, current: current, floor: summary.floor)
+            changed.append(ChangedKey(name: name, past: past))
+        }
+        try tree.forEach(in: range) { record throws(OperationFailure) in
+            try budget.spend(4)
+            if point.includes(record.moment) {
+                last = max(last, record.revision)
+            } else {
+                add(record, record.withKey { versions.list(of: $0) }, current: record)
+            }
+            return true
+        }
+        try versions.forEachList(in: range) { list throws(OperationFailure) in
+            try budget.spend(8)
+            let name = list.entries[0]
+            if name.withKey({ tree.record($0) }) == nil { add(name, list, current: nil) }
+            return true
+        }
+        guard point.includes(summary.floor) || !changed.isEmpty || tree.count(in: range) > 0 else {
+            throw .compacted
+        }
+        return (changed.sorted { $0.name.precedes($1.name) }, last)
+    }
+}
+
+// MARK: - Lists of versions
+
+extension Store {
+    /// The last versions of a key, newest first. It reads all events, because only they have expiring keys.
+    public func lastVersions(of key: [UInt8]) -> [(kind: Event.Kind, record: Record)] {
+        var found = (versions.list(of: key.span).entries + [record(key.span)].compactMap { $0 })
+            .compactMap { record in record.eventKind.map { (kind: $0, record: record) } }
+        history.forEach(after: .end(of: Revision(0))) { event in
+            guard event.record.withKey({ compareBytes($0, key.span) == 0 }) else { return true }
+            if let previous = event.previous, previous.revision <= oldestReadable {
+                found.append((.put, previous))
+            }
+            found.append((event.kind, event.record))
+            return true
+        }
+        var last: [(kind: Event.Kind, record: Record)] = []
+        for version in found.sorted(by: { $0.record.revision > $1.record.revision })
+        where last.count < VersionList.countMax && version.record.revision != last.last?.record.revision {
+            last.append(version)
+        }
+        return last
+    }
+
+    /// The latest revisions that have changed a range, as far as its keys and their versions show.
+    public func lastChanges(in range: KeyRange, limit: Int) -> [RevisionChanges] {
+        var records: [Record] = []
+        tree.forEach(in: range) {
+            records.append($0)
+            return true
+        }
+        versions.forEachList(in: range) {
+            records += $0.entries.filter { $0.eventKind != nil }
+            return true
+        }
+        var revisions = records.map(\.revision).sorted(by: >)[...]
+        var oldest = Revision.largest
+        for _ in 0..<limit {
+            guard let next = revisions.first else { break }
+            (oldest, revisions) = (next, revisions.drop { $0 == next })
+        }
+        records.removeAll { $0.revision < oldest }
+        records.sort { $0.revision == $1.revision ? $0.precedes($1) : $0.revision > $1.revision }
+        return records.reduce(into: []) { all, record in
+            if all.last?.moment.revision != record.revision { all.append(RevisionChanges(moment: record.moment)) }
+            let last = all.count - 1
+            if record.mark == nil { all[last].putCount += 1 } else { all[last].deletedCount += 1 }
+            if all[last].keys.count < VersionList.countMax { all[last].keys.append(record.key) }
+        }
+    }
+}
+
+extension Record {
+    fileprivate func precedes(_ other: Record) -> Bool { unsafe keyBytes.compare(other.keyBytes) < 0 }
+
+    /// The change that an entry among the versions stands for.
+    fileprivate var eventKind: Event.Kind? {
+        switch mark {
+        case nil: .put
+        case .deleted: .delete
+        case .expired: .expire
+        case .lost, .expiring: nil
+        }
+    }
+}

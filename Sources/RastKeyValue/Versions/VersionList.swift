@@ -1,0 +1,67 @@
+// The kept versions of one key (rule 40).
+
+/// What a key was at a point in the past.
+enum PastState {
+    case record(Record)
+    case absent
+    /// It had a TTL or a lease.
+    case expiring
+    case unknown
+}
+
+/// The replaced records of a key and the marks between them, oldest first. The current record follows them.
+struct VersionList: Sendable {
+    private(set) var entries: [Record] = []
+    /// The memory of the entries.
+    private(set) var bytes = 0
+
+    /// The most versions, besides the mark of lost ones.
+    static let countMax = 10
+
+    mutating func append(_ entry: Record) {
+        if entries.count > Self.countMax || entries.count == Self.countMax && entries[0].mark != .lost { dropOldest() }
+        entries.append(entry)
+        bytes &+= entry.memoryBytes &+ MemoryUse.versionBytes
+    }
+
+    /// Drops the oldest version. A mark stays at the beginning of the lost ones.
+    mutating func dropOldest() {
+        if entries[0].mark != .lost {
+            let mark = entries[0].marked(.lost, at: entries[0].creation)
+            bytes &+= mark.memoryBytes &+ MemoryUse.versionBytes
+            entries.insert(mark, at: 0)
+        }
+        bytes &-= entries.remove(at: 1).memoryBytes &+ MemoryUse.versionBytes
+    }
+
+    var valueCount: Int { entries.count { $0.mark == nil } }
+
+    /// Before this moment, only the list knows whether the key existed; nil if the current record tells it.
+    func lastRemoval(current: Record?) -> WriteMoment? {
+        guard let first = entries.first, let last = entries.last else { return nil }
+        guard let current else { return last.moment }
+        if first.revision >= current.createdRevision { return nil }
+        return (entries.first { $0.revision >= current.createdRevision } ?? current).moment
+    }
+
+    /// - Parameters:
+    ///   - point: a point before the current record.
+    ///   - current: the key's record in the store.
+    ///   - floor: before it, a key may have had versions of which no trace is left.
+    func state(at point: PastPoint, current: Record?, floor: WriteMoment) -> PastState {
+        let count = entries.lastIndex { point.includes($0.moment) }.map { $0 + 1 } ?? 0
+        if count > 0 {
+            switch entries[count - 1].mark {
+            case nil: return .record(entries[count - 1])
+            case .lost: return .unknown
+            case .expiring: return .expiring
+            case .deleted, .expired: break
+            }
+        } else if !point.includes(floor) {
+            return .unknown
+        }
+        guard let next = count < entries.count ? entries[count] : current, point.includes(next.creation)
+        else { return .absent }
+        return next.expiry == .none ? .unknown : .expiring
+    }
+}

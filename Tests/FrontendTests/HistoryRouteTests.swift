@@ -1,0 +1,80 @@
+// Versions, reads at a time, reverts and purges on a node in memory.
+import RaftCore
+import RastFrontend
+import RastSimulation
+import Testing
+
+@Suite("History and undo")
+struct HistoryRouteTests {
+    private let node: LocalNode
+    private let admin: String
+
+    init() throws {
+        node = try LocalNode.leader()
+        admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")
+        for (key, value) in [("a", "1"), ("b", "1"), ("a", "2"), ("c", "1"), ("t?ttl=1h", "1")] {
+            _ = try node.ask("PUT /kv/app/\(key)", value, as: admin)
+        }
+        _ = try node.ask("DELETE /kv/app/b", as: admin)
+    }
+
+    @Test("a revert is planned, done once at one revision, and can be reverted")
+    func revert() throws {
+        let counts = #""restored":2,"deleted":1,"skipped":1,"skippedKeys":["app/t"]"#
+        #expect(
+            try node.ask("POST /revert", #"{"prefix":"app/","to":3,"dryRun":true}"#, as: admin).text
+                == #"{"revision":7,\#(counts),"restoredKeys":["app/a","app/b"],"deletedKeys":["app/c"]}"# + "\n")
+        for _ in 0..<2 {
+            let response = try node.ask(
+                "POST /revert", #"{"prefix":"app/","to":3}"#, as: admin + "Idempotency-Key: k\r\n")
+            #expect(response.text == #"{"revision":8,\#(counts)}"# + "\n")
+        }
+        #expect(try node.ask("GET /kv/app/a", as: admin).text == "1")
+        #expect(try node.ask("POST /revert", #"{"key":"app/a","to":"7"}"#, as: admin).status == 200)
+        #expect(try node.ask("GET /kv/app/a", as: admin).text == "2")
+    }
+
+    @Test("a deleted key has versions with times, until an admin purges them")
+    func versions() throws {
+        let text = try node.ask("GET /kv/app/b?history", as: admin).text
+        #expect(text.hasPrefix(#"{"key":"app/b","versions":[{"revision":7,"event":"delete","time":"2027-"#))
+        #expect(text.contains(#""value":"1""#))
+        #expect(try node.ask("GET /kv/app/a?at=2030-01-01T00:00:00+01:00", as: admin).text == "2")
+        #expect(try node.ask("GET /kv?prefix=app/&history&limit=1", as: admin).text.contains(#"["app/b"]}]}"#))
+        let writer = try node.createToken(#"{"name":"w","grants":[{"prefix":"app/","write":true}]}"#, as: admin)
+        let requests = [
+            ("DELETE /kv/app/b?history", ""), ("DELETE /kv?prefix=app/&history", ""), ("GET /kv/app/b?history", ""),
+            ("POST /revert", #"{"prefix":"ap","to":3}"#), ("POST /revert", #"{"key":"app/a","to":3,"dryRun":true}"#),
+        ]
+        for (line, body) in requests { #expect(try node.ask(line, body, as: writer).status == 403, "\(line)") }
+        #expect(try node.ask("DELETE /kv/app/b?history", as: admin).text.contains(#""deleted":1"#))
+        #expect(try !node.ask("GET /kv/app/b?history", as: admin).text.contains(#""value""#))
+        #expect(try node.ask("POST /revert", #"{"prefix":"app/","to":3}"#, as: writer).status == 410)
+        #expect(try node.ask("GET /kv/app/a?at=3", as: admin).text == "1")
+    }
+
+    @Test(
+        "a request that is not clear changes nothing",
+        arguments: [
+            ("POST /revert", #"{"prefix":"","to":3}"#, 400), ("POST /revert", #"{"key":"a"}"#, 400),
+            ("POST /revert", #"{"key":"a","prefix":"a","to":3}"#, 400), ("POST /revert", #"{"key":"a","to":0}"#, 400),
+            ("POST /revert", #"{"key":"a","to":99}"#, 400), ("GET /kv/none?history", "", 404),
+            ("POST /revert", #"{"all":true,"to":"2001-01-01T00:00:00Z"}"#, 410),
+            ("GET /kv/app/a?history&at=3", "", 400), ("GET /kv/app/a?at=yesterday", "", 400),
+        ])
+    func refused(line: String, body: String, status: Int) throws {
+        #expect(try node.ask(line, body, as: admin).status == status)
+        #expect(try node.ask("GET /kv?count", as: admin).text == #"{"revision":7,"count":3}"# + "\n")
+    }
+
+    @Test("a grant for one key is no prefix for the keys of a lease")
+    func exactGrant() throws {
+        let grant = #"{"prefix":"lock/a","write":true,"exact":true}"#
+        let narrow = try node.createToken(#"{"name":"n","grants":[\#(grant)]}"#, as: admin)
+        _ = try node.ask("POST /leases", #"{"ttl":60,"id":"7"}"#, as: admin)
+        _ = try node.ask("PUT /kv/lock/ab?lease=7", "1", as: admin)
+        for line in ["DELETE /leases/7", "PUT /kv/lock/a?lease=7"] {
+            #expect(try node.ask(line, as: narrow).status == 403, "\(line)")
+        }
+    }
+}

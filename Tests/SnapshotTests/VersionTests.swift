@@ -1,0 +1,150 @@
+// Kept versions, past states and reverts, against a model that keeps every state (rule 40).
+import RastKeyValue
+import Testing
+
+/// A store, and all states that it has had.
+private struct Modelled {
+    var store = Store()
+    var states: [Revision: [[UInt8]: Record]] = [.empty: [:]]
+    var now: UInt64 = 1_000
+
+    init(events: Int, budget: Int) {
+        apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":4}}".utf8 }
+        apply { Command.append(Store.HistoryLimits(historyEvents: events, historyBytes: 1 << 30), at: $0, to: &$1) }
+        setClock(1_800_000_000_000, budget: budget)
+    }
+
+    @discardableResult
+    mutating func apply(_ encode: (ClusterTime, inout [UInt8]) -> Void) -> Reply {
+        var command: [UInt8] = []
+        encode(ClusterTime(milliseconds: now), &command)
+        let reply = store.apply(command.span, index: store.appliedIndex + 1)
+        if store.count < 100 { states[store.revision] = Self.keys(of: store, in: .all) }
+        return reply
+    }
+
+    mutating func setClock(_ milliseconds: UInt64, budget: Int) {
+        apply {
+            LeaderClock(wallClockMilliseconds: milliseconds, at: $0, versionBytesMax: budget).appendOpening(to: &$1)
+            Command.appendNone(at: $0, to: &$1)
+            $1 += "}".utf8
+        }
+    }
+
+    mutating func put(_ key: String, _ value: String, _ lifetime: Lifetime = .unbounded) {
+        let (key, value) = (Array(key.utf8), Array(value.utf8))
+        apply {
+            Command.appendPut(
+                key: key.span, value: value.span, contentType: Span(), precondition: .none, lifetime: lifetime,
+                at: $0, to: &$1)
+        }
+    }
+
+    func values(of key: String) -> [String] {
+        store.lastVersions(of: Array(key.utf8)).map {
+            $0.kind == .put ? String(decoding: $0.record.value, as: UTF8.self) : "\($0.kind)"
+        }
+    }
+
+    static func keys(of store: Store, in range: KeyRange) -> [[UInt8]: Record] {
+        var keys: [[UInt8]: Record] = [:]
+        store.forEach(in: range) { keys.updateValue($0, forKey: $0.key) == nil }
+        return keys
+    }
+}
+
+@Suite("versions of keys")
+struct VersionTests {
+    @Test("a past state is exact or refused, also in a copy from a snapshot", arguments: 0..<12 as Range<UInt64>)
+    func model(seed: UInt64) throws {
+        var random = SplitMix64(seed: seed)
+        let budget = [1_500, 6_000, 1 << 20][Int(seed % 3)]
+        var model = Modelled(events: 1 + random.below(8), budget: budget)
+        var (times, fromVersions) = ([Revision: Int](), 0)
+        for step in 0..<300 {
+            model.now += UInt64(random.below(700))
+            let key = "\(random.below(3))/\(random.below(4))"
+            let range = [KeyRange(key: Array(key.utf8)), KeyRange(prefix: Array(key.utf8.prefix(2)))][step % 2]
+            let past = Revision(max(1, model.store.revision.rawValue - min(model.store.revision.rawValue, UInt64(random.below(30)))))
+            switch random.below(20) {
+            case 0..<10: model.put(key, String(repeating: "\(step % 3)", count: random.below(9) == 0 ? 400 : 1))
+            case 10 where key.hasPrefix("0"): model.put(key, "t", .ttl(milliseconds: 1_000))
+            case 11, 12: model.apply { Command.appendDelete(range: range, idempotencyKey: nil, at: $0, to: &$1) }
+            case 13: model.apply { Command.appendExpire([], at: $0, to: &$1) }
+            case 14 where step % 4 == 0: model.apply { Command.appendForget(range, at: $0, to: &$1) }
+            case 15: model.setClock(1_800_000_000_000 + model.now - UInt64(random.below(3_000)), budget: budget)
+            case 16, 17: try revert(range, to: past, &model)
+            default: break
+            }
+            model.store.history.forEach(after: .end(of: Revision(0))) {
+                times[$0.revision] = Int($0.record.time)
+                return true
+            }
+            let time = times[past] ?? 0
+            let byTime = times.filter { $0.value <= time }.keys.max() ?? .empty
+            #expect(times.allSatisfy { $0.key < past ? $0.value <= time : $0.value >= time })
+            for (point, revision) in [(PastPoint.revision(past), past), (.time(seconds: time), byTime)] {
+                guard let then = try? model.store.rewound(to: point, for: PastKeys(range)) else { continue }
+                let expected = model.states[revision]?.filter { range.contains($0.key.span) }
+                #expect(Modelled.keys(of: then, in: range) == expected, "step \(step), \(point)")
+                #expect(model.states[then.revision]?.filter { range.contains($0.key.span) } == expected)
+                if revision < model.store.oldestReadable { fromVersions += 1 }
+            }
+            #expect(model.store.versions.bytes <= budget)
+            guard step % 25 == 24 else { continue }
+            let file = encoded(model.store)
+            let copy = try decoded(file).store
+            #expect(encoded(copy) == file && copy.versions.bytes == model.store.versions.bytes)
+            model.store = copy
+        }
+        #expect(fromVersions > (budget > 6_000 ? 100 : 0))
+    }
+
+    private func revert(_ range: KeyRange, to past: Revision, _ model: inout Modelled) throws {
+        let (before, revision) = (Modelled.keys(of: model.store, in: .all), model.store.revision)
+        let reply = model.apply { Command.appendRevert(range, to: .revision(past), at: $0, to: &$1) }
+        let (after, then) = (Modelled.keys(of: model.store, in: .all), try #require(model.states[past]))
+        guard case .reverted(let result) = reply else {
+            return #expect(reply == .failed(.compacted, at: nil) && after == before)
+        }
+        #expect(result.revision == (after == before ? revision : revision.next))
+        for key in Set(before.keys).union(then.keys).union(after.keys) {
+            if !range.contains(key.span) || result.skippedKeys.contains(key) {
+                #expect(after[key] == before[key])
+            } else if then[key]?.expiry ?? .none == .none {
+                #expect(after[key]?.value == then[key]?.value)
+            }
+        }
+        #expect(result.skippedKeys.allSatisfy { $0.first == UInt8(ascii: "0") })
+    }
+
+    @Test("expiring keys and a few large, busy ones displace no versions")
+    func neighbours() {
+        var model = Modelled(events: 10, budget: 200_000)
+        for number in 1...12 { model.put("config", "\(number)") }
+        model.apply { Command.appendDelete(range: .all, idempotencyKey: nil, at: $0, to: &$1) }
+        for number in 0..<1_000 {
+            model.put("busy/\(number % 5)", String(repeating: "x", count: 9_000))
+            model.put("session/\(number % 300)", "x", .ttl(milliseconds: 60_000))
+        }
+        #expect(model.values(of: "config") == ["delete"] + (4...12).reversed().map { "\($0)" })
+    }
+
+    @Test("a purged value is in no snapshot")
+    func purge() {
+        var model = Modelled(events: 100, budget: 1 << 20)
+        for value in ["secret", "other"] { model.put("password", value) }
+        #expect(offsets(of: Array("secret".utf8), in: encoded(model.store)).count == 2)
+        model.apply { Command.appendForget(KeyRange(key: Array("password".utf8)), at: $0, to: &$1) }
+        #expect(offsets(of: Array("secret".utf8), in: encoded(model.store)).isEmpty)
+        #expect(model.values(of: "password") == ["other"])
+    }
+
+    @Test("the versions of one key can fill several chunks")
+    func chunks() throws {
+        var model = Modelled(events: 1, budget: 64 << 20)
+        for number in 0..<8 { model.put("k\(number % 2)", String(repeating: "\(number)", count: 600_000)) }
+        let file = encoded(model.store)
+        #expect(try encoded(decoded(file).store) == file)
+    }
+}

@@ -1265,7 +1265,7 @@ paths:
       description: >-
         The first token of a cluster without tokens must be an admin (`409` `admin_required`). From then on, every
         member requires tokens. A name, hash or certificate that a token has already gets `409` `token_exists`.
-        After `504`, the token may exist, and its secret is lost.
+        The names `.` and `..` get `400`. After `504`, the token may exist, and its secret is lost.
       parameters: *tokenParameters
       requestBody:
         required: true

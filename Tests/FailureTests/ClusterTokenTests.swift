@@ -83,7 +83,7 @@ extension Failures {
                     done; echo
                     rast token create job --lock a >job
                     for name in a ab; do rast lock $name --token-file job -- echo held $name 2>/dev/null; done
-                    rast token remove app; RAST_TOKEN= rast get app/a &>/dev/null; echo $?
+                    rast token remove app 2>/dev/null; RAST_TOKEN= rast get app/a &>/dev/null; echo $?
                     rast token create extra --admin --file third >/dev/null
                     until rast status | grep -o "tokens files differ"; do sleep 0.2; done
                     echo '{' >third

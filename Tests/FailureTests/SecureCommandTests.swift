@@ -59,6 +59,27 @@ extension Failures {
             #expect(try shell.run("rast get app/a --token-file r") == "1\n")
         }
 
+        @Test("an import can be repeated, and advises to remove --tokens only if the node's file is imported")
+        func importAdvice() throws {
+            let (shell, port) = (try ShellSession(), try Ports.free(1)[0])
+            try shell.run(
+                """
+                rast token create root --admin --file tokens >root && : >empty &&
+                rast token create ci --grant a:r --file tokens && rast token create b --admin --file other
+                """)
+            try shell.run("rast token create x --lock '' --file tokens", 2, "--lock")
+            try shell.start(
+                "rast serve --data d --listen 127.0.0.1:\(port) --tokens tokens",
+                until: LogMessage.becameLeader)
+            shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(port) RAST_TOKEN_FILE=root"
+            try shell.run("rast token import empty", 2, "has no tokens")
+            try shell.run("rast token import other --timeout 30s", 0, "Keep --tokens")
+            try shell.run("rast token import tokens", 0, "no longer need --tokens")
+            try shell.run("rast token remove ci", 0, "--tokens file stays valid")
+            try shell.run("rast token import tokens", 0, "1 of the file's 2 tokens", "1 had been revoked")
+            try shell.run("rast token remove b --file other", 0, "without --file")
+        }
+
         @Test("client certificates and grants apply, and a lock ends with its token")
         func restricted() throws {
             let (shell, port) = (try ShellSession(), try Ports.free(1)[0])

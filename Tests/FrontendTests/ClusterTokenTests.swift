@@ -58,7 +58,7 @@ struct ClusterTokenTests {
         "a token that is not valid, or not new, is refused",
         arguments: [
             ("", 400), ("[]", 400), ("{}", 400), (#"{"name":"a","expire":"x"}"#, 400),
-            (#"{"name":"root"}"#, 409),
+            (#"{"name":"root"}"#, 409), (#"{"name":"."}"#, 400), (#"{"name":".."}"#, 400),
             (#"{"name":"a","expires":"2001-01-01T00:00:00Z"}"#, 400), (#"{"name":"a","origin":"file"}"#, 400),
             (#"{"name":"a"} x"#, 400), (#"{"name":"a","grants":[{"prefix":"","exact":true}]}"#, 400),
         ])

@@ -120,3 +120,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="RastCertificateExpires", instance="a"}', value: 1}
           - {labels: '{alertname="RastCertificateExpires", instance="b"}', value: 1}
+
+  - name: members differ in their protection and tokens files, and one file is not valid
+    interval: 15s
+    input_series:
+      - {series: 'rast_members_less_protected{job="rast", instance="a"}', values: "1x80"}
+      - {series: 'rast_tokens_files_differ{job="rast", instance="a"}', values: "1x80"}
+      - {series: 'rast_tokens_file_reload_failed{job="rast", instance="a"}', values: "0x80"}
+      - {series: 'rast_tokens_file_reload_failed{job="rast", instance="b"}', values: "1x80"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30s}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="RastMemberLessProtected"}', value: 1}
+          - {labels: '{alertname="RastTokensFilesDiffer"}', value: 1}
+          - {labels: '{alertname="RastTokensFileReloadFailed", instance="b"}', value: 1}

@@ -121,6 +121,31 @@ groups:
           summary: "A certificate or CA of {{ $labels.instance }} of {{ $labels.job }} ends within 7 days, or has ended"
           action: "Find it with `rast cert list`, and renew it: see docs/operations/security.md."
 
+      # Members differ for a while when they are secured one at a time.
+      - alert: RastMemberLessProtected
+        expr: max by (job) (rast_members_less_protected) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A member of {{ $labels.job }} lacks a protection that another one has"
+          action: "Run `rast status`. It names the member and the options to change."
+
+      - alert: RastTokensFilesDiffer
+        expr: max by (job) (rast_tokens_files_differ) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The members of {{ $labels.job }} have different tokens files"
+          action: "Run `rast status`. Copy one file to all members, or use `rast token import FILE`."
+
+      - alert: RastTokensFileReloadFailed
+        expr: max by (job, instance) (rast_tokens_file_reload_failed) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} cannot use its changed tokens file"
+          action: "Correct the file: the node's log names the error. The old tokens stay valid until then."
+
       - alert: RastErrors
         expr: >
           sum by (job, instance, route, status)

@@ -4,9 +4,10 @@ public import RastKeyValue
 extension Refusal {
     /// `401`: the request has no token.
     public static let missingToken = Refusal(
-        401, .unauthorized, "Send a token: Authorization: Bearer TOKEN, or as the password of curl -u :TOKEN."
-    )
-    public static let unknownToken = Refusal(401, .unauthorized, "This node does not know the token.")
+        401, .unauthorized,
+        "Send a token: Authorization: Bearer TOKEN, or as the password of curl -u :TOKEN. "
+            + "A client certificate without grants is not enough.")
+    public static let unknownToken = Refusal(401, .unauthorized, "The token is unknown, or was revoked.")
     public static let expiredToken = Refusal(401, .unauthorized, "The token has expired.")
     public static let noTokensHere = Refusal.notReady(
         "The cluster requires tokens, and this node has none: add --tokens, or run `rast token import FILE`.")
@@ -36,6 +37,7 @@ extension Refusal {
             case .hashTaken: exists("The cluster has this token already, with another name or other rights.")
             case .certificateTaken:
                 exists("Another token has the grants of this certificate: remove it first.")
+            // `rast token import` recognises the first four words.
             case .wasRevoked: exists("This token was revoked, and cannot be imported again.")
             case .tooMany:
                 Refusal(409, .tooManyTokens, "A cluster has at most \(limits): remove unused ones.")

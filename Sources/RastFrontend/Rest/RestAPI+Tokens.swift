@@ -30,6 +30,9 @@ extension RestAPI {
             return calls.ask(.administer(.revokeToken(name: calls[id].key.copied)), for: id)
         }
         let wanted = try token(in: body)
+        if wanted.name == "." || wanted.name == ".." {
+            throw .badRequest("A URL cannot name a token \".\" or \"..\": choose another name.")
+        }
         if calls.access.isExpired(wanted) { throw .badRequest("\"expires\" lies in the past.") }
         // A request without a token takes effect only if this is the cluster's first one.
         if calls[id].caller?.token == nil {

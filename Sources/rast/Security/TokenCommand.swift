@@ -59,6 +59,7 @@ private struct CreateToken: ParsableCommand {
     @OptionGroup var options: TokenOptions
 
     func run() throws {
+        if lock.contains("") { throw UsageError("--lock expects a name of at least one byte.") }
         let locks = lock.map(LockCommand.keys(of:)).flatMap {
             [
                 Grant(prefix: $0.key, mayRead: true, mayWrite: true, isExact: true),
@@ -156,12 +157,21 @@ private struct RemoveToken: ParsableCommand {
     @OptionGroup var options: TokenOptions
 
     func run() throws {
-        if let file = options.file { return try TokenFileEditor(path: file).remove(name: name) }
+        if let file = options.file {
+            try TokenFileEditor(path: file).remove(name: name)
+            printError("If it was imported, the cluster's copy stays valid: remove it also without --file.")
+            return
+        }
         var client = try TokensClient(options.cluster)
         if !force, try client.isOnlyAdmin(name) {
             throw failed("This is the last admin token: create another one first, or add --force.")
         }
+        // Asked first, because the caller may revoke its own token.
+        let hasFile = client.hasTokensFile()
         try client.remove(name)
+        if hasFile {
+            printError("A different token of this name in a --tokens file stays valid: see --file.")
+        }
     }
 }
 
@@ -180,20 +190,29 @@ private struct ImportTokens: ParsableCommand {
 
     func run() throws {
         let now = Timestamp(seconds: Int(wallClockSeconds()))
-        let all = try TokenFileEditor(path: file).read()
+        let (all, hash) = try TokenFileEditor(path: file).readWithHash()
+        if all.isEmpty { throw UsageError("\(file) has no tokens: name the file of `rast serve --tokens`.") }
         let tokens = all.filter { !$0.isExpired(at: now) }
         var client = try TokensClient(cluster)
-        var refusals = 0
+        var (refusals, revoked) = (0, 0)
         // In a cluster without tokens, the first one must be an admin.
         for token in tokens.filter(\.isAdmin) + tokens.filter({ !$0.isAdmin }) {
             guard let reason = try client.adopt(token) else { continue }
             printError("\(quoted(Array(token.name.utf8))) is not imported: \(reason)")
-            refusals += 1
+            if TokensClient.isRevocation(reason) { revoked += 1 } else { refusals += 1 }
         }
-        let expired = all.count > tokens.count ? " \(all.count - tokens.count) had expired." : ""
-        try writeLine(
-            "The cluster has \(tokens.count - refusals) of the file's \(all.count) tokens.\(expired)")
+        let imported = tokens.count - refusals - revoked
+        var summary = "The cluster has \(imported) of the file's \(all.count) tokens."
+        if all.count > tokens.count { summary += " \(all.count - tokens.count) had expired." }
+        if revoked > 0 { summary += " \(revoked) had been revoked." }
+        try writeLine(summary)
         if refusals > 0 { throw ExitCode(1) }
-        try writeLine("Nodes no longer need --tokens: remove it at their next restart.")
+        if !client.hasAdmin(at: now) {
+            try writeLine("Keep --tokens until `rast token list` shows an admin, and each file is imported.")
+        } else if !client.membersHaveNoFile(otherThan: hash) {
+            try writeLine("Keep --tokens on each node until its own file is imported: it may be another one.")
+        } else {
+            try writeLine("Nodes no longer need --tokens: remove it at their next restart.")
+        }
     }
 }

@@ -7,6 +7,9 @@ internal import RastServer
 struct TokensClient {
     private var client: ClusterClient
 
+    /// The limit for a node's status, which only chooses a hint.
+    private static let statusTimeoutNanoseconds: UInt64 = 1_000_000_000
+
     init(_ options: ClientOptions) throws { client = try options.client() }
 
     /// Returns the secret; nil for a certificate's token.
@@ -32,16 +35,57 @@ struct TokensClient {
         request.attach(json: token.encoded(as: .imported))
         let response = try send(request)
         if response.problem?.code == "token_exists" { return response.errorText }
+        // A file can have a name that the cluster refuses. Its other tokens are still imported.
+        if response.problem?.code == "bad_request" { return response.errorText }
         guard response.status == 201 else { throw refused(response) }
         return nil
     }
 
+    /// Whether an import was refused because the token is revoked. All conflicts have the same error code.
+    static func isRevocation(_ reason: String) -> Bool { reason.hasPrefix("This token was revoked") }
+
     mutating func list() throws -> [AccessToken] {
         let response = try send(ClientRequest(.get, path: "/cluster/tokens"))
+        guard let tokens = Self.listedTokens(in: response) else { throw refused(response) }
+        return tokens
+    }
+
+    private static func listedTokens(in response: ClientResponse) -> [AccessToken]? {
         guard response.isSuccess, let tokens = JSONValue(response.body)?["tokens"]?.elements else {
-            throw refused(response)
+            return nil
         }
         return tokens.compactMap { try? AccessToken.read(Array(response.body[$0.range]), as: .visible) }
+    }
+
+    /// Whether the cluster has a valid admin token; false if it does not answer.
+    mutating func hasAdmin(at now: Timestamp) -> Bool {
+        guard let response = try? send(ClientRequest(.get, path: "/cluster/tokens")),
+            let tokens = Self.listedTokens(in: response)
+        else { return false }
+        return tokens.contains { $0.isAdmin && !$0.isExpired(at: now) }
+    }
+
+    /// Whether one of the endpoints reports a tokens file.
+    func hasTokensFile() -> Bool {
+        let answers = ClusterClient.send(
+            ClientRequest(.get, path: "/status"), toEach: client.endpoints,
+            timeoutNanoseconds: Self.statusTimeoutNanoseconds)
+        for case .success(let response) in answers {
+            if JSONValue(response.body)?["access"]?["tokensFile"] != nil { return true }
+        }
+        return false
+    }
+
+    /// Whether each member answers, and has no tokens file or the one with this hash.
+    func membersHaveNoFile(otherThan hash: String) -> Bool {
+        let view = ClusterView(of: client.endpoints, timeoutNanoseconds: Self.statusTimeoutNanoseconds)
+        for row in view.rows {
+            guard let document = row.document, let access = JSONValue(document)?["access"] else {
+                return false
+            }
+            if let file = access["tokensFile"], file["sha256"]?.string != hash { return false }
+        }
+        return !view.rows.isEmpty
     }
 
     /// Whether the caller would lock all admins out by removing this token.

@@ -1895,12 +1895,18 @@ components:
       properties:
         put:
           type: object
-          required: [key]
+          description: An entry of a list is a valid put, unless its `ttl` is below one second.
           additionalProperties: false
+          anyOf: [{ required: [key] }, { required: [keyBase64] }]
           oneOf: [{ required: [value] }, { required: [base64] }]
           properties:
             key: *keyText
+            keyBase64: { type: string, description: 'Replaces `key`. A key that is not UTF-8 has no content type.' }
             value: { type: string }
+            encoding: { type: string, enum: [utf-8, base64], description: The encoding of `value`. }
+            revision: { type: integer, description: 'Ignored, and only valid with `createdRevision` and `version`.' }
+            createdRevision: { type: integer }
+            version: { type: integer }
             base64: { type: string, contentEncoding: base64 }
             contentType: { type: string, maxLength: 255 }
             previous: { type: boolean }
@@ -1935,6 +1941,7 @@ components:
         delete:
           oneOf:
             - { type: object, required: [key], additionalProperties: false, properties: { key: *keyText, previous: { type: boolean } } }
+            - { type: object, required: [keyBase64], additionalProperties: false, properties: { keyBase64: { type: string }, previous: { type: boolean } } }
             - type: object
               required: [prefix]
               additionalProperties: false

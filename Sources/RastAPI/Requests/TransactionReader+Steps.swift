@@ -22,36 +22,6 @@ extension TransactionReader {
         return step
     }
 
-    private mutating func put(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
-        var seen = SeenNames()
-        var key: [UInt8]?
-        var value: [UInt8]?
-        var contentType: [UInt8] = []
-        var lifetime = Lifetime.unbounded
-        var hasPrevious = false
-        try expectObject(body, "{\"key\":\"a\",\"value\":\"x\"}")
-        while let name = try nextName(
-            body, of: ["key", "value", "base64", "contentType", "ttl", "lease", "previous"], &seen)
-        {
-            switch name {
-            case 0: key = try self.key(body)
-            case 1, 2:
-                guard value == nil else { throw bad("value or base64 is given, not both") }
-                value = name == 1 ? try text(body) : try base64(body)
-                try checkValue(value?.count ?? 0)
-            case 3: contentType = try self.contentType(body)
-            case 6: hasPrevious = try boolean(body)
-            default:
-                if lifetime != .unbounded { throw bad("ttl or lease is given, not both") }
-                lifetime = try self.lifetime(body, isLease: name == 5)
-            }
-        }
-        guard let key else { throw bad("the key is missing") }
-        guard let value else { throw bad("value or base64 is missing") }
-        let step = Transaction.Step.put(key: key, value: value, contentType: contentType, lifetime: lifetime)
-        return hasPrevious ? .withPrevious(step) : step
-    }
-
     private mutating func add(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
         var seen = SeenNames()
         var key: [UInt8]?
@@ -85,22 +55,7 @@ extension TransactionReader {
         return .count(range)
     }
 
-    /// Parses a value that is given as a string.
-    private mutating func text(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
-        let token = try next(body, atMost: valueBytesMax, orElse: .tooLarge, status: 413)
-        guard case .string(let text) = token else { throw bad("a string was expected") }
-        // Refuse a value that is too large before it is copied.
-        if !text.isEscaped { try checkValue(text.range.count) }
-        return text.unescaped(in: body)
-    }
-
-    private func checkValue(_ count: Int) throws(Refusal) {
-        guard count > valueBytesMax else { return }
-        throw bad(
-            "the value has \(count) bytes; at most \(valueBytesMax) are taken", .tooLarge, status: 413)
-    }
-
-    private mutating func lifetime(
+    mutating func lifetime(
         _ body: Span<UInt8>, isLease: Bool
     ) throws(Refusal) -> Lifetime {
         if isLease { return .lease(try leaseID(body)) }
@@ -119,7 +74,7 @@ extension TransactionReader {
         return id
     }
 
-    private mutating func contentType(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
+    mutating func contentType(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
         let type = try string(body)
         guard isMediaType(type.span) else {
             throw bad(
@@ -163,12 +118,15 @@ extension TransactionReader {
         var step: Transaction.Step?
         try expectObject(body, "{\"key\":\"a\"}")
         var hasPrevious = false
-        while let name = try nextName(body, of: ["key", "prefix", "previous"], &seen) {
+        while let name = try nextName(body, of: ["key", "prefix", "previous", "keyBase64"], &seen) {
             guard step == nil || name == 2 else { throw bad("key or prefix is given, not both") }
             if name == 2 {
                 hasPrevious = try boolean(body)
             } else if name == 0 {
                 step = .delete(key: try key(body))
+            } else if name == 3 {
+                let key = try exactKey(body)
+                step = isUTF8(key.span) ? .delete(key: key) : .deleteRange(KeyRange(key: key))
             } else {
                 let prefix = try blob(body)
                 guard !prefix.isEmpty else {

@@ -49,6 +49,7 @@ struct BackupCommand: ParsableCommand {
             throw UsageError(
                 "A backup is binary data: name a file, or use a pipe: rast backup - | …")
         }
+        if file != "-" { try refuseOtherFile() }
         let writer = BackupWriter(to: file == "-" ? nil : try AtomicFile(file))
         defer { writer.end() }
         let response: ClientResponse
@@ -79,6 +80,17 @@ struct BackupCommand: ParsableCommand {
         try output.write(text: "\(file): \(keyCount(keys)) at revision \(revision), \(size)", json: summary)
     }
 
+    /// A mistaken argument must not replace a token file, a key or a node's data.
+    private func refuseOtherFile() throws(StartFailure) {
+        var status = stat()
+        guard stat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return }
+        let raw = open(file, O_RDONLY | O_CLOEXEC)
+        guard raw >= 0 else { return }
+        defer { close(raw) }
+        var start: [UInt8] = [0, 0]
+        guard read(raw, &start, start.count) > 0, start != [0x1F, 0x8B] else { return }
+        throw StartFailure("\(file) exists and is not a backup: name another file, or remove it first.")
+    }
 }
 
 /// Writes a backup to a file, and verifies it as it arrives.

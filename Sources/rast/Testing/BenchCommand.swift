@@ -175,7 +175,8 @@ struct BenchCommand: ParsableCommand {
 
     /// Fails if the prefix has keys already, because the run would overwrite and delete them.
     private func refuseOtherKeys(_ plan: LoadPlan) throws {
-        guard prefix != nil, preload else { return }
+        guard prefix != nil else { return }
+        guard preload else { return try refuseUnnumberedKeys(plan) }
         var request = ClientRequest.keys(prefix: plan.prefix)
         request.add("limit", "1")
         var client = try options.client()
@@ -184,6 +185,19 @@ struct BenchCommand: ParsableCommand {
             throw failed(
                 "there are keys under \(quoted(plan.prefix)) already: name another --prefix, or, if they are "
                     + "another run's with as many --keys, use them with --no-preload.")
+        }
+    }
+
+    /// Fails if the first page of the range that the run deletes has a key that no run has written.
+    private func refuseUnnumberedKeys(_ plan: LoadPlan) throws {
+        var request = ClientRequest.keys(prefix: plan.prefix)
+        request.add("start", plan.key(0))
+        request.add("end", plan.deletionRanges.last?.end ?? plan.key(0))
+        var client = try options.client()
+        let entries = JSONValue(try client.expectSuccess(request).body)?["entries"]?.elements ?? []
+        for key in entries.compactMap({ $0["key"]?.bytes })
+        where !key.dropFirst(plan.prefix.count).allSatisfy({ $0 &- 0x30 < 10 }) {
+            throw failed("\(quoted(key)) is no key of an earlier run, and would be deleted: check --prefix.")
         }
     }
 

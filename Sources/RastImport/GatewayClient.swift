@@ -64,6 +64,16 @@ final class GatewayClient {
         }
     }
 
+    /// Whether etcd has keys in its separate v2 store. False if that API is off or refuses.
+    func hasV2Keys() -> Bool {
+        let timeout = min(cluster.timeoutNanoseconds, 2_000_000_000)
+        return ClusterClient.send(
+            ClientRequest(.get, path: "/v2/keys/"), toEach: cluster.endpoints, timeoutNanoseconds: timeout
+        ).contains { result in
+            (try? result.get()).flatMap { JSONValue($0.body) }?["node"]?.list("nodes").isEmpty == false
+        }
+    }
+
     /// etcd answers the same requests, so swapped URLs would make the import delete its keys.
     private func requireRast(_ response: ClientResponse) throws(ImportError) {
         guard response.field("Rast-Node") == nil else { return }

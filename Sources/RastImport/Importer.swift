@@ -26,6 +26,8 @@ public final class Importer {
 
     /// Passes in a row that may fail before the import gives up.
     private static let restartsMax = 10
+    private static let v2Advice =
+        "The import reads the v3 API: convert them first, with `etcdctl migrate` of etcd 3.4."
     private static let pauseMilliseconds: Int32 = 200
 
     /// Contacts both clusters, and takes the target over from an earlier import.
@@ -36,9 +38,12 @@ public final class Importer {
         self.report = report
         (source, targetClient) = (GatewayClient(.etcd, etcd), GatewayClient(.rast, rast))
         try targetClient.requireRast()
-        _ = (try source.revision(), try targetClient.revision())
+        let (revision, _) = (try source.revision(), try targetClient.revision())
         guard source.clusterID != targetClient.clusterID else {
             throw .failed("--from-etcd and --endpoints name the same cluster.")
+        }
+        if revision <= 1, source.hasV2Keys() {
+            throw .failed("etcd has only v2 keys, so nothing was changed. \(Self.v2Advice)")
         }
         target = try ImportTarget(targetClient, source: source.clusterID, replaces: replaces)
         leases = try LeaseMirror(source: source, target: targetClient)
@@ -76,6 +81,7 @@ public final class Importer {
         if latest > revision {
             report(.notice("etcd is still changing: its revisions after \(revision) are not copied."))
         }
+        if source.hasV2Keys() { report(.notice("etcd's v2 keys are not copied. \(Self.v2Advice)")) }
         // Older releases of etcd can lose a lease in a restart, and then keep its keys forever.
         for key in leases.orphanedKeys {
             let name = printable(key, charactersMax: 100)

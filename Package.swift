@@ -195,7 +195,7 @@ let package = Package(
             name: "FailureTests",
             dependencies: [
                 "CCurl", "RastSimulation", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastTLS",
-                "TestSupport",
+                "RastImport", "TestSupport",
             ],
             swiftSettings: common + [unoptimised]),
         // Fuzzing targets, and their corpus as a test. Fuzz/Package.swift builds the fuzzer.

@@ -110,7 +110,7 @@ enum CommandLineWords {
         "add": "put", "read": "get", "cat": "get", "show": "get", "ls": "list", "keys": "list",
         "scan": "list", "start": "serve", "run": "serve", "server": "serve", "nodes": "members",
         "info": "status", "ping": "health", "check": "health", "transaction": "txn", "subscribe": "watch",
-        "follow": "watch", "dump": "backup", "export": "backup", "save": "backup", "migrate": "import",
+        "follow": "watch", "dump": "backup", "save": "backup", "migrate": "import",
         "load": "bench", "benchmark": "bench", "leader": "transfer-leader", "simulator": "simulate",
         "version": "--version", "tls": "cert", "certificate": "cert",
     ]

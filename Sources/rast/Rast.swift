@@ -39,7 +39,7 @@ struct Rast: ParsableCommand {
             ListCommand.self, WatchCommand.self, TxnCommand.self,
             LockCommand.self, StatusCommand.self, HealthCommand.self, TransferLeaderCommand.self,
             MembersCommand.self, CertCommand.self, TokenCommand.self, BackupCommand.self, RestoreCommand.self,
-            RecoverCommand.self, ImportCommand.self,
+            RecoverCommand.self, ExportCommand.self, ImportCommand.self,
             LogCommand.self,
             BenchCommand.self, SimulateCommand.self,
         ])

@@ -49,6 +49,8 @@ extension Failures {
                     let url = cluster[cluster.ids[place % cluster.ids.count]].url
                     var script = block.script.replacing("localhost:8001", with: url.dropFirst(7))
                     for (time, other) in Self.times { script = script.replacing(time, with: other) }
+                    let folder = URL(filePath: TestCluster.program).deletingLastPathComponent().path
+                    script = "PATH='\(folder)':$PATH\n" + script
                     let run = try ProgramRun("bash", ["-uo", "pipefail", "-c", script], seconds: 60)
                     let lines = run.output.split(separator: "\n").map(String.init)
                     #expect(lines == expected, "\(block.title): \(run)")

@@ -19,6 +19,13 @@ extension Failures {
             #expect(try !output.contains(shell.run("printf $RAST_TOKEN")))
             try shell.run("head -c 900000 /dev/urandom >v; rast put a --file v && rast get a | cmp - v")
             try shell.run("for url in ${RAST_ENDPOINTS//,/ }; do rast put b 1 --endpoints $url || exit; done")
+            try shell.run(
+                """
+                token=$(rast token create files --grant f/:rw) && for url in ${RAST_ENDPOINTS//,/ }; do
+                    echo "A=$url" | RAST_TOKEN=$token rast import - --prefix f/ --prune --endpoints $url &&
+                    RAST_TOKEN=$token rast export f/ --endpoints $url | grep -F $url || exit
+                done
+                """)
             try shell.run("rast watch b --initial --count 1", 0, "put\tb\t1")
             try shell.run("rast lock job --token-file <(echo $RAST_TOKEN) -- echo held", 0, "held")
             try shell.run("rast backup saved && rast health && rast status", 0, "led by node")

@@ -1,4 +1,4 @@
-// `rast import`: copies the keys and leases of a running etcd.
+// `rast import`: its options, and the copy of a running etcd.
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
@@ -8,35 +8,62 @@ internal import RastServer
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
-        abstract: "Copy the keys and leases of a running etcd, and follow its changes.",
+        abstract: "Store the keys of a file, a folder or a backup, or copy a running etcd.",
         discussion: """
-            It only reads from etcd. It can be stopped at any time, and the same command resumes. To switch \
-            over, stop etcd's clients, run it with --finish, and start the clients with rast's URLs. Leases \
-            keep their ids, but keys get new revisions. For a backup of rast, use `rast restore`.
+            SOURCE is the output of `rast export` or `consul kv export`, a folder, a .env file, a JSON \
+            object, or a backup. All of it is checked before the first write. Unchanged keys are not \
+            written. Up to 1,000 changes with 4 MiB are atomic. A larger import can be repeated after an \
+            interruption. Keys with a lease are left alone.
+
+            With --from-etcd, it only reads from etcd. It can be stopped at any time, and the same command \
+            resumes. To switch over, stop etcd's clients, run it with --finish, and start the clients with \
+            rast's URLs. Leases keep their ids, but keys get new revisions.
 
             EXAMPLES:
+              rast import .env --prefix app/env/
+              rast import config --prefix app/ --prune --dry-run
+              rast import backup.gz --select app/
               rast import --from-etcd http://10.0.0.9:2379
               rast import --from-etcd http://10.0.0.9:2379 --finish
+
+            EXIT STATUS: 0 done, 1 invalid source or refused, 2 usage, 3 no leader or unreachable.
             """)
 
-    @Flag(help: "Catch up once and end the import, instead of following changes.")
-    var finish = false
-    @Flag(help: "Accept a cluster that is not empty, and delete all keys and leases that etcd does not have.")
-    var replace = false
-    @Flag(help: "Name and leave out keys that exceed rast's size limits, instead of stopping.")
-    var skipOversized = false
-    @OptionGroup(title: "Source") var source: ImportSourceOptions
+    @Argument(help: .value("source", "A file, a folder, or - for standard input."), completion: .file())
+    var file: String?
+    @OptionGroup(title: "From files") var files: FileImport
+    @OptionGroup(title: "From etcd") var source: ImportSourceOptions
     @OptionGroup(title: "Target") var options: ClientOptions
 
     func run() throws {
+        try refuse("SOURCE", with: "--from-etcd", if: file != nil && source.fromEtcd != nil)
+        if let file {
+            guard !source.isGiven else {
+                throw UsageError(
+                    "--finish, --replace, --skip-oversized and --etcd-… need --from-etcd, not SOURCE.")
+            }
+            return try files.run(file, into: options)
+        }
+        guard let urls = source.fromEtcd else {
+            throw UsageError("SOURCE or --from-etcd is missing; see `rast import --help`.")
+        }
+        guard !files.isGiven else {
+            throw UsageError(
+                "--prefix, --select, --prune, --dry-run and --format need SOURCE, not --from-etcd.")
+        }
+        try copyEtcd(at: urls)
+    }
+
+    private func copyEtcd(at urls: String) throws {
         let timeout = try ClientOptions.nanoseconds(options.timeout)
-        let etcd = try source.cluster(timeoutNanoseconds: timeout)
+        let etcd = try source.cluster(urls, timeoutNanoseconds: timeout)
         let rast = ImportCluster(try options.checkedNodes(), timeoutNanoseconds: timeout)
         let progress = ImportProgress()
         do throws(ImportError) {
             let importer = try Importer(
-                from: etcd, to: rast, replaces: replace, skipsOversized: skipOversized, report: progress.show)
-            if !finish { try importer.follow() }
+                from: etcd, to: rast, replaces: source.replace, skipsOversized: source.skipOversized,
+                report: progress.show)
+            if !source.finish { try importer.follow() }
             let (revision, leases) = try importer.finish()
             printLine(
                 "Finished at etcd's revision \(revision) (leases: \(leases)). "
@@ -45,7 +72,7 @@ struct ImportCommand: ParsableCommand {
         } catch {
             progress.clear()
             switch error {
-            case .superseded where !finish: printLine(error.description)
+            case .superseded where !source.finish: printLine(error.description)
             case .unavailable:
                 printError("\(error) Check --from-etcd and --endpoints, or wait longer with --timeout.")
                 throw ExitCode(3)
@@ -58,7 +85,13 @@ struct ImportCommand: ParsableCommand {
 /// The source has credentials of its own, so that neither cluster receives those of the other.
 struct ImportSourceOptions: ParsableArguments {
     @Option(help: .value("url,url", "Client URLs of one or more members of etcd."))
-    var fromEtcd: String
+    var fromEtcd: String?
+    @Flag(help: "Catch up once and end the import, instead of following changes.")
+    var finish = false
+    @Flag(help: "Accept a cluster that is not empty, and delete all keys and leases that etcd does not have.")
+    var replace = false
+    @Flag(help: "Name and leave out keys that exceed rast's size limits, instead of stopping.")
+    var skipOversized = false
     @Option(help: .value("name", "A user of etcd who may read all keys."))
     var etcdUser: String?
     @Option(help: .file("A file with the user's password (default: ETCDCTL_PASSWORD)."), completion: .file())
@@ -70,14 +103,19 @@ struct ImportSourceOptions: ParsableArguments {
     @Option(help: .file("The key of --etcd-cert (default: in its file)."), completion: .file())
     var etcdKey: String?
 
-    func cluster(timeoutNanoseconds: UInt64) throws -> ImportCluster {
-        guard !fromEtcd.contains("@") else {
+    var isGiven: Bool {
+        finish || replace || skipOversized
+            || [etcdUser, etcdPasswordFile, etcdCacert, etcdCert, etcdKey].contains { $0 != nil }
+    }
+
+    func cluster(_ urls: String, timeoutNanoseconds: UInt64) throws -> ImportCluster {
+        guard !urls.contains("@") else {
             throw UsageError("--from-etcd expects URLs without user and password: use --etcd-user.")
         }
         do {
             let credentials = try Credentials(ca: etcdCacert, certificate: etcdCert, key: etcdKey)
             return ImportCluster(
-                try Endpoint.list(fromEtcd, credentials: credentials), login: try login(),
+                try Endpoint.list(urls, credentials: credentials), login: try login(),
                 timeoutNanoseconds: timeoutNanoseconds)
         } catch let error as CredentialsError {
             throw UsageError("\(error).")

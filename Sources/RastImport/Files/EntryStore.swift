@@ -1,0 +1,144 @@
+// Reads and writes the entries of a cluster for `rast export` and `rast import`.
+public import RastBlockingClient
+internal import RastJSON
+
+/// The keys of a cluster. Its methods throw `ClientError` or ``EntryError``.
+public struct EntryStore {
+    private var client: ClusterClient
+
+    /// The limits of `POST /txn`, with space for the text around the operations.
+    static let operationsMax = 1_000
+    static let bytesMax = (4 << 20) - 16
+
+    public init(_ client: ClusterClient) { self.client = client }
+
+    /// All entries with a prefix. They are one stream, so they are of one revision.
+    public mutating func entries(below prefix: [UInt8], hasValues: Bool = true) throws -> [FileEntry] {
+        var request = ClientRequest.read("/kv".utf8)
+        request.add("prefix", prefix)
+        if !hasValues { request.add("keys") }
+        request.addField("Accept", "application/x-ndjson".utf8)
+        let collector = EntryCollector()
+        do {
+            let response = try send(request, to: collector)
+            if !collector.rest.isEmpty { throw Self.malformed(response) }
+        } catch {
+            throw collector.isMalformed ? EntryError("the response is not a list of keys.") : error
+        }
+        return collector.entries
+    }
+
+    /// The entries of those keys that exist. Unlike a list, this needs no grant for any other key.
+    mutating func entries(of keys: ArraySlice<[UInt8]>) throws -> [FileEntry] {
+        if keys.isEmpty { return [] }
+        if keys.count <= Self.operationsMax / 2 {
+            let response = try client.send(Self.transaction(keys.map(Self.lookup)))
+            if response.problem?.code != "answer_too_large" || keys.count == 1 {
+                try Self.requireSuccess(response)
+                guard let results = JSONValue(response.body)?["results"]?.elements else {
+                    throw Self.malformed(response)
+                }
+                return try results.compactMap { $0["list"]?.list("entries").first ?? $0["get"] }
+                    .filter { $0["key"] != nil }.map { try FileEntry(listed: $0, isFromNode: true) }
+            }
+        }
+        return try entries(of: keys.prefix(keys.count / 2)) + entries(of: keys.dropFirst(keys.count / 2))
+    }
+
+    /// `get` names only keys in UTF-8. Any other key is the first one with itself as the prefix.
+    private static func lookup(_ key: [UInt8]) -> [UInt8] {
+        if isUTF8(key.span) { return jsonObject(["get": jsonObject(["key": textString(key)])]) }
+        let prefix = jsonObject(["base64": base64String(key)])
+        return jsonObject(["list": jsonObject(["prefix": prefix, "limit": Array("1".utf8)])])
+    }
+
+    /// Applies changes in order, with as few transactions as possible.
+    ///
+    /// - Parameters:
+    ///   - changes: of distinct keys.
+    ///   - progress: receives the number of changes and bytes that are written, after each transaction.
+    /// - Returns: the revision of the last transaction.
+    public mutating func apply(
+        _ changes: [EntryChange], progress: (_ changes: Int, _ bytes: UInt64) -> Void
+    ) throws -> UInt64 {
+        var (rest, revision, written) = (changes[...], UInt64(0), UInt64(0))
+        while let first = rest.first {
+            var (operations, bytes) = ([[UInt8]](), 0)
+            for operation in rest.prefix(Self.operationsMax).lazy.map(\.operation) {
+                if bytes + operation.count + 1 > Self.bytesMax { break }
+                operations.append(operation)
+                bytes += operation.count + 1
+            }
+            let batch = Array(rest.prefix(max(1, operations.count)))
+            let response = try client.send(operations.isEmpty ? first.put : Self.transaction(operations))
+            guard response.isSuccess else { throw Self.refusal(response, of: batch) }
+            guard let reached = JSONValue(response.body)?["revision"]?.number else {
+                throw Self.malformed(response)
+            }
+            (rest, revision) = (rest.dropFirst(batch.count), reached)
+            written += UInt64(batch.reduce(0) { $0 + $1.entry.value.count })
+            progress(changes.count - rest.count, written)
+        }
+        return revision
+    }
+
+    /// It has no idempotency key, which would limit the response to 64 KiB. A repetition stores the same
+    /// values.
+    private static func transaction(_ operations: [[UInt8]]) -> ClientRequest {
+        var request = ClientRequest(.post, path: "/txn")
+        request.attach(json: jsonObject(["then": jsonArray(operations)]))
+        (request.isRepeatable, request.sendsTimeout) = (true, true)
+        return request
+    }
+
+    private mutating func send(_ request: ClientRequest, to sink: any BodySink) throws -> ClientResponse {
+        let response = try client.send(request, to: sink)
+        try Self.requireSuccess(response)
+        return response
+    }
+
+    private static func requireSuccess(_ response: ClientResponse) throws(EntryError) {
+        guard response.isSuccess else { throw refusal(response, of: []) }
+        // Another server's empty response must not pass for an empty list.
+        guard response.field("Rast-Node") != nil else { throw malformed(response) }
+    }
+
+    /// Names the key in the place of a position such as `At /then/3/put/value`.
+    private static func refusal(_ response: ClientResponse, of batch: [EntryChange]) -> EntryError {
+        let text = response.errorText
+        let position = text.firstRange(of: "/then/").flatMap {
+            Int(text[$0.upperBound...].prefix(while: \.isNumber))
+        }
+        let index = position ?? (batch.count == 1 ? 0 : -1)
+        guard batch.indices.contains(index) else { return EntryError("\(response.endpoint): \(text)") }
+        return EntryError("\(response.endpoint) refuses \(quotedKey(batch[index].entry.key)): \(text)")
+    }
+
+    private static func malformed(_ response: ClientResponse) -> EntryError {
+        EntryError("\(response.endpoint) does not respond like rast: check --endpoints.")
+    }
+}
+
+/// Parses the lines of a streamed list as they arrive.
+private final class EntryCollector: BodySink {
+    private(set) var entries: [FileEntry] = []
+    /// The beginning of the next line.
+    private(set) var rest: [UInt8] = []
+    private(set) var isMalformed = false
+
+    func received(_ bytes: ArraySlice<UInt8>) -> Bool {
+        var unread = bytes
+        while let end = unread.firstIndex(of: 0x0A) {
+            guard let object = JSONValue(rest + unread[..<end]),
+                let entry = try? FileEntry(listed: object, isFromNode: true)
+            else {
+                isMalformed = true
+                return false
+            }
+            entries.append(entry)
+            (rest, unread) = ([], unread[(end + 1)...])
+        }
+        rest += unread
+        return true
+    }
+}

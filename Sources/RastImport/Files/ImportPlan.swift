@@ -1,0 +1,108 @@
+// Compares the entries of a source with those of a cluster, and finds the writes of an import (files.md).
+internal import RastBlockingClient
+internal import RastJSON
+
+/// One write of an import.
+public struct EntryChange: Sendable {
+    public enum ChangeKind: String, Sendable { case add, change, delete }
+
+    public let kind: ChangeKind
+    public let entry: FileEntry
+
+    /// The operation for a transaction. The value is text or base64, whichever is shorter.
+    var operation: [UInt8] {
+        let isTextKey = isUTF8(entry.key.span)
+        let (key, exactKey) =
+            isTextKey ? (textString(entry.key), nil) : ([UInt8]?.none, base64String(entry.key))
+        if kind == .delete { return jsonObject(["delete": jsonObject(["key": key, "keyBase64": exactKey])]) }
+        var text: [UInt8] = []
+        let isText = text.append(jsonString: entry.value.span, countMax: entry.value.count / 3 * 4 + 8)
+        let put = jsonObject([
+            "key": key, "keyBase64": exactKey, "value": isText ? text : nil,
+            "base64": isText ? nil : base64String(entry.value),
+            "contentType": isTextKey ? entry.contentType.map(jsonString) : nil,
+            "ttl": entry.ttl.map { Array("\(max(1, $0))".utf8) },
+        ])
+        return jsonObject(["put": put])
+    }
+
+    /// The request for a value that fits into no transaction.
+    var put: ClientRequest {
+        var request = ClientRequest.write(.put, keyPath(entry.key))
+        if let type = entry.contentType { request.addField("Content-Type", type.utf8) }
+        if let ttl = entry.ttl { request.add("ttl", "\(max(1, ttl))s") }
+        request.body = entry.value
+        return request
+    }
+}
+
+/// The writes that make a cluster's keys equal to those of a source.
+public struct ImportPlan {
+    /// Deletions come last, so that an interrupted import has lost no renamed key.
+    public private(set) var changes: [EntryChange] = []
+    public private(set) var unchangedCount = 0
+    /// Keys that are neither written nor pruned, because they belong to the holder of a lease.
+    public private(set) var leasedKeys: [[UInt8]] = []
+
+    private static let keyBytesMax = 1_024
+
+    /// Refuses keys that are invalid or given twice. `file` names the source in the error.
+    public static func check(_ entries: [FileEntry], from file: String) throws(EntryError) {
+        var lines: [[UInt8]: Int] = [:]
+        for entry in entries {
+            guard (1...keyBytesMax).contains(entry.key.count) else {
+                throw EntryError(
+                    "the key \(quotedKey(entry.key)) has \(entry.key.count) bytes, not 1 to \(keyBytesMax)",
+                    in: file, line: entry.line)
+            }
+            if let first = lines.updateValue(entry.line, forKey: entry.key) {
+                throw EntryError(
+                    "\(quotedKey(entry.key)) is given twice, first in line \(first)", in: file,
+                    line: entry.line)
+            }
+        }
+    }
+
+    /// Reads the cluster, and writes nothing.
+    ///
+    /// - Parameters:
+    ///   - entries: with their final keys, which have passed ``check(_:from:)``.
+    ///   - prefix: other keys with this prefix are deleted; nil deletes none.
+    ///   - store: the cluster.
+    public init(_ entries: [FileEntry], pruning prefix: [UInt8]?, in store: inout EntryStore) throws {
+        leasedKeys = entries.filter { $0.lease != nil }.map(\.key)
+        let wanted = entries.filter { $0.lease == nil }.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        let found = try store.entries(of: wanted.map(\.key)[...])
+        let present = Dictionary(found.map { ($0.key, $0) }) { first, _ in first }
+        for entry in wanted { try compare(entry, with: present[entry.key]) }
+        guard let prefix else { return }
+        let keys = Set(entries.map(\.key))
+        for entry in try store.entries(below: prefix, hasValues: false) where !keys.contains(entry.key) {
+            if entry.lease == nil {
+                changes.append(EntryChange(kind: .delete, entry: entry))
+            } else {
+                leasedKeys.append(entry.key)
+            }
+        }
+    }
+
+    private mutating func compare(_ entry: FileEntry, with old: FileEntry?) throws(EntryError) {
+        guard let old else { return changes.append(EntryChange(kind: .add, entry: entry)) }
+        var new = entry
+        if new.isTypeInferred, let inferred = new.contentType, let present = old.contentType,
+            new.value == old.value || MediaType(present).isForm(of: MediaType(inferred))
+        {
+            new.contentType = nil
+        }
+        new.contentType = new.contentType ?? old.contentType
+        if new.value == old.value, new.contentType == old.contentType, (new.ttl == nil) == (old.ttl == nil) {
+            unchangedCount += 1
+        } else if let lease = old.lease {
+            throw EntryError(
+                "\(quotedKey(old.key)) belongs to lease \(lease), and the import would make it permanent. "
+                    + "Delete that key, or remove it from the source.")
+        } else {
+            changes.append(EntryChange(kind: .change, entry: new))
+        }
+    }
+}

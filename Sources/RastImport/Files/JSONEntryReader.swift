@@ -1,0 +1,224 @@
+// Reads entries from JSON: an export, an object of settings, or the output of `consul kv export` (files.md).
+internal import RastBlockingClient
+
+/// The JSON values of a text. They may span lines, as after `jq .`.
+struct JSONEntryReader {
+    private struct Document {
+        let value: JSONValue
+        /// Its offset in the text.
+        let start: Int
+    }
+
+    private let source: SourceText
+    private var documents: [Document] = []
+    /// The offsets of all line feeds.
+    private var lineEnds: [Int] = []
+
+    init(_ source: SourceText) throws(EntryError) {
+        self.source = source
+        var (start, depth, isInString, isEscaped) = (0, 0, false, false)
+        for (offset, byte) in source.bytes.enumerated() {
+            if byte == 0x0A { lineEnds.append(offset) }
+            if isInString {
+                isInString = isEscaped || byte != UInt8(ascii: "\"")
+                isEscaped = !isEscaped && byte == UInt8(ascii: "\\")
+                continue
+            }
+            switch Unicode.Scalar(byte) {
+            case "\"": isInString = true
+            case "{", "[": depth += 1
+            case "}", "]":
+                depth -= 1
+                guard depth <= 0 else { continue }
+                try parse(start..<(offset + 1))
+                start = offset + 1
+            default: continue
+            }
+        }
+        if source.bytes[start...].contains(where: { $0 > 0x20 }) { try parse(start..<source.bytes.count) }
+    }
+
+    private mutating func parse(_ range: Range<Int>) throws(EntryError) {
+        let text = Array(source.bytes[range])
+        guard let value = JSONValue(text) else {
+            // Blanks in the place of earlier documents keep the line and column of the error.
+            let blanks = source.bytes[..<range.lowerBound].map { $0 == 0x0A ? $0 : 0x20 }
+            let problem = JSONFile(blanks + text, name: source.name).syntaxError
+            throw problem.map { EntryError($0) }
+                ?? source.error("this is not JSON", line: line(at: range.lowerBound))
+        }
+        documents.append(Document(value: value, start: range.lowerBound))
+    }
+
+    private func line(at offset: Int) -> Int {
+        var (low, high) = (0, lineEnds.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if lineEnds[middle] < offset { low = middle + 1 } else { high = middle }
+        }
+        return low + 1
+    }
+
+    private func line(of value: JSONValue, in document: Document) -> Int {
+        line(at: document.start + value.range.lowerBound)
+    }
+
+    func format() throws(EntryError) -> TextFormat {
+        guard documents.count == 1, let document = documents.first else { return .jsonLines }
+        let line = line(of: document.value, in: document)
+        if let elements = document.value.elements {
+            if elements.first?["flags"] != nil { return .consul }
+            if elements.isEmpty || elements.first?["encoding"] != nil { return .jsonLines }
+            throw source.error(
+                "the values in this array may be text or base64: add --format jsonl or --format consul",
+                line: line)
+        }
+        let name = source.name.lowercased()
+        if name.hasSuffix(".jsonl") || name.hasSuffix(".ndjson") { return .jsonLines }
+        guard document.value["key"]?.bytes != nil, document.value["value"] != nil else { return .jsonObject }
+        if document.value["encoding"] != nil { return .jsonLines }
+        throw source.error(
+            "this may be one entry or an object of settings: add --format jsonl or --format json", line: line)
+    }
+
+    func entries(as format: TextFormat) throws(EntryError) -> [FileEntry] {
+        var entries: [FileEntry] = []
+        for (index, document) in documents.enumerated() {
+            if format == .jsonObject {
+                guard index == 0, case .object = document.value.variant else {
+                    throw source.error(
+                        "one JSON object was expected", line: line(of: document.value, in: document))
+                }
+                try flatten(document.value, below: [], in: document, into: &entries)
+                continue
+            }
+            for value in document.value.elements ?? [document.value] {
+                let line = line(of: value, in: document)
+                var entry: FileEntry
+                do throws(EntryError) {
+                    entry = try format == .consul ? FileEntry(consul: value) : FileEntry(listed: value)
+                } catch {
+                    throw source.error(error.description, line: line)
+                }
+                entry.line = line
+                if format != .consul || !entry.isFolderMarker { entries.append(entry) }
+            }
+        }
+        return entries
+    }
+
+    private func flatten(
+        _ object: JSONValue, below path: [UInt8], in document: Document, into entries: inout [FileEntry]
+    ) throws(EntryError) {
+        guard case .object(let members) = object.variant else { return }
+        var lines: [[UInt8]: Int] = [:]
+        for member in members {
+            let (key, line) = (path + member.name.utf8, line(of: member.value, in: document))
+            if member.name.isEmpty { throw source.error("a name is empty", line: line) }
+            if let first = lines.updateValue(line, forKey: key) {
+                throw source.error("\(quotedKey(key)) is given twice, first in line \(first)", line: line)
+            }
+            var entry = FileEntry(key: key, value: [], line: line)
+            switch member.value.variant {
+            case .object(let inner) where !inner.isEmpty:
+                try flatten(member.value, below: key + "/".utf8, in: document, into: &entries)
+                continue
+            case .null:
+                throw source.error("\(quotedKey(key)) is null: remove it, or write \"\"", line: line)
+            case .string(let bytes): entry.value = bytes
+            case .number, .boolean: entry.value = member.value.compactText
+            case .array, .object:
+                (entry.value, entry.contentType) = (member.value.compactText, "application/json")
+                entry.isTypeInferred = true
+            }
+            entries.append(entry)
+        }
+    }
+}
+
+extension JSONValue {
+    /// The value without whitespace, so that the layout of a file changes no key.
+    fileprivate var compactText: [UInt8] {
+        switch variant {
+        case .null: return Array("null".utf8)
+        case .boolean(let isTrue): return Array("\(isTrue)".utf8)
+        case .number(let digits): return Array(digits.utf8)
+        case .string(let bytes): return textString(bytes)
+        case .array(let elements): return jsonArray(elements.map(\.compactText))
+        case .object(let members):
+            let pairs = members.map { jsonString($0.name) + ":".utf8 + $0.value.compactText }
+            return Array("{".utf8) + pairs.joined(separator: ",".utf8) + "}".utf8
+        }
+    }
+
+    /// Requires an object without repeated names.
+    ///
+    /// - Parameter allowed: nil allows all names.
+    fileprivate func requireNames(_ allowed: [String]?) throws(EntryError) {
+        guard case .object(let members) = variant else {
+            throw EntryError(#"an object such as {"key":"a","value":"x"} was expected"#)
+        }
+        var seen: Set<String> = []
+        for name in members.map(\.name) {
+            guard allowed?.contains(name) != false else {
+                throw EntryError("\(quotedKey(Array(name.utf8))) is no member of an entry")
+            }
+            guard seen.insert(name).inserted else {
+                throw EntryError("\(quotedKey(Array(name.utf8))) is given twice")
+            }
+        }
+    }
+
+    /// Reads a member that may be absent.
+    fileprivate func member<Value>(
+        _ name: String, _ expected: String, _ read: (JSONValue) -> Value?
+    ) throws(EntryError) -> Value? {
+        guard let member = self[name] else { return nil }
+        guard let value = read(member) else { throw EntryError("\"\(name)\" must be \(expected)") }
+        return value
+    }
+}
+
+extension FileEntry {
+    private static let names = [
+        "key", "keyBase64", "value", "encoding", "contentType", "ttl", "lease", "revision", "createdRevision",
+        "version",
+    ]
+
+    /// Reads an entry of an export or a list. The error is a part of a sentence.
+    init(listed object: JSONValue, isFromNode: Bool = false) throws(EntryError) {
+        // A newer node may add members. In a file, an unknown name is probably a typing error.
+        if !isFromNode { try object.requireNames(Self.names) }
+        let exact = try object.member("keyBase64", "base64", \.base64)
+        let named = try object.member("key", "a string", \.bytes)
+        guard let key = exact ?? named else { throw EntryError("\"key\" is missing") }
+        let encoding = try object.member("encoding", "utf-8 or base64") { member in
+            member.string.flatMap { ["utf-8", "base64"].contains($0) ? $0 : nil }
+        }
+        let value =
+            try encoding == "base64"
+            ? object.member("value", "base64", \.base64) : object.member("value", "a string", \.bytes)
+        guard value != nil || isFromNode else { throw EntryError("\"value\" is missing") }
+        self.init(key: key, value: value ?? [])
+        contentType = try object.member("contentType", "a media type such as text/plain") { member in
+            let type = member.bytes ?? []
+            let isValid =
+                type.count <= 255 && type.contains(0x2F) && type.allSatisfy { (0x20...0x7E).contains($0) }
+            return isValid || isFromNode ? member.string : nil
+        }
+        ttl = try object.member("ttl", "a number of seconds", \.number)
+        lease = try object.member("lease", "a string", \.string)
+    }
+
+    /// Reads an element of `consul kv export`. Consul's `flags` have no counterpart.
+    fileprivate init(consul object: JSONValue) throws(EntryError) {
+        try object.requireNames(nil)
+        let value = try object.member("value", "base64") { member -> [UInt8]? in
+            if case .null = member.variant { [] } else { member.base64 }
+        }
+        guard let key = try object.member("key", "a string", \.bytes), let value else {
+            throw EntryError("\"key\" or \"value\" is missing")
+        }
+        self.init(key: key, value: value)
+    }
+}

@@ -1,0 +1,66 @@
+// Decodes a text file as people save it, and finds its format (files.md).
+internal import RastJSON
+
+/// The formats of texts that `rast import` reads.
+public enum TextFormat: Sendable {
+    case jsonLines, env, jsonObject, consul
+}
+
+/// A text in UTF-8 without a byte order mark, whose lines end with LF.
+public struct SourceText {
+    let name: String
+    let bytes: [UInt8]
+
+    /// - Parameters:
+    ///   - file: UTF-8, or UTF-16 with a byte order mark.
+    ///   - name: the file's name. Errors show it, and its extension helps to find the format.
+    public init(_ file: [UInt8], name: String) throws(EntryError) {
+        self.name = name
+        let text = try Self.utf8(file, name: name)
+        let hasLineFeeds = text.contains(0x0A)
+        var lines: [UInt8] = []
+        lines.reserveCapacity(text.count)
+        for byte in text {
+            if byte == 0x0A, lines.last == 0x0D { lines.removeLast() }
+            lines.append(byte == 0x0D && !hasLineFeeds ? 0x0A : byte)
+        }
+        bytes = lines
+        guard lines.contains(0) || !isUTF8(lines.span) else { return }
+        let index = lines.split(separator: 0x0A, omittingEmptySubsequences: false).firstIndex {
+            let line = Array($0)
+            return line.contains(0) || !isUTF8(line.span)
+        }
+        throw error("this is not text in UTF-8: save the file as UTF-8", line: (index ?? 0) + 1)
+    }
+
+    private static func utf8(_ file: [UInt8], name: String) throws(EntryError) -> [UInt8] {
+        if file.starts(with: [0xEF, 0xBB, 0xBF]) { return Array(file.dropFirst(3)) }
+        let isLittleEndian = file.starts(with: [0xFF, 0xFE])
+        guard isLittleEndian || file.starts(with: [0xFE, 0xFF]) else { return file }
+        let units = stride(from: 2, to: file.count - 1, by: 2).map { index in
+            let unit = UInt16(file[index]) << 8 | UInt16(file[index + 1])
+            return isLittleEndian ? unit.byteSwapped : unit
+        }
+        guard file.count % 2 == 0, let text = String(validating: units, as: UTF16.self) else {
+            throw EntryError("this is not valid UTF-16: save the file as UTF-8", in: name, line: 0)
+        }
+        return Array(text.utf8)
+    }
+
+    /// Parses the text.
+    ///
+    /// - Parameter format: nil to find it from the name and the content.
+    /// - Returns: the entries in the order of the file, and the format.
+    public func entries(as format: TextFormat?) throws(EntryError) -> ([FileEntry], TextFormat) {
+        let first = bytes.first { $0 > 0x20 }
+        let isJSON =
+            first == UInt8(ascii: "{") || first == UInt8(ascii: "[")
+            || [".json", ".jsonl", ".ndjson"].contains(where: name.lowercased().hasSuffix)
+        if format == .env || format == nil && !isJSON { return (try EnvFile.entries(of: self), .env) }
+        let reader = try JSONEntryReader(self)
+        let found = if let format { format } else { try reader.format() }
+        return (try reader.entries(as: found), found)
+    }
+
+    func error(_ problem: String, line: Int) -> EntryError { EntryError(problem, in: name, line: line) }
+}

@@ -1,0 +1,128 @@
+// The parsers of `rast import`: files as people save them, errors with their lines, and random input.
+import RastImport
+import Testing
+
+private func entries(_ bytes: [UInt8], name: String = "f") throws -> [FileEntry] {
+    let (entries, _) = try SourceText(bytes, name: name).entries(as: nil)
+    try ImportPlan.check(entries, from: name)
+    return entries
+}
+
+private func pairs(_ bytes: some Sequence<UInt8>) throws -> [String] {
+    try entries(Array(bytes)).map { String(decoding: $0.key + [0x3D] + $0.value, as: UTF8.self) }
+}
+
+private let samples: [(text: String, pairs: [String])] = [
+    (
+        #"""
+        # comment
+
+          export A = one two  # three
+        B="x\n\"\$y" # z
+        C='l1
+        l2 $HOME'
+        D=
+        E=#fff
+        F='it'\''s'
+        export=ä=5$
+        """#,
+        ["A=one two", "B=x\n\"$y", "C=l1\nl2 $HOME", "D=", "E=#fff", "F=it's", "export=ä=5$"]
+    ),
+    (
+        "{\"db\": {\"host\": \"h}\\\"\",\n \"port\": 5.50}, \"on\": true, \"list\": [1,\n {\"a\": null}]}",
+        ["db/host=h}\"", "db/port=5.50", "on=true", #"list=[1,{"a":null}]"#]
+    ),
+    (
+        "{\"key\":\"a\",\"value\":\"eA==\",\"encoding\":\"base64\"}\n\n{\n\"key\":\"b\",\"value\":\"y\"}\n",
+        ["a=x", "b=y"]
+    ),
+    (
+        #"""
+        [{"key":"a/","flags":0,"value":""},
+         {"key":"a/b","flags":0,"value":"eA=="}, {"key":"c","flags":1,"value":null}]
+        """#,
+        ["a/b=x", "c="]
+    ),
+]
+
+@Suite("Files for rast import")
+struct SourceTextTests {
+    @Test("each format gives the same keys with a byte order mark, CRLF or UTF-16")
+    func asSaved() throws {
+        for (text, expected) in samples {
+            let windows = "\u{FEFF}" + text.replacing("\n", with: "\r\n")
+            #expect(try pairs(text.utf8) == expected)
+            #expect(try pairs(windows.utf8) == expected)
+            #expect(try pairs(text.replacing("\n", with: "\r").utf8) == expected)
+            #expect(try pairs(windows.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }) == expected)
+            #expect(try pairs(windows.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] }) == expected)
+        }
+    }
+
+    @Test("anything ambiguous names its file and line")
+    func ambiguous() {
+        let entry = #"{"key":"a","value":"x"}"# + "\n"
+        let cases = [
+            ("A=1\nA=2", "twice, first in line 1"), ("A=1\nB='x\nC=2", "not closed"),
+            ("\nB=\"x\nC=\"y\"", "its end in line 3"), ("\nB='x' y", "text follows"),
+            ("\nB=${A}", "would expand"), ("\nB=\"`a`\"", "would expand"), ("\nB: 1", "NAME=value"),
+            ("\nB = #fff", "comment"), ("\nB=a\\\nb", "may continue"), ("\nB=“x”", "typographic"),
+            ("\nB=\"C:\\dir\"", "backslash"), ("\nB\0=\0", "UTF-8"),
+            ("{\"a\":{\"b\":1},\n\"a/b\":2}", "twice"), ("{\"a\":{\"b\":1},\n\"a\":{\"c\":1}}", "twice"),
+            ("{\n\"a\":null}", "is null"), ("{\n\"\":1}", "empty"), ("{\"a\":1,\n}", "column 1"),
+            ("\n" + entry, "--format"), ("\n[\(entry)]", "--format"), (entry + entry, "twice"),
+            (entry + #"{"key":"b","valu"#, "column"), (entry + #"{"key":"b"}"#, "is missing"),
+            (entry + #"{"key":"","value":""}"#, "0 bytes"), (entry + #"{"key":"b","Value":""}"#, "no member"),
+            (entry + #"{"key":"b","value":"!","encoding":"base64"}"#, "must be base64"),
+        ]
+        for (text, words) in cases {
+            let message =
+                #expect(throws: EntryError.self, "\(text)") { try pairs(text.utf8) }?.description ?? ""
+            #expect(message.hasPrefix("f, line 2") && message.contains(words), "\(text): \(message)")
+        }
+    }
+
+    private static let fragments =
+        [
+            "'", "\"", "\\", "\n", "\r", "\r\n", " ", "#", "$", "$(a)", "`", "=", "a", "ä", "{", "}", "[",
+            "]", ",",
+        ]
+        .map { Array($0.utf8) }
+
+    @Test("random entries survive an export and an import", arguments: 1...3 as ClosedRange<UInt64>)
+    func roundTrip(seed: UInt64) throws {
+        var random = SplitMix64(state: seed)
+        func bytes(_ more: [[UInt8]]) -> [UInt8] {
+            (0..<Int.random(in: 0...8, using: &random)).flatMap { _ in
+                (Self.fragments + more).randomElement(using: &random) ?? []
+            }
+        }
+        for _ in 0..<300 {
+            var entry = FileEntry(key: [0x41], value: bytes([]), line: 1)
+            #expect(try entries(EnvFile.assignment(of: entry, to: entry.key)) == [entry])
+            entry.key += bytes([[0], [0xFF]])
+            (entry.value, entry.contentType, entry.ttl) = (bytes([[0], [0xFF]]), "a/b", 5)
+            #expect(try entries(entry.exported) == [entry])
+        }
+    }
+
+    @Test("a mutated file gives keys, or an error with its name", arguments: 1...3 as ClosedRange<UInt64>)
+    func mutations(seed: UInt64) {
+        var random = SplitMix64(state: seed)
+        for round in 0..<1_000 {
+            var bytes = Array(samples[round % samples.count].text.utf8)
+            for _ in 0...round % 3 {
+                let start = Int.random(in: 0...bytes.count, using: &random)
+                let end = min(bytes.count, start + Int.random(in: 0...4, using: &random))
+                let new = (Self.fragments + [[], [0xFF, 0xFE]]).randomElement(using: &random) ?? []
+                bytes.replaceSubrange(start..<end, with: new)
+            }
+            do {
+                #expect(try entries(bytes).allSatisfy { $0.line > 0 })
+            } catch {
+                #expect(
+                    "\(error)".hasPrefix("f, line ") || "\(error)".contains("UTF-16"), "\(bytes): \(error)")
+            }
+        }
+    }
+}

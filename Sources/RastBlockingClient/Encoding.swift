@@ -97,5 +97,7 @@ public func jsonString(_ text: String) -> [UInt8] {
 /// A JSON object of encoded values, without the members that are nil.
 public func jsonObject(_ members: KeyValuePairs<String, [UInt8]?>) -> [UInt8] {
     let pairs = members.compactMap { name, value in value.map { jsonString(name) + ":".utf8 + $0 } }
-    return Array("{".utf8) + pairs.joined(separator: ",".utf8) + "}".utf8
+    var text = Array("{".utf8)
+    for pair in pairs { text += text.count > 1 ? [UInt8(ascii: ",")] + pair : pair }
+    return text + "}".utf8
 }

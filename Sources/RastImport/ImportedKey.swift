@@ -77,7 +77,9 @@ func base64String(_ bytes: [UInt8]) -> [UInt8] {
 func integerString(_ number: Int64) -> [UInt8] { Array("\"\(number)\"".utf8) }
 
 func jsonArray(_ elements: [[UInt8]]) -> [UInt8] {
-    Array("[".utf8) + elements.joined(separator: ",".utf8) + "]".utf8
+    var text = Array("[".utf8)
+    for element in elements { text += text.count > 1 ? [UInt8(ascii: ",")] + element : element }
+    return text + "]".utf8
 }
 
 /// As `key` it is the first possible key, and as `range_end` it means no end.

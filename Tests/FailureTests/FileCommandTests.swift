@@ -152,6 +152,11 @@ extension Failures {
             try shell.run(
                 "rast put a 1; rast import --from-etcd \(etcd.url) --finish --replace", 1, "only v2 keys")
             try shell.run("rast get a")
+            let header = #""header":{"cluster_id":"1","revision":"5"}"#
+            let mixed = try CannedServer([(200, #"{\#(header),"node":{"nodes":[{"key":"/a"}]}}"#)])
+            defer { mixed.end() }
+            try shell.run(
+                "rast import --from-etcd \(mixed.url) --finish --replace", 0, "v2 keys are not copied")
         }
     }
 }

@@ -105,7 +105,7 @@ public struct EntryStore {
 
     /// Names the key in the place of a position such as `At /then/3/put/value`.
     private static func refusal(_ response: ClientResponse, of batch: [EntryChange]) -> EntryError {
-        let text = response.errorText
+        let text = response.errorText + (response.errorText.hasSuffix(".") ? "" : ".")
         let position = text.firstRange(of: "/then/").flatMap {
             Int(text[$0.upperBound...].prefix(while: \.isNumber))
         }

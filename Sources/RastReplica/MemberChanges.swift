@@ -161,7 +161,8 @@ extension Replica {
         }
         leading.memberChanges.requests.append(
             PendingMemberRequest(
-                request: request, author: author, isForced: isForced, requester: requester, deadline: deadline,
+                request: request, author: author, isForced: isForced, requester: requester,
+                deadline: deadline,
                 patienceEnd: now + settings.electionTimeout, round: round, commit: raft.commit))
         raft.advanceHeartbeat()
         step(.tick(now: now))
@@ -187,7 +188,9 @@ extension Replica {
             return requester.effect(of: .timedOut(pending.proposal == nil ? .notApplied : .unknown))
         }
         guard pending.proposal == nil, let cluster = bootstrap.cluster else { return nil }
-        if case .client(let ticket) = requester, let author = pending.author, store.tokens?.admits(author) == false {
+        if case .client(let ticket) = requester, let author = pending.author,
+            store.tokens?.admits(author) == false
+        {
             return .replied(ticket, .tokenRefused(.unauthorized), revision: store.revision)
         }
         guard mayChangeMembers else {

@@ -107,7 +107,8 @@ extension Replica {
         _ append: (ClusterTime, inout [UInt8]) -> Void
     ) {
         if refuses(format, ticket) { return }
-        propose(growth ?? StoreGrowth(idempotencyKey: nil), idempotencyKey, for: ticket, until: deadline, append)
+        propose(
+            growth ?? StoreGrowth(idempotencyKey: nil), idempotencyKey, for: ticket, until: deadline, append)
     }
 
     /// Fails a request that needs a format which the leader has not activated. Returns whether it does.

@@ -100,7 +100,9 @@ extension Replica {
         }
         guard now - deleted.at >= Self.historyGraceTime, nextSnapshot.inProgress == nil else { return }
         let hasVersions = store.versions.bytes >= Self.snapshotWorthBytes
-        guard hasVersions || store.history.memoryBytes >= Self.snapshotWorthBytes, usableFormat >= .pastRevisions else {
+        guard hasVersions || store.history.memoryBytes >= Self.snapshotWorthBytes,
+            usableFormat >= .pastRevisions
+        else {
             disk.deleted = nil
             return
         }

@@ -137,7 +137,8 @@ public struct SnapshotEncoder: Sendable {
         phase = last.map { .events(after: $0) } ?? .versions(.all, skipping: 0)
     }
 
-    private mutating func appendVersions(_ range: KeyRange, skipping count: Int, to chunk: inout ChunkBuilder) {
+    private mutating func appendVersions(_ range: KeyRange, skipping count: Int, to chunk: inout ChunkBuilder)
+    {
         phase = .end
         guard let summary = store.versions.summary else { return }
         if range == .all {

@@ -43,7 +43,7 @@ extension SnapshotRowReader {
                 restoration.addPrevious(
                     key: key, value: value, contentType: type, revision: numbers.revision,
                     createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
-time: numbers.time)
+                    time: numbers.time)
             }
             guard isAdded else { throw WireError(offset: start, problem: .order) }
             return
@@ -64,7 +64,7 @@ time: numbers.time)
                 restoration.addPut(
                     key: key, value: value, contentType: type, revision: numbers.revision,
                     createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
-time: numbers.time)
+                    time: numbers.time)
             }
         } else {
             if kind != .put { try expect(",\"revision\":", bytes) }

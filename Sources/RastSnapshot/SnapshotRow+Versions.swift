@@ -12,7 +12,8 @@ extension SnapshotRow {
     /// ```
     static func append(_ summary: Versions.Summary, to out: inout [UInt8]) {
         let numbers = [
-            UInt64(summary.bytesMax), summary.epoch, UInt64(summary.timeFloor), summary.start.revision.rawValue,
+            UInt64(summary.bytesMax), summary.epoch, UInt64(summary.timeFloor),
+            summary.start.revision.rawValue,
             UInt64(summary.start.time), summary.floor.revision.rawValue, UInt64(summary.floor.time),
         ]
         out.append(literal: "{\"versions\":[")

@@ -13,7 +13,8 @@ internal import RastKeyValue
 ///
 /// A key has `base64` instead of `value` if that is shorter, or if the value is not UTF-8. Without `type`,
 /// the content type is `application/octet-stream`. Instead of `lease`, a key may have `end`: the cluster time
-/// at which it expires. From format 3 on, a key that is not UTF-8 is `{"base64":"…"}`. While versions are kept, the row ends with `time`.
+/// at which it expires. From format 3 on, a key that is not UTF-8 is `{"base64":"…"}`. While versions are
+/// kept, the row ends with `time`.
 enum SnapshotRow {
     /// Appends a row for a record. The row begins with `name`, and the key follows.
     static func append(_ name: StaticString, _ record: Record, hasTime: Bool = true, to out: inout [UInt8]) {

@@ -27,7 +27,7 @@ struct SnapshotRowReader {
             restoration.add(
                 key: key, value: value, contentType: type, revision: numbers.revision,
                 createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
-time: numbers.time)
+                time: numbers.time)
         }
         guard isAdded else { throw WireError(offset: start, problem: .order) }
     }

@@ -23,7 +23,8 @@ struct HistoryRouteTests {
         let counts = #""restored":2,"deleted":1,"skipped":1,"skippedKeys":["app/t"]"#
         #expect(
             try node.ask("POST /revert", #"{"prefix":"app/","to":3,"dryRun":true}"#, as: admin).text
-                == #"{"revision":7,\#(counts),"restoredKeys":["app/a","app/b"],"deletedKeys":["app/c"]}"# + "\n")
+                == #"{"revision":7,\#(counts),"restoredKeys":["app/a","app/b"],"deletedKeys":["app/c"]}"#
+                + "\n")
         for _ in 0..<2 {
             let response = try node.ask(
                 "POST /revert", #"{"prefix":"app/","to":3}"#, as: admin + "Idempotency-Key: k\r\n")
@@ -40,13 +41,19 @@ struct HistoryRouteTests {
         #expect(text.hasPrefix(#"{"key":"app/b","versions":[{"revision":7,"event":"delete","time":"2027-"#))
         #expect(text.contains(#""value":"1""#))
         #expect(try node.ask("GET /kv/app/a?at=2030-01-01T00:00:00+01:00", as: admin).text == "2")
-        #expect(try node.ask("GET /kv?prefix=app/&history&limit=1", as: admin).text.contains(#"["app/b"]}]}"#))
-        let writer = try node.createToken(#"{"name":"w","grants":[{"prefix":"app/","write":true}]}"#, as: admin)
+        #expect(
+            try node.ask("GET /kv?prefix=app/&history&limit=1", as: admin).text.contains(#"["app/b"]}]}"#))
+        let writer = try node.createToken(
+            #"{"name":"w","grants":[{"prefix":"app/","write":true}]}"#, as: admin)
         let requests = [
-            ("DELETE /kv/app/b?history", ""), ("DELETE /kv?prefix=app/&history", ""), ("GET /kv/app/b?history", ""),
-            ("POST /revert", #"{"prefix":"ap","to":3}"#), ("POST /revert", #"{"key":"app/a","to":3,"dryRun":true}"#),
+            ("DELETE /kv/app/b?history", ""), ("DELETE /kv?prefix=app/&history", ""),
+            ("GET /kv/app/b?history", ""),
+            ("POST /revert", #"{"prefix":"ap","to":3}"#),
+            ("POST /revert", #"{"key":"app/a","to":3,"dryRun":true}"#),
         ]
-        for (line, body) in requests { #expect(try node.ask(line, body, as: writer).status == 403, "\(line)") }
+        for (line, body) in requests {
+            #expect(try node.ask(line, body, as: writer).status == 403, "\(line)")
+        }
         #expect(try node.ask("DELETE /kv/app/b?history", as: admin).text.contains(#""deleted":1"#))
         #expect(try !node.ask("GET /kv/app/b?history", as: admin).text.contains(#""value""#))
         #expect(try node.ask("POST /revert", #"{"prefix":"app/","to":3}"#, as: writer).status == 410)
@@ -57,7 +64,8 @@ struct HistoryRouteTests {
         "a request that is not clear changes nothing",
         arguments: [
             ("POST /revert", #"{"prefix":"","to":3}"#, 400), ("POST /revert", #"{"key":"a"}"#, 400),
-            ("POST /revert", #"{"key":"a","prefix":"a","to":3}"#, 400), ("POST /revert", #"{"key":"a","to":0}"#, 400),
+            ("POST /revert", #"{"key":"a","prefix":"a","to":3}"#, 400),
+            ("POST /revert", #"{"key":"a","to":0}"#, 400),
             ("POST /revert", #"{"key":"a","to":99}"#, 400), ("GET /kv/none?history", "", 404),
             ("POST /revert", #"{"all":true,"to":"2001-01-01T00:00:00Z"}"#, 410),
             ("GET /kv/app/a?history&at=3", "", 400), ("GET /kv/app/a?at=yesterday", "", 400),

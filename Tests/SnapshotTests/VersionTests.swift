@@ -10,7 +10,9 @@ private struct Modelled {
 
     init(events: Int, budget: Int) {
         apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":4}}".utf8 }
-        apply { Command.append(Store.HistoryLimits(historyEvents: events, historyBytes: 1 << 30), at: $0, to: &$1) }
+        apply {
+            Command.append(Store.HistoryLimits(historyEvents: events, historyBytes: 1 << 30), at: $0, to: &$1)
+        }
         setClock(1_800_000_000_000, budget: budget)
     }
 
@@ -25,7 +27,8 @@ private struct Modelled {
 
     mutating func setClock(_ milliseconds: UInt64, budget: Int) {
         apply {
-            LeaderClock(wallClockMilliseconds: milliseconds, at: $0, versionBytesMax: budget).appendOpening(to: &$1)
+            LeaderClock(wallClockMilliseconds: milliseconds, at: $0, versionBytesMax: budget).appendOpening(
+                to: &$1)
             Command.appendNone(at: $0, to: &$1)
             $1 += "}".utf8
         }
@@ -35,7 +38,8 @@ private struct Modelled {
         let (key, value) = (Array(key.utf8), Array(value.utf8))
         apply {
             Command.appendPut(
-                key: key.span, value: value.span, contentType: Span(), precondition: .none, lifetime: lifetime,
+                key: key.span, value: value.span, contentType: Span(), precondition: .none,
+                lifetime: lifetime,
                 at: $0, to: &$1)
         }
     }
@@ -55,7 +59,9 @@ private struct Modelled {
 
 @Suite("versions of keys")
 struct VersionTests {
-    @Test("a past state is exact or refused, also in a copy from a snapshot", arguments: 0..<12 as Range<UInt64>)
+    @Test(
+        "a past state is exact or refused, also in a copy from a snapshot", arguments: 0..<12 as Range<UInt64>
+    )
     func model(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let budget = [1_500, 6_000, 1 << 20][Int(seed % 3)]
@@ -64,15 +70,23 @@ struct VersionTests {
         for step in 0..<300 {
             model.now += UInt64(random.below(700))
             let key = "\(random.below(3))/\(random.below(4))"
-            let range = [KeyRange(key: Array(key.utf8)), KeyRange(prefix: Array(key.utf8.prefix(2)))][step % 2]
-            let past = Revision(max(1, model.store.revision.rawValue - min(model.store.revision.rawValue, UInt64(random.below(30)))))
+            let range = [KeyRange(key: Array(key.utf8)), KeyRange(prefix: Array(key.utf8.prefix(2)))][
+                step % 2]
+            let past = Revision(
+                max(
+                    1,
+                    model.store.revision.rawValue
+                        - min(model.store.revision.rawValue, UInt64(random.below(30)))))
             switch random.below(20) {
-            case 0..<10: model.put(key, String(repeating: "\(step % 3)", count: random.below(9) == 0 ? 400 : 1))
+            case 0..<10:
+                model.put(key, String(repeating: "\(step % 3)", count: random.below(9) == 0 ? 400 : 1))
             case 10 where key.hasPrefix("0"): model.put(key, "t", .ttl(milliseconds: 1_000))
-            case 11, 12: model.apply { Command.appendDelete(range: range, idempotencyKey: nil, at: $0, to: &$1) }
+            case 11, 12:
+                model.apply { Command.appendDelete(range: range, idempotencyKey: nil, at: $0, to: &$1) }
             case 13: model.apply { Command.appendExpire([], at: $0, to: &$1) }
             case 14 where step % 4 == 0: model.apply { Command.appendForget(range, at: $0, to: &$1) }
-            case 15: model.setClock(1_800_000_000_000 + model.now - UInt64(random.below(3_000)), budget: budget)
+            case 15:
+                model.setClock(1_800_000_000_000 + model.now - UInt64(random.below(3_000)), budget: budget)
             case 16, 17: try revert(range, to: past, &model)
             default: break
             }

@@ -15,7 +15,9 @@ public final class KeyOptions: Sendable {
 
     /// Nil if the request has none. A failable initializer would allocate first.
     static func of(_ parameters: ListParameters) -> KeyOptions? {
-        let hasAny = parameters.point != nil || parameters.isHistory || parameters.hasPrevious || parameters.amount != nil
+        let hasAny =
+            parameters.point != nil || parameters.isHistory || parameters.hasPrevious
+            || parameters.amount != nil
         return hasAny ? KeyOptions(parameters) : nil
     }
 

@@ -143,7 +143,8 @@ extension Request {
         if stalenessMax != nil, consistency != .local {
             throw Refusal.badRequest("max-staleness goes with consistency=local.")
         }
-        let isPlain = !waits && list.point == nil && !list.hasPrevious && !list.isCount && precondition.isEmpty
+        let isPlain =
+            !waits && list.point == nil && !list.hasPrevious && !list.isCount && precondition.isEmpty
         if list.isHistory, !isPlain || !list.delimiter.isEmpty || list.isReverse {
             throw Refusal.badRequest(
                 "history does not go with at, wait, previous, count, delimiter, reverse or a condition.")

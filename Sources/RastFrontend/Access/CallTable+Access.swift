@@ -61,7 +61,11 @@ extension CallTable {
     func authorize(_ request: EtcdRequest, _ call: EtcdCall, _ caller: Caller) throws(Refusal) {
         let permissions = request.permissions
         let isSingle = permissions.count == 1 && call != .watch
-        if isSingle { caller.permission = permissions[0] } else { caller.audit { $0.operations = permissions } }
+        if isSingle {
+            caller.permission = permissions[0]
+        } else {
+            caller.audit { $0.operations = permissions }
+        }
         guard let token = caller.token, let lacking = permissions.first(where: { !token.has($0) }) else {
             return
         }

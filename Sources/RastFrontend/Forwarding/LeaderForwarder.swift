@@ -42,7 +42,8 @@ final class LeaderForwarder {
     /// Has the leader execute a request, once.
     func forward(_ id: CallID, to leader: NodeID, _ body: ByteSlice, _ calls: inout CallTable) {
         let milliseconds = calls[id].remainingMilliseconds(at: calls.now)
-        let request = Self.request(calls[id].message, body, calls[id].request, calls[id].caller?.token, calls.service.format)
+        let request = Self.request(
+            calls[id].message, body, calls[id].request, calls[id].caller?.token, calls.service.format)
         calls.notify(.forward(request: request, to: leader, timeout: .milliseconds(milliseconds)), for: id)
         calls[id].phase = .forwarded(to: leader)
         calls.setDeadline(id, after: .milliseconds(milliseconds + Self.graceMilliseconds))
@@ -50,7 +51,8 @@ final class LeaderForwarder {
 
     /// The request as the leader gets it: without the fields that concern the client's connection only.
     private static func request(
-        _ message: RequestMessage, _ body: ByteSlice, _ request: Request, _ token: AccessToken?, _ format: FormatVersion
+        _ message: RequestMessage, _ body: ByteSlice, _ request: Request, _ token: AccessToken?,
+        _ format: FormatVersion
     ) -> [UInt8] {
         let (head, bytes) = (message.head, message.bytes)
         var out = message.slice(head.methodName.lowerBound..<head.target.upperBound).copied

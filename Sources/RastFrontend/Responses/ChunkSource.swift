@@ -84,7 +84,9 @@ final class RewoundStore: ChunkSource, @unchecked Sendable {
     }
 
     func next() -> [UInt8]? {
-        do throws(OperationFailure) { store = try store?.rewound(to: point, for: keys) } catch { failure = error }
+        do throws(OperationFailure) { store = try store?.rewound(to: point, for: keys) } catch {
+            failure = error
+        }
         return []
     }
 

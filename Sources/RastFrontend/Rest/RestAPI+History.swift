@@ -32,7 +32,9 @@ extension RestAPI {
     }
 
     /// Answers a dry run, or a request for versions. Each reads many records, so another thread does it.
-    static func respondHistory(_ id: CallID, _ store: Store, _ staleness: Staleness?, _ calls: inout CallTable) {
+    static func respondHistory(
+        _ id: CallID, _ store: Store, _ staleness: Staleness?, _ calls: inout CallTable
+    ) {
         let (key, listing) = (calls[id].key.copied, calls[id].request.listing)
         let isRevert = calls[id].request.action == .revert
         let revert = isRevert ? try? revertRequest(id, calls[id].message.body ?? ByteSlice([]), calls) : nil

@@ -229,7 +229,9 @@ extension Restoration {
     }
 
     /// Adds the next event: the deletion or the expiry of a key.
-    public mutating func addRemoval(_ kind: Event.Kind, key: Span<UInt8>, revision: Revision, time: UInt32 = 0) -> Bool {
+    public mutating func addRemoval(
+        _ kind: Event.Kind, key: Span<UInt8>, revision: Revision, time: UInt32 = 0
+    ) -> Bool {
         endRecords()
         guard isNext(revision), Command.isValidKey(key), kind != .put else { return false }
         let previous = replaced.remove(key)
@@ -268,7 +270,8 @@ extension Restoration {
         let order = lastVersion.map { unsafe $0.keyBytes.compare(entry.keyBytes) } ?? -1
         guard store.versions.summary != nil, entry.withKey(Command.isValidKey), entry.expiry == .none,
             entry.revision <= store.revision, entry.version > 0 || entry.mark != nil,
-            order < 0 || order == 0 && entry.mark != .lost && lastVersion?.revision ?? .empty <= entry.revision
+            order < 0
+                || order == 0 && entry.mark != .lost && lastVersion?.revision ?? .empty <= entry.revision
         else { return false }
         lastVersion = entry
         if keepsRecords { store.versions.append(entry) }

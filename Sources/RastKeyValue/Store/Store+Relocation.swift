@@ -38,7 +38,8 @@ extension Store {
             relocation.phase = last.map { .replies(after: $0) } ?? .versions(chunk: 0)
         case .versions(let chunk):
             relocation.phase =
-                versions.relocate(chunk: chunk) ? .versions(chunk: chunk + 1) : .events(after: .end(of: Revision(0)))
+                versions.relocate(chunk: chunk)
+                ? .versions(chunk: chunk + 1) : .events(after: .end(of: Revision(0)))
         case .events(let id):
             let tree = tree
             let last = history.replaceChunk(after: id) { $0.relocated(tree, &relocation.replaced) }

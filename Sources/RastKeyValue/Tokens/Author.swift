@@ -82,7 +82,9 @@ extension CommandReader {
                 throw MalformedCommand()
             }
             author.prefixes = try reader.readPrefixes(bytes)
-            guard try reader.nextName(bytes)?.equals("or", in: bytes) == true else { throw MalformedCommand() }
+            guard try reader.nextName(bytes)?.equals("or", in: bytes) == true else {
+                throw MalformedCommand()
+            }
             author.keys = try reader.readPrefixes(bytes)
             name = try reader.nextName(bytes)
         }

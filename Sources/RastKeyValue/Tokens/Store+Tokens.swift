@@ -34,9 +34,12 @@ extension Command {
 extension Store {
     /// The reply to a command whose author may not send it at this place of the log; nil if it may.
     mutating func refusal(of author: Author?) -> Reply? {
-        if let tokens, !tokens.admits(author), !(mayLackTokens && author != nil) { return finish(.refused, .tokenRefused(.unauthorized)) }
+        if let tokens, !tokens.admits(author), !(mayLackTokens && author != nil) {
+            return finish(.refused, .tokenRefused(.unauthorized))
+        }
         guard let author, !author.leases.isEmpty else { return nil }
-        let writable = KeyCoverage(author.prefixes.map { KeyRange(prefix: $0) } + author.keys.map { KeyRange(key: $0) })
+        let writable = KeyCoverage(
+            author.prefixes.map { KeyRange(prefix: $0) } + author.keys.map { KeyRange(key: $0) })
         let isOwner = author.leases.allSatisfy { leases.hasKeys(of: $0, onlyIn: writable.ranges) }
         return isOwner ? nil : finish(.refused, .leaseForbidden)
     }

@@ -145,7 +145,9 @@ extension CommandReader {
         guard let name = try nextName(bytes), name.equals("to", in: bytes) || name.equals("time", in: bytes),
             case let number = try number(bytes), try nextName(bytes) == nil
         else { throw MalformedCommand() }
-        return (range, name.equals("to", in: bytes) ? .revision(Revision(number)) : .time(seconds: Int(number)))
+        return (
+            range, name.equals("to", in: bytes) ? .revision(Revision(number)) : .time(seconds: Int(number))
+        )
     }
 
     /// Reads a stored reply: `[revision,restored,deleted,skipped,[keys]]`.

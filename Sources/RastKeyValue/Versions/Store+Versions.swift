@@ -156,7 +156,9 @@ extension Store {
         records.removeAll { $0.revision < oldest }
         records.sort { $0.revision == $1.revision ? $0.precedes($1) : $0.revision > $1.revision }
         return records.reduce(into: []) { all, record in
-            if all.last?.moment.revision != record.revision { all.append(RevisionChanges(moment: record.moment)) }
+            if all.last?.moment.revision != record.revision {
+                all.append(RevisionChanges(moment: record.moment))
+            }
             let last = all.count - 1
             if record.mark == nil { all[last].putCount += 1 } else { all[last].deletedCount += 1 }
             if all[last].keys.count < VersionList.countMax { all[last].keys.append(record.key) }

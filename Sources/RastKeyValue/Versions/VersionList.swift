@@ -19,7 +19,9 @@ struct VersionList: Sendable {
     static let countMax = 10
 
     mutating func append(_ entry: Record) {
-        if entries.count > Self.countMax || entries.count == Self.countMax && entries[0].mark != .lost { dropOldest() }
+        if entries.count > Self.countMax || entries.count == Self.countMax && entries[0].mark != .lost {
+            dropOldest()
+        }
         entries.append(entry)
         bytes &+= entry.memoryBytes &+ MemoryUse.versionBytes
     }

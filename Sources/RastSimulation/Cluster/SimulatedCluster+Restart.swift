@@ -195,7 +195,9 @@ extension SimulatedCluster {
         settings.snapshotBytesPerSecond = 8 << 20
         settings.checkpointInterval = Self.checkpointInterval
         if hasFaults, let storeBytesMax = checkers.storeBytesMax { settings.storeBytesMax = storeBytesMax }
-        if plan.seed >> 9 & 1 == 0 { settings.versionBytesMax = 2_000 << (plan.seed >> 10 & 3 + node.id.rawValue & 1) }
+        if plan.seed >> 9 & 1 == 0 {
+            settings.versionBytesMax = 2_000 << (plan.seed >> 10 & 3 + node.id.rawValue & 1)
+        }
         settings.store = workloads.limits ?? Workloads.drawLimits(&node.random)
         return settings
     }

@@ -108,7 +108,7 @@ import Testing
         "durations are read in all notations",
         arguments: [
             ("500ms", 500), ("2s", 2_000), ("1.5s", 1_500), ("3", 3_000), ("2m", 120_000),
-            ("1h", 3_600_000),
+            ("1h", 3_600_000), ("7d", 604_800_000),
         ])
     func times(text: String, milliseconds: UInt64) {
         #expect(interval(text)?.milliseconds == milliseconds)
@@ -116,6 +116,6 @@ import Testing
 
     @Test(
         "invalid durations are refused",
-        arguments: ["", "ms", "-1s", "1d", "1e3s", "x", "1..2s", "99999999999999999s"])
+        arguments: ["", "ms", "-1s", "1w", "1e3s", "x", "1..2s", "99999999999999999s"])
     func noTimes(text: String) { #expect(interval(text) == nil) }
 }

@@ -357,6 +357,8 @@ func milliseconds(_ text: Span<UInt8>, atMost most: UInt64 = 86_400_000) -> UInt
         factor = 60_000
     } else if unit.equals("h") {
         factor = 3_600_000
+    } else if unit.equals("d") {
+        factor = 86_400_000
     } else {
         return nil
     }

@@ -222,7 +222,9 @@ public struct NodeConfiguration: Sendable {
 /// Reads a duration such as `500ms`, `2s`, `1.5s`, `10m` or `1h`, or a number of seconds; nil if the text is
 /// none.
 public func interval(_ text: String) -> Interval? {
-    let units: [(String, Double)] = [("ms", 1e6), ("s", 1e9), ("m", 60e9), ("h", 3_600e9), ("", 1e9)]
+    let units: [(String, Double)] = [
+        ("ms", 1e6), ("s", 1e9), ("m", 60e9), ("h", 3_600e9), ("d", 86_400e9), ("", 1e9),
+    ]
     for (unit, nanoseconds) in units where text.hasSuffix(unit) {
         let digits = text.dropLast(unit.count)
         guard !digits.isEmpty, digits.allSatisfy({ $0.isASCII && ($0.isNumber || $0 == ".") }),

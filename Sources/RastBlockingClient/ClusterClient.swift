@@ -5,7 +5,7 @@ internal import Glibc
 ///
 /// Reads and writes with an idempotency key are always retried. Any other write is retried only if no node
 /// received it, or if a node guarantees that it was not applied.
-public struct ClusterClient {
+public struct ClusterClient: Sendable {
     public var endpoints: [Endpoint]
     /// The time budget of a request, with all its retries.
     public var timeoutNanoseconds: UInt64

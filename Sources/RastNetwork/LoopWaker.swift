@@ -33,15 +33,15 @@ public final class LoopWaker: Sendable {
     public func rearm() { isNotified.store(false, ordering: .sequentiallyConsistent) }
 }
 
-/// Receives SIGTERM, SIGINT and optionally SIGHUP and SIGCHLD through a descriptor.
+/// Receives SIGTERM, SIGINT and optionally SIGHUP and other signals through a descriptor.
 ///
 /// The signals are blocked in the creating thread and in the threads that it starts later. So create it
 /// before any other thread.
 public struct SignalInbox: ~Copyable, Sendable {
     public let descriptor: Descriptor
 
-    public init(withHangUp: Bool = false, withChildren: Bool = false) throws(SystemError) {
-        let wanted = [SIGTERM, SIGINT] + (withHangUp ? [SIGHUP] : []) + (withChildren ? [SIGCHLD] : [])
+    public init(withHangUp: Bool = false, and others: [Int32] = []) throws(SystemError) {
+        let wanted = [SIGTERM, SIGINT] + (withHangUp ? [SIGHUP] : []) + others
         descriptor = Descriptor(
             owning: try Descriptor.check(rast_signalfd(wanted, Int32(wanted.count)), "signalfd"))
     }

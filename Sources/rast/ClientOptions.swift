@@ -129,14 +129,16 @@ func shellWord(_ text: String) -> String {
     return isPlain && !text.isEmpty ? text : "'\(text.replacing("'", with: "'\\''"))'"
 }
 
-/// The first 60 characters of an entry's value, on one line.
+/// An entry's value on one line. A terminal gets only the first 60 characters.
 func preview(of entry: JSONValue) -> String {
     if entry["encoding"]?.string == "base64" {
         guard let bytes = entry["value"]?.base64 else { return "" }
         return "<\(bytes.count) bytes, not text>"
     }
-    return printable(entry["value"]?.bytes ?? [], charactersMax: 60)
+    return printable(entry["value"]?.bytes ?? [], charactersMax: isOutputTerminal ? 60 : .max)
 }
+
+private let isOutputTerminal = isatty(STDOUT_FILENO) == 1
 
 /// Writes all bytes to standard output. SIGPIPE ends the process if the reader has gone.
 func writeOutput(_ bytes: [UInt8]) throws {

@@ -6,6 +6,8 @@ internal import RastServer
 enum CommandLineWords {
     /// Commands whose arguments are free text, and may be negative numbers.
     private static let textCommands: Set = ["get", "put", "delete", "list", "watch"]
+    /// The arguments before `--`, for commands that run another one.
+    private static let argumentNames = ["lock": ["NAME"], "exec": ["PREFIX"], "register": ["KEY", "VALUE"]]
     /// Before a word that is an argument, though it begins with a dash. No argument of a process has a NUL.
     private static let mark: Character = "\0"
 
@@ -67,15 +69,17 @@ enum CommandLineWords {
             return "Other users could see a token on the command line: use --token-file or RAST_TOKEN."
         }
         switch words.first {
-        case "lock" where !words.contains("--"):
+        case let name? where argumentNames[name] != nil && !words.contains("--"):
+            let names = argumentNames[name] ?? []
             // Options before the command may have values, which look like the command.
-            let isPlain = words.count > 2 && !words[1].hasPrefix("-") && !words[2].hasPrefix("-")
+            let start = names.count + 1
+            let isPlain = words.count > start && !words[1...start].contains { $0.hasPrefix("-") }
             guard error.contains("nexpected argument") || isPlain && error.contains("Unknown option") else {
                 return nil
             }
-            let command = isPlain ? words[2...].map(shellWord).joined(separator: " ") : "COMMAND"
-            let name = isPlain ? shellWord(words[1]) : "NAME"
-            return "Write -- before the command: rast lock \(name) -- \(command)"
+            let command = isPlain ? words[start...].map(shellWord).joined(separator: " ") : "COMMAND"
+            let arguments = (isPlain ? words[1..<start].map(shellWord) : names).joined(separator: " ")
+            return "Write -- before the command: rast \(name) \(arguments) -- \(command)"
         case let command? where ["list", "watch"].contains(command) && isUnknown("--prefix"):
             let option = "--prefix="
             let rest = words.filter { $0 != "--prefix" }.map {

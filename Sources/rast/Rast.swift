@@ -14,40 +14,80 @@ struct Rast: ParsableCommand {
         abstract: "A replicated key-value store that speaks plain HTTP.",
         discussion: """
             EXAMPLES:
-              rast dev                          run a cluster of three nodes on this machine
-              rast serve --data DIR             run one node on 127.0.0.1:8001
-              rast put greeting hello           write a key; `rast get greeting` reads it
-              rast lock nightly -- ./job        run a job on one machine at a time
-              rast status --watch               show the leader and the progress of all members
-              rast members                      list the members; subcommands add, remove and replace them
-              rast cert create-ca DIR           begin to secure a cluster; `rast dev --secure` shows one
-              rast backup FILE                  save the store; `rast restore` creates a new cluster from it
-              rast import --from-etcd URL       copy the keys and leases of a running etcd
-              rast bench                        measure throughput and latency
-              rast log DIR | jq                 print the replicated log of a node
+              rast dev                       run three nodes on this machine
+              rast serve --data DIR          run one node on 127.0.0.1:8001
+              rast put greeting hello        write a key; `rast get greeting` reads it
+              rast watch app/ -- ./reload    run a command after each change
+              rast lock nightly -- ./job     run a job on one machine at a time
+              rast status --watch            show the leader and all members
+              rast backup FILE               save the store
 
             SHELL COMPLETIONS:
-              rast --generate-completion-script bash > ~/.local/share/bash-completion/completions/rast
+              rast --generate-completion-script bash \\
+                > ~/.local/share/bash-completion/completions/rast
               rast --generate-completion-script zsh > ~/.zfunc/_rast
-              rast --generate-completion-script fish > ~/.config/fish/completions/rast.fish
+              rast --generate-completion-script fish \\
+                > ~/.config/fish/completions/rast.fish
 
             EXIT STATUS: 0 done, 1 the operation failed, 2 usage, 3 no leader or unreachable.
             """,
         version: "\(version) (commit \(buildCommit))",
-        subcommands: [
-            DevCommand.self, ServeCommand.self, GetCommand.self, PutCommand.self, DeleteCommand.self,
-            ListCommand.self, WatchCommand.self, TxnCommand.self,
-            LockCommand.self, StatusCommand.self, HealthCommand.self, TransferLeaderCommand.self,
-            MembersCommand.self, CertCommand.self, TokenCommand.self, BackupCommand.self, RestoreCommand.self,
-            RecoverCommand.self, ExportCommand.self, ImportCommand.self,
-            LogCommand.self,
-            BenchCommand.self, SimulateCommand.self,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Key",
+                subcommands: [
+                    GetCommand.self,
+                    PutCommand.self,
+                    DeleteCommand.self,
+                    ListCommand.self,
+                    WatchCommand.self,
+                    TxnCommand.self,
+                ]),
+            CommandGroup(
+                name: "Program",
+                subcommands: [
+                    ExecCommand.self,
+                    RegisterCommand.self,
+                    LockCommand.self,
+                ]),
+            CommandGroup(
+                name: "Cluster",
+                subcommands: [
+                    DevCommand.self,
+                    ServeCommand.self,
+                    StatusCommand.self,
+                    HealthCommand.self,
+                    MembersCommand.self,
+                    TransferLeaderCommand.self,
+                ]),
+            CommandGroup(
+                name: "Security",
+                subcommands: [
+                    CertCommand.self,
+                    TokenCommand.self,
+                ]),
+            CommandGroup(
+                name: "Data",
+                subcommands: [
+                    ExportCommand.self,
+                    ImportCommand.self,
+                    BackupCommand.self,
+                    RestoreCommand.self,
+                    RecoverCommand.self,
+                    LogCommand.self,
+                ]),
+            CommandGroup(
+                name: "Testing",
+                subcommands: [
+                    BenchCommand.self,
+                    SimulateCommand.self,
+                ]),
         ])
 
     /// Replaces the parser's own `main`: usage errors exit with 2, and each error takes one line.
     static func main() {
         do {
-            var arguments = Array(CommandLine.arguments.dropFirst())
+            var arguments = HelpText.replacingLongOption(in: Array(CommandLine.arguments.dropFirst()))
             if arguments.first == "serve" { arguments = try ServeOptions.completed(arguments) }
             arguments = try CommandLineWords.prepared(
                 arguments, commands: configuration.subcommands.compactMap { $0.configuration.commandName })
@@ -66,7 +106,7 @@ struct Rast: ParsableCommand {
                 Glibc.exit(exit.rawValue)
             default:
                 if code.isSuccess {
-                    printLine(fullMessage(for: error))
+                    printLine(HelpText.arranged(fullMessage(for: error), for: CommandLine.arguments))
                     Glibc.exit(0)
                 }
                 printError(oneLine(error))

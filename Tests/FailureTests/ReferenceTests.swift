@@ -22,7 +22,7 @@ extension Failures {
 
         @Test("configuration.md has every flag of `rast serve`, with its default")
         func flags() throws {
-            let help = try ProgramRun(TestCluster.program, ["serve", "--help"])
+            let help = try ProgramRun(TestCluster.program, ["serve", "--help-all"])
             try #require(help.end == 0, "\(help)")
             var defaults: [String: String] = [:]
             // Each option starts a line. Its description is indented further.
@@ -57,8 +57,8 @@ extension Failures {
         @Test("cli.md has every command")
         func commands() throws {
             let help = try ProgramRun(TestCluster.program, ["--help"]).output
-            let list = try #require(help.components(separatedBy: "SUBCOMMANDS:\n").last).components(
-                separatedBy: "\n\n")[0]
+            let list = help.components(separatedBy: "SUBCOMMANDS:\n").dropFirst()
+                .map { $0.components(separatedBy: "\n\n")[0] }.joined(separator: "\n")
             let commands = list.split(separator: "\n").filter { $0.hasPrefix("  ") && !$0.hasPrefix("   ") }
                 .map { String($0.dropFirst(2).prefix { $0 != " " }) }
             #expect(commands.count > 15, "\(help)")

@@ -63,6 +63,7 @@ extension Failures {
                 "curl -si --noproxy '*' -u :$(cat r) $RAST_ENDPOINTS/kv/app/a", 0, "application/json")
             try shell.run("rast put app/a 2 --if-revision 99", 1)
             try shell.run("rast put other 1", 1, "may not write")
+            try shell.run("rast register app/a 3 -- true", 1, "may not read")
             #expect(try shell.run("rast get app/a --token-file r") == "1\n")
         }
 

@@ -35,6 +35,7 @@ extension Failures {
             arguments: [
                 ("lock nightly echo hi", "Write -- before the command: rast lock nightly -- echo hi"),
                 ("lock nightly ls -l", "Write -- before the command: rast lock nightly -- ls -l"),
+                ("register k v ls -l", "Write -- before the command: rast register k v -- ls -l"),
                 ("list --prefix a", "The prefix needs no option: rast list a"),
                 ("watch --prefix=a --initial", "The prefix needs no option: rast watch a --initial"),
                 ("put k --value y", "The value needs no option: rast put KEY VALUE"),

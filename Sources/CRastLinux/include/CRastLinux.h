@@ -36,6 +36,9 @@ int rast_signalfd(const int *signals, int count);
 /// The number of the next signal from a signalfd, or 0.
 int rast_signalfd_next(int descriptor);
 
+/// memfd_create(2): a file without a path. Returns its descriptor or the negated errno.
+int rast_memory_file(const char *name);
+
 /// Sleeps if `*word` is `value`, until it is woken or the monotonic clock reaches `deadline` nanoseconds
 /// (UINT64_MAX: never). May return early. Returns 0 or the negated errno: -ETIMEDOUT at the deadline.
 int rast_futex_wait(const uint32_t *word, uint32_t value, uint64_t deadline);

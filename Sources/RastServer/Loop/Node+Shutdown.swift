@@ -44,10 +44,7 @@ extension Node {
     private static let repeatTime: UInt64 = 1_000_000_000
 
     mutating func take(signal: Int32) {
-        if signal == SIGHUP {
-            reloader.reload()
-            return
-        }
+        if reloader.handle(signal) { return }
         if let last = stopRequestedAt, now - last < Self.repeatTime { return }
         stopRequestedAt = now
         if case .none = shutdown { onShutdown() }

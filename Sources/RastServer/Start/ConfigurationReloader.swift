@@ -1,4 +1,5 @@
 // SIGHUP: the configuration is read again, and a running node takes over the settings that it can change.
+internal import Glibc
 internal import Logging
 internal import RastNetwork
 internal import Synchronization
@@ -36,6 +37,21 @@ final class ConfigurationReloader: Sendable {
         } catch {
             log.error("SIGHUP: the configuration cannot be read again (\(error)): nothing is changed")
         }
+    }
+
+    /// Log rotation sends these signals to other servers, and may send them to a node by mistake.
+    static let unusedSignals = [SIGUSR1, SIGUSR2]
+
+    /// Handles a signal that does not stop the node. Returns false for any other signal.
+    func handle(_ signal: Int32) -> Bool {
+        if signal == SIGHUP {
+            reload()
+            return true
+        }
+        guard Self.unusedSignals.contains(signal) else { return false }
+        let name = signal == SIGUSR1 ? "SIGUSR1" : "SIGUSR2"
+        log.notice("\(name) is ignored: SIGHUP reopens the audit log, and reads the configuration again")
+        return true
     }
 
     private func readAgain() {

@@ -29,7 +29,7 @@ public func serve(
     useSingleMallocArena()
     do {
         // Threads inherit blocked signals, so this comes before any thread is started.
-        let signals = try SignalInbox(withHangUp: true)
+        let signals = try SignalInbox(withHangUp: true, and: ConfigurationReloader.unusedSignals)
         let writer = try LogWriter(form: logFormat, level: configuration.process.logLevel)
         defer { writer.close() }
         var log = Logger(label: "rast") { _ in LogBackend(writer) }

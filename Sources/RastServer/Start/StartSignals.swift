@@ -27,9 +27,7 @@ final class StartSignals: Sendable {
             while !isOver.load(ordering: .acquiring) {
                 waitForEvent()
                 if !isOver.load(ordering: .acquiring), let signal = self.signals.next() {
-                    if signal == SIGHUP {
-                        reloader.reload()
-                    } else {
+                    if !reloader.handle(signal) {
                         onSignal(signal)
                         _exit(0)
                     }

@@ -23,7 +23,7 @@ struct StatusCommand: ParsableCommand {
             EXAMPLES:
               rast status
               rast status --watch --endpoints http://10.0.0.1:8001,http://10.0.0.2:8001
-              rast status --output json | jq -r 'select(.status) | .status.raft.appliedIndex'
+              rast status --output json | jq -r '.status.raft.appliedIndex // empty'
 
             EXIT STATUS: 0 done, 1 access denied or several clusters, 2 usage, 3 no leader or unreachable.
             """)

@@ -17,7 +17,7 @@ struct GetCommand: ParsableCommand {
               rast get greeting
               rast get config/app > app.json
               rast get greeting --output json | jq .revision
-              rast get greeting --consistency local     from any node, without a quorum; may be stale
+              rast get greeting --consistency local     from any node; may be stale
               rast get greeting --wait 30s              wait for a change for up to 30 s
 
             EXIT STATUS: 0 done, 1 the key is absent or the node refuses, 2 usage, 3 no leader or unreachable.

@@ -8,7 +8,8 @@ struct ListCommand: ParsableCommand {
         commandName: "list",
         abstract: "List keys and values, in byte order.",
         discussion: """
-            Each line has a key, its revision and the first 60 characters of its value, separated by tabs. \
+            Each line has a key, its revision and its value (60 characters on a terminal), separated by \
+            tabs. \
             Control characters, backslashes and invalid UTF-8 are escaped as in C. Long lists are read in \
             pages. Each page is consistent, but later pages may include later changes.
 

@@ -30,7 +30,7 @@ struct PutCommand: ParsableCommand {
               rast put session/7 alice --ttl 30m        expires after half an hour
               rast put greeting hi --if-revision 7      only if it has not changed since
               rast put temperature -5
-              rast put -- -dashed -value                other arguments that begin with a dash
+              rast put -- -dashed -value                arguments that begin with a dash
 
             EXIT STATUS: 0 done, 1 the condition is false or the node refuses, 2 usage, 3 no leader, \
             unreachable or outcome unknown.

@@ -7,43 +7,57 @@ internal import RastServer
 struct WatchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "watch",
-        abstract: "Print changes of keys as they happen.",
+        abstract: "Print changes of keys, or run a command after them.",
+        usage: "rast watch [<options>] [<prefix>] [-- <command> ...]",
         discussion: """
-            Each line has an event's id, its kind (put, delete or expire), the key, and for a put the first \
-            60 characters of the value, separated by tabs. If a connection is lost, the watch resumes at \
-            another node. No event is lost or repeated. Ctrl-C exits.
+            Each line has an event's id, its kind (put, delete or expire), the key, and for a put the value, \
+            separated by tabs. A terminal gets 60 characters of the value. If a connection is lost, the \
+            watch resumes at another node. No event is lost or repeated. Ctrl-C exits.
 
             With --initial, the current keys come first, as put events with the id 0. If the nodes turn out \
             to be another cluster, such as a restored or a new one, a message on standard error says so, and \
             the watch starts again: with --initial with the current keys, and a delete event for each key \
             that has disappeared; otherwise with the first event that the cluster still has.
 
+            With a COMMAND, it runs that at the start and after changes, never twice at a time. Its standard \
+            input has one JSON object with all the keys and values, at one revision. The watch outlasts \
+            outages and failures of the command. Signals are passed on to it.
+
             EXAMPLES:
               rast watch config/
-              rast watch flags/ --initial               the current keys first, then changes
-              rast watch --key config/app --count 1     wait for one change
-              rast watch --since 41                     start with the changes after revision 41
+              rast watch config/ -- ./reload.sh      run it now, and after each change
+              rast watch flags/ --initial            the current keys, then changes
+              rast watch --key config/app --count 1  wait for one change
+              rast watch --since 41                  the changes after revision 41
               rast watch --output json | jq -r .key
 
             EXIT STATUS: 0 done (--count), 1 the events after --since or the last one are gone, 2 usage, \
-            3 unreachable.
+            3 unreachable, 126 or 127 the command cannot run. With --count and a command, that of its last \
+            run.
             """)
 
     @Argument(help: .value("prefix", "Only keys with this prefix (default: all keys)."))
     var prefix: String?
+    @OptionGroup var program: CommandArguments
     @Option(help: .value("key", "Only this key. With --cert, a file's path means --cert-key."))
     var key: String?
     @Option(help: .value("id", "Start after this revision or event id (default: with new events)."))
     var since: String?
     @Flag(help: "Print the current keys first.")
     var initial = false
-    @Option(help: .count("Exit after this number of events."))
+    @Option(help: .count("Exit after this number of events, or of runs of the command."))
     var count: Int?
     @Option(help: "text: a line for each event; json: an object for each event.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
+        // Without a prefix or a key before it, one word after -- is the prefix, which may begin with a dash.
+        let isSelected = self.prefix != nil || key != nil
+        let prefix = isSelected ? self.prefix : program.command.first
+        if !isSelected, program.command.count > 1 {
+            throw UsageError("A COMMAND needs a PREFIX before --. Write '' for all keys.")
+        }
         try refuse("PREFIX", with: "--key", if: prefix != nil && key != nil)
         if let count, count < 1 { throw UsageError("--count expects a positive number, not \(count).") }
         if let since, !isID(since) {
@@ -56,6 +70,7 @@ struct WatchCommand: ParsableCommand {
         try refuse("--initial", with: "--since", if: initial && since != nil)
         var query: [UInt8] = []
         let selector = try key.map(keyBytes) ?? argumentBytes(prefix ?? "", "PREFIX")
+        if isSelected, !program.command.isEmpty { throw ExitCode(try runProgram(selector: selector)) }
         appendParameter(key == nil ? "prefix" : "key", selector, to: &query)
         var watch = ReconnectingWatch(
             try options.nodes(), query: query,

@@ -10,6 +10,7 @@ struct LockCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lock",
         abstract: "Run a command while holding a lock.",
+        usage: "rast lock [<options>] <name> -- <command> ...",
         discussion: """
             Creates the key lock/NAME with a lease, runs COMMAND, and releases the lock when the command \
             ends. Waiting clients get the lock in order. The command finds a fencing token in \
@@ -20,12 +21,16 @@ struct LockCommand: ParsableCommand {
             If someone deletes the key, the command and all its descendants get SIGTERM, and SIGKILL after \
             10 s. The same happens if `rast lock` itself is killed. If no node answers, they get SIGTERM \
             when a quarter of --ttl is left (at most 10 s), and SIGKILL before the lease can end. The time \
-            that the machine was suspended counts. SIGTERM and SIGHUP are passed on to all of them.
+            that the machine was suspended counts. Signals are passed on to all of them.
+
+            With --hold, the lock stays for at least that time after it was taken, even if the command or \
+            the machine has ended. So a cron job runs on only one of several machines.
 
             EXAMPLES:
               rast lock nightly -- ./report.sh --all
-              rast lock leader --ttl 5s -- ./serve       another client takes over within about 5 s
+              rast lock leader --ttl 5s -- ./serve       a successor starts in about 5 s
               rast lock deploy --wait 0s -- make deploy  fail at once if the lock is held
+              rast lock daily --hold 10m -- ./job        skip it if it ran in the last 10m
 
             EXIT STATUS: that of the command (128 plus the signal number if a signal ended it), 1 the lock \
             was held for longer than --wait, 2 usage, 3 unreachable or lock lost, 126 or 127 the command \
@@ -34,14 +39,13 @@ struct LockCommand: ParsableCommand {
 
     @Argument(help: .value("name", "The lock's name."))
     var name: String
-    @Argument(parsing: .postTerminator, help: .value("command", "The command, after --."))
-    var command: [String] = []
+    @OptionGroup var program: CommandArguments
     @Option(help: .time("How long the lock survives a holder that disappeared, 2s to 1h."))
     var ttl = "10s"
-    @Option(help: .time("How long to wait for the lock (default: forever)."))
+    @Option(help: .time("How long to wait for the lock (default: forever, or 0s with --hold)."))
     var wait: String?
-    @Option(help: .hidden)
-    var parent: Int32?
+    @Option(help: .time("Keep the lock at least this long, 1s to 365d."))
+    var hold: String?
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     /// The lock's key, and the prefix of its queue.
@@ -52,32 +56,33 @@ struct LockCommand: ParsableCommand {
     func run() throws {
         guard !name.isEmpty else { throw UsageError("NAME expects at least one byte.") }
         let key = try keyBytes("lock/\(name)")
-        guard !command.isEmpty else { throw UsageError("A COMMAND is expected after --.") }
-        guard let time = interval(ttl), (2_000...3_600_000).contains(time.milliseconds) else {
-            throw UsageError("--ttl expects a time from 2s to 1h, not \"\(ttl)\".")
+        let lease = try LeaseTerm(ttl)
+        var held: UInt64 = 0
+        if let hold {
+            guard let time = interval(hold), (1_000...365 * 86_400_000).contains(time.milliseconds) else {
+                throw UsageError("--hold expects a time from 1s to 365d, not \"\(hold)\".")
+            }
+            held = time.nanoseconds
         }
-        var timeout: UInt64?
+        // Clients that wait would all run the job, one after the other.
+        var timeout: UInt64? = hold == nil ? nil : 0
         if let wait {
             guard let time = interval(wait) else {
                 throw UsageError("--wait expects a time such as 0s or 10m, not \"\(wait)\".")
             }
             timeout = time.nanoseconds
         }
-        let lease = LeaseTerm(ttlMilliseconds: time.milliseconds)
-        let signals = try SignalInbox(withHangUp: true, withChildren: true)
-        if parent == nil, let status = LockSupervisor.run(signals, graceNanoseconds: lease.grace / 2) {
-            throw ExitCode(status)
-        }
+        let runner = try CommandRunner(program, grace: lease.grace / 2)
         // Only the holder reads the credentials, which may come from a pipe.
         let client = try options.client()
         var holder = LockHolder(
-            client, key: key, queue: Self.keys(of: name).queue, lease, signals: signals,
-            parent: try parent.map { try ParentProcess($0) })
+            client, key: key, queue: Self.keys(of: name).queue, lease, hold: held, runner: runner)
         defer { holder.release() }
         guard let revision = try holder.acquire(within: timeout) else {
-            throw StartFailure("the lock \(quoted(key)) is held by somebody else.")
+            let other = holder.describeHolder().map { ": \($0)" } ?? ""
+            throw StartFailure("the lock \(quoted(key)) is held by somebody else\(other).")
         }
-        throw ExitCode(try holder.run(command, revision: revision))
+        throw ExitCode(try holder.run(revision: revision))
     }
 }
 
@@ -95,5 +100,4 @@ struct LockError: CommandFailure {
 
     static let leaseEnded = LockError(reason: "the lease has ended: the lock is lost.")
     static let noAnswer = LockError(reason: "the lock is lost: no node answered in time.")
-    static let abandoned = LockError(reason: "`rast lock` was killed: its command was ended.")
 }

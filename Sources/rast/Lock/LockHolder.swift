@@ -4,19 +4,6 @@ internal import RastBlockingClient
 internal import RastNetwork
 internal import RastServer
 
-/// The times of a lock's lease, in nanoseconds.
-struct LeaseTerm {
-    let ttlMilliseconds: UInt64
-    var ttl: UInt64 { ttlMilliseconds * 1_000_000 }
-    /// The time between keepalives: while a client waits, and while it holds the lock.
-    var waitingInterval: UInt64 { ttl / 3 }
-    var holdingInterval: UInt64 { ttl / 6 }
-    /// How long before the end of the lease the command gets SIGTERM, so that it has ended by then.
-    var grace: UInt64 { min(ttl / 4, 10_000_000_000) }
-    /// How long before the end of the lease the rest of the processes get SIGKILL.
-    var killMargin: UInt64 { ttl / 20 }
-}
-
 /// A client that acquires a lock and keeps it alive.
 ///
 /// Each client creates a key in a queue, with its own lease. The client whose queue key has the lowest
@@ -28,30 +15,32 @@ struct LockHolder: ~Copyable {
     private let key: [UInt8]
     private let queue: [UInt8]
     let term: LeaseTerm
-    let signals: SignalInbox
-    /// Nil if this is the only process of `rast lock`.
-    let parent: ParentProcess?
+    /// Nanoseconds for which the lock is kept in any case.
+    private let hold: UInt64
+    var runner: CommandRunner
     /// Nil after the lease has ended, because its id can be reused.
     private(set) var lease: String?
     /// The lease is valid at least until this time of ``bootNanoseconds()``. It counts from the sending of
     /// the last keepalive that succeeded.
     private(set) var leaseValidUntil: UInt64 = 0
-    /// The revision at which this client created the lock's key.
-    private var held: UInt64?
+    /// The lock's key, once this client has created it.
+    private var held: LockKey?
+    /// The key that this client last waited for.
+    private var obstacle: [UInt8]?
     /// Why keepalives fail. A denied one is retried too, because the token's file may be about to change.
     /// Only a response replaces a denial, because the last attempt can have too little time to get one.
     private(set) var keepAliveError = LockError.noAnswer
 
     init(
         _ client: ClusterClient, key: [UInt8], queue: [UInt8], _ term: LeaseTerm,
-        signals: consuming SignalInbox, parent: ParentProcess?
+        hold: UInt64, runner: consuming CommandRunner
     ) {
         self.client = client
         self.key = key
         self.queue = queue
         self.term = term
-        self.signals = signals
-        self.parent = parent
+        self.hold = hold
+        self.runner = runner
     }
 
     /// The lease has ended on the server.
@@ -100,15 +89,14 @@ struct LockHolder: ~Copyable {
         while true {
             try checkSignals()
             if predecessor == nil {
-                switch try put(key) {
-                case .done(let revision):
-                    held = revision
-                    return revision
+                switch try take() {
+                case .done(let revision): return revision
                 // A client outside the queue holds the lock.
                 case .refused(let revision): predecessor = Predecessor(key: key, created: nil, seen: revision)
                 case .leaseEnded: throw LeaseEnded()
                 }
             }
+            obstacle = predecessor?.key
             let timeout = left()
             if timeout == 0 { return nil }
             if let awaited = predecessor {
@@ -122,11 +110,31 @@ struct LockHolder: ~Copyable {
     }
 
     /// Throws if the user ends the wait, or has killed the other process.
-    private func checkSignals() throws(LockError) {
-        while let signal = signals.next() {
+    private func checkSignals() throws {
+        while let signal = runner.signals.next() {
             if signal != SIGCHLD { throw LockError(reason: "stopped", exitStatus: 128 + signal) }
         }
-        if parent?.hasEnded == true { throw .abandoned }
+        try runner.checkParent()
+    }
+
+    /// The client that kept this one from the lock, in words; nil if its key names no host.
+    mutating func describeHolder() -> String? {
+        if let holder = LockKey.holder(of: key, by: &client) { return holder }
+        // The first client of the queue may be about to create the key.
+        guard let obstacle, obstacle != key else { return nil }
+        return LockKey.holder(of: obstacle, by: &client)
+    }
+
+    /// Creates the lock's key.
+    private mutating func take() throws -> PutResult {
+        let sent = bootNanoseconds()
+        // A shorter TTL could end before a keepalive has attached the key to the lease.
+        let ttl = hold > 0 ? max(hold, term.ttl) : nil
+        let result = try put(key, ttl: ttl)
+        guard case .done(let revision) = result else { return result }
+        held = LockKey(
+            key: key, created: revision, heldUntil: bootNanoseconds() + hold, expiry: ttl.map { sent + $0 })
+        return result
     }
 
     /// Creates a lease, and a queue key with it. Returns the revision of the queue key.
@@ -146,23 +154,17 @@ struct LockHolder: ~Copyable {
     /// Creates a lease, and returns its id.
     private mutating func grant() throws -> String {
         let sent = bootNanoseconds()
-        var request = ClientRequest.write(.post, "/leases".utf8)
-        request.body = Array("{\"ttl\":\"\(term.ttlMilliseconds)ms\"}".utf8)
-        let granted = try client.send(request)
-        guard granted.isSuccess, let id = JSONValue(granted.body)?["id"]?.string else {
-            throw LockError.refused(granted)
-        }
+        let id = try term.grant(by: &client)
         lease = id
         leaseValidUntil = sent + term.ttl
         return id
     }
 
-    /// Creates a key with this client's lease.
-    private mutating func put(_ key: [UInt8]) throws -> PutResult {
-        var request = ClientRequest.write(.put, keyPath(key))
-        request.add("lease", lease ?? "")
+    /// Creates a key with a TTL in nanoseconds, or else with this client's lease.
+    private mutating func put(_ key: [UInt8], ttl: UInt64? = nil) throws -> PutResult {
+        var request = LockKey.write(key)
+        if let ttl { request.add("ttl", LockKey.ttl(ttl)) } else { request.add("lease", lease ?? "") }
         WriteCondition.absent.apply(to: &request)
-        request.body = Array("\(getpid())".utf8)
         let response = try client.send(request)
         if response.status == 412 { return .refused(at: response.number("Rast-Revision") ?? 0) }
         if response.status == 409 {
@@ -251,22 +253,21 @@ struct LockHolder: ~Copyable {
         keepAliveError = kept.isDenied ? LockError(reason: "the lock is lost: \(kept.errorText)") : .noAnswer
         if kept.isSuccess {
             leaseValidUntil = now + term.ttl
-            if let held { try checkKey(held, by: &quick) }
+            try checkKey(by: &quick)
         } else if kept.status == 404 {
             self.lease = nil
             throw LeaseEnded()
         }
     }
 
-    /// Checks that nobody deleted or replaced the lock's key.
-    private func checkKey(_ held: UInt64, by client: inout ClusterClient) throws {
+    /// Checks the lock's key, and attaches it to the lease once that outlasts the time of --hold.
+    private mutating func checkKey(by client: inout ClusterClient) throws {
+        defer { leaseValidUntil = min(leaseValidUntil, self.held?.expiry ?? .max) }
         // If no node answers, the lease decides.
-        guard let response = try? client.send(ClientRequest(.get, path: keyPath(key))) else { return }
-        let isOurs =
-            response.number("Rast-Created-Revision") == held
-            && response.number("Rast-Lease").map { "\($0)" } == lease
-        guard response.isSuccess && !isOurs || response.problem?.code == "key_not_found" else { return }
-        throw LockError(reason: "the key \(quoted(key)) was deleted or replaced: the lock is lost.")
+        guard let held, let found = try held.check(lease: lease, by: &client), let lease, held.expiry != nil,
+            leaseValidUntil >= held.heldUntil
+        else { return }
+        if held.rewrite(found, with: "lease", lease, by: &client) { self.held?.expiry = nil }
     }
 
     /// Releases the lock and the queue key, if the cluster can be reached.
@@ -278,6 +279,7 @@ struct LockHolder: ~Copyable {
         if bootNanoseconds() + term.grace >= leaseValidUntil {
             client.timeoutNanoseconds = min(client.timeoutNanoseconds, 1_000_000_000)
         }
+        if held?.shorten(lease: lease, by: &client) == false { return }
         _ = try? client.send(request)
     }
 }

@@ -15,7 +15,7 @@ struct CertCommand: ParsableCommand {
               rast cert create-ca certs
               rast cert create-node certs --host n1 --host 10.0.0.1
               rast cert create-client certs alice
-              rast cert create-node certs --name n1 --force       renew it, for the same hosts
+              rast cert create-node certs --name n1 --force       renew it (same hosts)
               rast cert list certs
 
             EXIT STATUS: 0 done, 1 a file exists or cannot be used, 2 usage.

@@ -20,7 +20,7 @@ struct TokenCommand: ParsableCommand {
             EXAMPLES:
               rast token create root --admin > root.token
               export RAST_TOKEN_FILE=root.token
-              rast token create ci --grant app/:rw --grant shared/:r --lock deploy --expires 90d
+              rast token create ci --grant app/:rw --lock deploy --expires 90d
               rast token create api --certificate api.example.com --grant app/:r
               rast token remove ci
               rast token import tokens.json

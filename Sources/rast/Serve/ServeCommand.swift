@@ -25,8 +25,9 @@ struct ServeCommand: ParsableCommand {
 
             EXAMPLES:
               rast serve --id 1 --listen 127.0.0.1:8001 --data data/1 \\
-                --peers 1=http://127.0.0.1:8001,2=http://127.0.0.1:8002,3=http://127.0.0.1:8003
-              rast serve --join http://127.0.0.1:8001 --role voter --listen 127.0.0.1:8004 --data data/4
+                --peers 1=http://127.0.0.1:8001,2=http://127.0.0.1:8002
+              rast serve --join http://127.0.0.1:8001 --role voter \\
+                --listen 127.0.0.1:8003 --data data/3
             """)
 
     @Option(

@@ -21,8 +21,8 @@ struct BackupCommand: ParsableCommand {
             EXAMPLES:
               rast backup rast-$(date +%F).ndjson.gz
               rast backup backup.gz --endpoints http://10.0.0.1:8001,http://10.0.0.2:8001
-              rast backup backup.gz --consistency local     from any node, without a quorum; may be stale
-              rast backup - | ssh backups 'cat > rast.gz'   exits with 0 only if the backup is complete
+              rast backup backup.gz --consistency local     from any node; may be stale
+              rast backup - | ssh backups 'cat > rast.gz'   status 0 only if it is complete
               zcat backup.gz | jq -r 'select(.key) | .key'
 
             EXIT STATUS: 0 done, 1 refused or incomplete, 2 usage, 3 no leader, unreachable or interrupted.

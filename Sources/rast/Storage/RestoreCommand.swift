@@ -29,7 +29,8 @@ struct RestoreCommand: ParsableCommand {
             EXAMPLES:
               rast restore backup.gz --data data/1
               rast serve --id 1 --data data/1 --listen HOST1:8001 --peers 1=URL,2=URL,3=URL
-              rast serve --id 2 --data empty/2 --listen HOST2:8001 --peers 1=URL,2=URL,3=URL
+              rast serve --id 2 --data empty/2 --listen HOST2:8001 \\
+                --peers 1=URL,2=URL,3=URL
               ssh backups cat rast.gz | rast restore - --data data/1
 
             EXIT STATUS: 0 done, 1 invalid backup or directory, 2 usage.

@@ -18,7 +18,7 @@ struct SimulateCommand: ParsableCommand {
             EXAMPLES:
               rast simulate --seeds 1000                 run seeds 1 to 1000
               rast simulate --seed 42 --nodes 3 --trace  print every event of one run
-              rast simulate --seed 42 --shrink           find a shorter run with the same failure
+              rast simulate --seed 42 --shrink           find a shorter run that fails
               rast simulate --seeds 100 --fault syncFailed --fault powerLost
             """)
 

@@ -11,16 +11,22 @@ internal import RastNetwork
 struct ProcessTree {
     private let command: pid_t
     /// The command's exit status once it has ended; 128 plus the signal number if a signal ended it.
-    private(set) var status: Int32?
+    private var status: Int32?
+    private var hasEnded = false
 
-    /// Starts the command in a process group; nil for that of this process.
-    init(_ command: [String], inGroup group: pid_t?) throws(SystemError) {
+    /// Starts the command, with the parameters of ``spawn(_:_:inGroup:input:environment:)``.
+    init(
+        _ command: [String], inGroup group: pid_t?, input: [UInt8]?, environment: [[UInt8]]?
+    ) throws(SystemError) {
         _ = rast_become_subreaper()
-        self.command = try spawn(command[0], command, inGroup: group)
+        self.command = try spawn(command[0], command, inGroup: group, input: input, environment: environment)
     }
 
+    /// The exit status, in the first call after the command was reaped.
+    mutating func takeStatus() -> Int32? { status.take() }
+
     /// All running processes, parents before their children. Without /proc, only the command itself is known.
-    var running: [pid_t] { Self.descendants() ?? (status == nil ? [command] : []) }
+    var running: [pid_t] { Self.descendants() ?? (hasEnded ? [] : [command]) }
 
     /// All running descendants of this process, parents before their children; nil without /proc.
     static func descendants() -> [pid_t]? {
@@ -59,7 +65,10 @@ struct ProcessTree {
 
     /// Reaps the children that have ended.
     mutating func reap() {
-        if let end = Self.reap(command) { status = end & 0x7F == 0 ? end >> 8 & 0xFF : 128 + end & 0x7F }
+        // A later descendant can get the id of the command.
+        guard let end = Self.reap(command), !hasEnded else { return }
+        hasEnded = true
+        status = end & 0x7F == 0 ? end >> 8 & 0xFF : 128 + end & 0x7F
     }
 
     /// The same for any children. Returns the status from `waitpid` if `wanted` is among them.

@@ -1,0 +1,85 @@
+// The key of a held lock: its holder's name, and the time that `rast lock --hold` keeps it.
+internal import Glibc
+internal import RastBlockingClient
+internal import RastNetwork
+
+/// The key `lock/NAME`, after this client has created it.
+///
+/// With --hold, the key has a TTL instead of the lease until the lease outlasts that time. So the key
+/// survives the holder's machine, and a long command still keeps it.
+struct LockKey {
+    let key: [UInt8]
+    /// The revision that created the key. Later writes of this client do not change it.
+    let created: UInt64
+    /// The key must exist until this time of ``bootNanoseconds()``.
+    let heldUntil: UInt64
+    /// The earliest time at which its TTL ends; nil if it has the lease.
+    var expiry: UInt64?
+
+    private static let typePrefix = "text/plain; host="
+
+    /// A write of the holder's name. The value is only the process id, because scripts rely on that.
+    static func write(_ key: [UInt8]) -> ClientRequest {
+        var name = [CChar](repeating: 0, count: 256)
+        gethostname(&name, name.count - 1)
+        let host = name.prefix { $0 != 0 }.map { Character(Unicode.Scalar(UInt8(bitPattern: $0))) }
+            .filter { $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) }
+        var request = ClientRequest.write(.put, keyPath(key))
+        request.addField("Content-Type", (typePrefix + String(host)).utf8)
+        request.body = Array("\(getpid())".utf8)
+        return request
+    }
+
+    /// The holder of a key in words; nil if the key names no host, or cannot be read.
+    static func holder(of key: [UInt8], by client: inout ClusterClient) -> String? {
+        guard let response = try? client.send(.read(keyPath(key))), response.isSuccess,
+            let type = response.field("Content-Type"), type.starts(with: typePrefix.utf8)
+        else { return nil }
+        let host = printable(Array(type.dropFirst(typePrefix.utf8.count)))
+        return "process \(printable(response.body, charactersMax: 20)) on \(host)"
+    }
+
+    /// The parameter `ttl` for at least this time. A TTL has at least 1 s.
+    static func ttl(_ nanoseconds: UInt64) -> String { "\(max(nanoseconds / 1_000_000 + 1, 1_000))ms" }
+
+    /// Checks that nobody deleted or replaced the key.
+    ///
+    /// - Returns: the response with the key; nil if no node answers.
+    /// - Throws: `LockError` if the lock is lost.
+    func check(lease: String?, by client: inout ClusterClient) throws(LockError) -> ClientResponse? {
+        guard let response = try? client.send(ClientRequest(.get, path: keyPath(key))) else { return nil }
+        let found = response.number("Rast-Lease").map { "\($0)" }
+        let isOurs =
+            response.number("Rast-Created-Revision") == created
+            && (found == lease || found == nil && expiry != nil && response.body == Self.write(key).body)
+        guard response.isSuccess && !isOurs || response.problem?.code == "key_not_found" else {
+            return response.isSuccess ? response : nil
+        }
+        throw LockError(reason: "the key \(quoted(key)) was deleted or replaced: the lock is lost.")
+    }
+
+    /// Gives the key another `lease` or `ttl`, if it is still as in `found`. Returns whether that is certain.
+    func rewrite(
+        _ found: ClientResponse, with name: StaticString, _ value: String, by client: inout ClusterClient
+    ) -> Bool {
+        guard let revision = found.keyRevision else { return false }
+        var request = Self.write(key)
+        request.add(name, value)
+        WriteCondition.revision(revision).apply(to: &request)
+        return (try? client.send(request))?.isSuccess == true
+    }
+
+    /// Lets the key live only until ``heldUntil``. Returns whether the lease may be revoked.
+    func shorten(lease: String, by client: inout ClusterClient) -> Bool {
+        if expiry == nil, bootNanoseconds() >= heldUntil { return true }
+        let found: ClientResponse?
+        do { found = try check(lease: lease, by: &client) } catch { return true }
+        guard let found else { return false }
+        let now = bootNanoseconds()
+        guard now < heldUntil else {
+            _ = rewrite(found, with: "lease", lease, by: &client)
+            return true
+        }
+        return rewrite(found, with: "ttl", Self.ttl(heldUntil - now), by: &client)
+    }
+}

@@ -32,6 +32,12 @@ extension Failures {
             (#"{"ttl":"2s"}"#, #"{"ttl":"4s"}"#), ("--max-time 1 ", "--max-time 2 "),
         ]
 
+        private static func shownLines(of script: String) -> [String] {
+            script.split(separator: "\n").compactMap { line in
+                line.range(of: "# → ").map { String(line[$0.upperBound...]) }
+            }
+        }
+
         @Test("each recipe prints the shown output")
         func run() throws {
             #expect(Self.blocks.count >= 6)
@@ -40,21 +46,48 @@ extension Failures {
             }
             try withCluster(electionTimeout: "3s") { cluster in
                 _ = try cluster.newLeader()
-                for (place, block) in Self.blocks.enumerated() {
-                    let expected = block.script.split(separator: "\n").compactMap { line in
-                        line.range(of: "# → ").map { String(line[$0.upperBound...]) }
-                    }
+                for (place, block) in Self.blocks.enumerated() where Self.rights[block.title] == nil {
+                    let expected = Self.shownLines(of: block.script)
                     #expect(!expected.isEmpty, "\(block.title) prints nothing")
                     // Any node can run the recipe.
                     let url = cluster[cluster.ids[place % cluster.ids.count]].url
                     var script = block.script.replacing("localhost:8001", with: url.dropFirst(7))
                     for (time, other) in Self.times { script = script.replacing(time, with: other) }
-                    let folder = URL(filePath: TestCluster.program).deletingLastPathComponent().path
-                    script = "PATH='\(folder)':$PATH\n" + script
-                    let run = try ProgramRun("bash", ["-uo", "pipefail", "-c", script], seconds: 60)
-                    let lines = run.output.split(separator: "\n").map(String.init)
-                    #expect(lines == expected, "\(block.title): \(run)")
+                    let shell = try ShellSession()
+                    shell.profile = "set -uo pipefail; export RAST_ENDPOINTS=\(url)"
+                    let lines = try shell.run(script).split(separator: "\n").map(String.init)
+                    #expect(lines == expected, "\(block.title)")
                 }
+            }
+        }
+
+        /// The rights that the page names for recipes with `rast`. These run only on a secured cluster.
+        private static let rights = [
+            "Service discovery": "--grant services/web/:rw",
+            "A configuration file with reload": "--grant shop/:rw",
+            "A job that runs once": "--lock report",
+        ]
+
+        @Test("recipes with `rast` work through a follower, with TLS and only the rights that they name")
+        func secured() throws {
+            let shell = try ShellSession()
+            let output = try shell.start(
+                "rast dev --secure --data data --port \(Ports.free(3)[0])", until: "RAST_TOKEN")
+            shell.profile = output.split(separator: "\n").filter { $0.hasPrefix("  export") }
+                .joined(separator: "\n")
+            let follower = try shell.run(
+                "rast status --output json | jq -r 'select(.status.node.role == \"follower\") | .url'"
+            ).prefix { $0 != "\n" }
+            try #require(follower.hasPrefix("https://"))
+            for (number, (title, rights)) in Self.rights.sorted(by: <).enumerated() {
+                let script = try #require(Self.blocks.first { $0.title == title }).script
+                let printed = try shell.run(
+                    """
+                    token=$(rast token create t\(number) \(rights) 2>/dev/null) || exit
+                    set -uo pipefail; export RAST_TOKEN=$token RAST_ENDPOINTS=\(follower)
+                    \(script)
+                    """)
+                #expect(printed.split(separator: "\n").map(String.init) == Self.shownLines(of: script))
             }
         }
 

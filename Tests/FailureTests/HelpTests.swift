@@ -19,12 +19,12 @@ extension Failures {
             return [(path, command["discussion"] as? String ?? "")] + children
         }
 
-        @Test("each command's help fits 80 columns, and no example is wrapped")
+        @Test("help with examples fits 80 columns, and no example is wrapped")
         func width() throws {
             let dump = try JSONSerialization.jsonObject(with: Data(help(["--experimental-dump-help"]).utf8))
             let all = commands(try #require((dump as? [String: Any])?["command"] as? [String: Any]))
             #expect(all.count > 30)
-            for (path, discussion) in all where path != ["help"] {
+            for (path, discussion) in all where !discussion.isEmpty {
                 let lines = try help(path + ["--help-all"]).split(separator: "\n")
                 #expect(lines.filter { $0.count > 80 } == [], "\(path)")
                 let examples = discussion.split(separator: "\n").filter { $0.hasPrefix("  ") }

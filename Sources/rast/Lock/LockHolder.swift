@@ -267,7 +267,8 @@ struct LockHolder: ~Copyable {
         guard let held, let found = try held.check(lease: lease, by: &client), let lease, held.expiry != nil,
             leaseValidUntil >= held.heldUntil
         else { return }
-        if held.rewrite(found, with: "lease", lease, by: &client) { self.held?.expiry = nil }
+        guard held.rewrite(found, with: "lease", lease, by: &client) else { return }
+        self.held = LockKey(key: key, created: held.created, heldUntil: held.heldUntil, expiry: nil)
     }
 
     /// Releases the lock and the queue key, if the cluster can be reached.

@@ -14,7 +14,7 @@ struct LockKey {
     /// The key must exist until this time of ``bootNanoseconds()``.
     let heldUntil: UInt64
     /// The earliest time at which its TTL ends; nil if it has the lease.
-    var expiry: UInt64?
+    let expiry: UInt64?
 
     private static let typePrefix = "text/plain; host="
 

@@ -126,7 +126,9 @@ func keyCount(_ count: some BinaryInteger) -> String { count == 1 ? "1 key" : "\
 /// Quotes a word for a shell, if it needs that.
 func shellWord(_ text: String) -> String {
     let isPlain = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/._-:+".contains($0)) }
-    return isPlain && !text.isEmpty ? text : "'\(text.replacing("'", with: "'\\''"))'"
+    if isPlain && !text.isEmpty { return text }
+    // A quote with a combining mark is another `Character`, but still a quote for the shell.
+    return "'\(text.unicodeScalars.map { $0 == "'" ? "'\\''" : String($0) }.joined())'"
 }
 
 /// An entry's value on one line. A terminal gets only the first 60 characters.

@@ -5,7 +5,7 @@ internal import RastServer
 /// The words of a command line, as the parser gets them.
 enum CommandLineWords {
     /// Commands whose arguments are free text, and may be negative numbers.
-    private static let textCommands: Set = ["get", "put", "delete", "list", "watch"]
+    private static let textCommands: Set = ["get", "put", "delete", "list", "watch", "history", "revert"]
     /// The arguments before `--`, for commands that run another one.
     private static let argumentNames = ["lock": ["NAME"], "exec": ["PREFIX"], "register": ["KEY", "VALUE"]]
     /// Before a word that is an argument, though it begins with a dash. No argument of a process has a NUL.
@@ -27,7 +27,8 @@ enum CommandLineWords {
         guard textCommands.contains(command) else { return words }
         let end = words.firstIndex(of: "--") ?? words.endIndex
         let marked = words[..<end].map { isNegativeNumber($0) ? "\(mark)\($0)" : $0 }
-        return marked.flatMap { command == "delete" ? splitPrefix($0) : [$0] } + words[end...]
+        let hasPrefixFlag = ["delete", "history", "revert"].contains(command)
+        return marked.flatMap { hasPrefixFlag ? splitPrefix($0) : [$0] } + words[end...]
     }
 
     /// Renames curl's `--key` to `--cert-key` if there is a certificate.
@@ -100,7 +101,7 @@ enum CommandLineWords {
         return word.hasPrefix("-") && word.utf8.count > 1 && rest.first.map { "0"..."9" ~= $0 } == true
     }
 
-    /// `--prefix` of `rast delete` is a flag, so that it may come before or after the prefix.
+    /// `--prefix` of `rast delete`, `history` and `revert` is a flag, so that it may come after the prefix.
     private static func splitPrefix(_ word: String) -> [String] {
         let option = "--prefix="
         return word.hasPrefix(option) ? ["--prefix", String(word.dropFirst(option.count))] : [word]
@@ -117,6 +118,7 @@ enum CommandLineWords {
         "follow": "watch", "dump": "backup", "save": "backup", "migrate": "import",
         "load": "bench", "benchmark": "bench", "leader": "transfer-leader", "simulator": "simulate",
         "version": "--version", "tls": "cert", "certificate": "cert",
+        "undo": "revert", "rollback": "revert", "versions": "history", "purge": "history",
     ]
 
     /// The command that a wrong name probably means: a synonym, the only one that begins with it, or the

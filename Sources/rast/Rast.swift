@@ -42,6 +42,8 @@ struct Rast: ParsableCommand {
                     ListCommand.self,
                     WatchCommand.self,
                     TxnCommand.self,
+                    HistoryCommand.self,
+                    RevertCommand.self,
                 ]),
             CommandGroup(
                 name: "Program",

@@ -14,7 +14,8 @@ struct DeleteCommand: ParsableCommand {
             With --prefix, all keys that begin with KEY are deleted, and their number is printed: 0 if there \
             are none. Up to 10,000 keys disappear at one revision, more of them in several steps. Leases \
             remain. An empty prefix is refused, because scripts can have unset variables: --all deletes \
-            every key.
+            every key. Standard error has the command that undoes the deletion, except for keys with a TTL \
+            or lease.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             "Outcome unknown" (exit status 3) means that no response arrived in time: the key may have been \
@@ -24,6 +25,7 @@ struct DeleteCommand: ParsableCommand {
               rast delete greeting
               rast delete greeting --if-revision 7      only if it has not changed since
               rast delete --prefix flags/               all keys in a folder
+              rast delete --prefix flags/ --dry-run     only print them
 
             EXIT STATUS: 0 done, 1 the condition is false or the node refuses, 2 usage, 3 no leader, \
             unreachable or outcome unknown.
@@ -35,6 +37,8 @@ struct DeleteCommand: ParsableCommand {
     var prefix = false
     @Flag(help: "Delete all keys of the cluster.")
     var all = false
+    @Flag(help: "With --prefix or --all: print the keys, and delete nothing.")
+    var dryRun = false
     @Option(help: .value("revision", "Only if the key has this revision."))
     var ifRevision: UInt64?
     @Option(help: "text: the revision, or the number of keys; json: the node's response.")
@@ -44,6 +48,8 @@ struct DeleteCommand: ParsableCommand {
     func run() throws {
         if prefix || all {
             try deleteRange()
+        } else if dryRun {
+            throw UsageError("--dry-run goes with --prefix or --all.")
         } else if let name {
             try deleteKey(try keyBytes(name))
         } else {
@@ -84,17 +90,59 @@ struct DeleteCommand: ParsableCommand {
                 "--prefix expects the beginning of keys, such as flags/. --all deletes every key.")
         }
         var client = try options.client()
-        var deleted: UInt64 = 0
+        if dryRun { return try showKeys(prefix, with: &client) }
+        var deleted = DeletedKeys()
+        defer {
+            if let first = deleted.firstRevision { KeySelection.prefix(prefix).printUndo(of: first, options) }
+        }
         do {
             try deleteAll(prefix, counting: &deleted, with: &client)
         } catch {
-            if deleted > 0 { printError("\(deleted) keys were deleted before the error.") }
+            if deleted.count > 0 { printError("\(deleted.count) keys were deleted before the error.") }
             throw error
         }
     }
 
+    /// The sum of the steps of a deletion.
+    private struct DeletedKeys {
+        var count: UInt64 = 0
+        /// Of the first step that has deleted a key.
+        var firstRevision: UInt64?
+
+        mutating func add(_ response: ClientResponse) {
+            guard let step = JSONValue(response.body), let deleted = step["deleted"]?.number, deleted > 0
+            else {
+                return
+            }
+            count += deleted
+            firstRevision = firstRevision ?? step["revision"]?.number
+        }
+    }
+
+    private func showKeys(_ prefix: [UInt8], with client: inout ClusterClient) throws {
+        var (count, expiring) = (0, 0)
+        var cursor: [UInt8]?
+        repeat {
+            var request = ClientRequest.keys(prefix: prefix)
+            if let cursor { request.add("cursor", cursor) }
+            let page = JSONValue(try client.expectSuccess(request).body)
+            let entries = page?["entries"]?.elements ?? []
+            let lines = entries.flatMap { entry -> [UInt8] in
+                let key = entry["key"]
+                let json = jsonObject(["key": jsonString(key?.string ?? "")])
+                return (output == .json ? json : Array(printable(key?.bytes ?? []).utf8)) + [0x0A]
+            }
+            try writeOutput(lines)
+            count += entries.count
+            expiring += entries.count { $0["ttl"] != nil || $0["lease"] != nil }
+            cursor = page?["next"]?.bytes
+        } while cursor != nil
+        let warning = expiring > 0 ? ", \(expiring) with a TTL or lease, which no revert restores" : ""
+        printError("would delete \(keyCount(count))\(warning). Nothing was changed.")
+    }
+
     private func deleteAll(
-        _ prefix: [UInt8], counting deleted: inout UInt64, with client: inout ClusterClient
+        _ prefix: [UInt8], counting deleted: inout DeletedKeys, with client: inout ClusterClient
     ) throws {
         while true {
             var request = ClientRequest.write(.delete, "/kv".utf8)
@@ -103,13 +151,14 @@ struct DeleteCommand: ParsableCommand {
             let response = try sendDelete(request, with: &client)
             // Nothing was deleted: a node deletes a limited number of keys at once.
             if response.problem?.code == "too_many_keys" {
-                deleted += try deleteFirstKeys(of: prefix, with: &client)
+                if let step = try deleteFirstKeys(of: prefix, with: &client) { deleted.add(step) }
                 continue
             }
             let revision = try revision(of: response)
-            deleted += JSONValue(response.body)?["deleted"]?.number ?? 0
+            deleted.add(response)
+            let count = deleted.count
             try writeLine(
-                output == .json ? "{\"deleted\":\(deleted),\"revision\":\(revision)}" : "\(deleted)")
+                output == .json ? "{\"deleted\":\(count),\"revision\":\(revision)}" : "\(count)")
             return
         }
     }
@@ -118,22 +167,21 @@ struct DeleteCommand: ParsableCommand {
     /// deletion.
     private static let stepKeys = 5_000
 
-    /// Deletes the first keys with a prefix. Returns their number.
+    /// Deletes the first keys with a prefix. Returns the response; nil if there are none.
     private func deleteFirstKeys(
         of prefix: [UInt8], with client: inout ClusterClient
-    ) throws -> UInt64 {
+    ) throws -> ClientResponse? {
         var list = ClientRequest.keys(prefix: prefix)
         list.add("limit", "\(Self.stepKeys)")
         let page = try client.expectSuccess(list)
         let entries = JSONValue(page.body)?["entries"]?.elements ?? []
         guard let first = entries.first?["key"]?.bytes, let last = entries.last?["key"]?.bytes else {
-            return 0
+            return nil
         }
         var request = ClientRequest.write(.delete, "/kv".utf8)
         request.add("start", first)
         request.add("end", last + [0])
-        let response = try sendDelete(request, with: &client)
-        return JSONValue(response.body)?["deleted"]?.number ?? 0
+        return try sendDelete(request, with: &client)
     }
 
     private func sendDelete(

@@ -19,6 +19,7 @@ struct GetCommand: ParsableCommand {
               rast get greeting --output json | jq .revision
               rast get greeting --consistency local     from any node; may be stale
               rast get greeting --wait 30s              wait for a change for up to 30 s
+              rast get greeting --at 10m                the value of ten minutes ago
 
             EXIT STATUS: 0 done, 1 the key is absent or the node refuses, 2 usage, 3 no leader or unreachable.
             """)
@@ -35,6 +36,8 @@ struct GetCommand: ParsableCommand {
         help: .value(
             "revision", "With --wait: wait for a change after this revision (default: the current one)."))
     var after: UInt64?
+    @Option(help: PastMoment.help("Read a past state"))
+    var at: String?
     @Option(help: "text: the value; json: the value with its key, revisions and content type.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
@@ -44,6 +47,9 @@ struct GetCommand: ParsableCommand {
         var request = ClientRequest.read(keyPath(key))
         if output == .json { request.add("format", "json") }
         if consistency == .local { request.add("consistency", "local") }
+        try refuse("--at", with: "--wait", if: at != nil && wait != nil)
+        let moment = try at.map { try PastMoment($0, option: "--at") }
+        if let moment { request.add("at", moment.parameter) }
         var client = try options.client()
         if let wait {
             guard let time = interval(wait), time.nanoseconds <= Self.waitNanosecondsMax else {
@@ -57,12 +63,13 @@ struct GetCommand: ParsableCommand {
         }
         let response = try client.send(request)
         if response.status == 404, response.problem?.code == "key_not_found" {
+            if let moment { throw failed("there was no key \(quoted(key)) at \(moment.text).") }
             let hint = FolderHint(at: key, options, consistency).map {
                 ", but \($0.text): rast list \($0.prefix)"
             }
             throw failed("there is no key \(quoted(key))\(hint ?? ".")")
         }
-        guard response.isSuccess else { throw refused(response) }
+        guard response.isSuccess else { throw moment?.refusal(response, of: .key(key)) ?? refused(response) }
         try writeOutput(response.body)
         if output == .text && isatty(1) == 1 { try writeOutput([0x0A]) }
     }

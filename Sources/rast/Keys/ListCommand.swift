@@ -11,11 +11,13 @@ struct ListCommand: ParsableCommand {
             Each line has a key, its revision and its value (60 characters on a terminal), separated by \
             tabs. \
             Control characters, backslashes and invalid UTF-8 are escaped as in C. Long lists are read in \
-            pages. Each page is consistent, but later pages may include later changes.
+            pages. Each page is consistent, but later pages may include later changes. With --at, all pages \
+            show the same state.
 
             EXAMPLES:
               rast list
               rast list config/ --keys
+              rast list config/ --at 2d                 the keys of two days ago
               rast list --limit 10 --output json | jq -r .key
 
             EXIT STATUS: 0 done, 1 the node refuses, 2 usage, 3 no leader or unreachable.
@@ -27,6 +29,8 @@ struct ListCommand: ParsableCommand {
     var keys = false
     @Option(help: .count("The maximum number of keys."))
     var limit: Int?
+    @Option(help: PastMoment.help("Read a past state"))
+    var at: String?
     @Option(help: "local: accept the state of any node, which may be stale.")
     var consistency = ConsistencyOption.linearizable
     @Option(help: "text: a line for each key; json: an object for each key.")
@@ -37,25 +41,35 @@ struct ListCommand: ParsableCommand {
 
     func run() throws {
         if let limit, limit < 1 { throw UsageError("--limit expects a positive number, not \(limit).") }
+        let moment = try at.map { try PastMoment($0, option: "--at") }
+        let prefix = try prefix.map { try argumentBytes($0, "PREFIX") }
         var client = try options.client()
         // A cursor is valid only with the same parameters, so each page has the same limit.
         var first = ClientRequest.read("/kv".utf8)
-        if let prefix { first.add("prefix", try argumentBytes(prefix, "PREFIX")) }
+        if let prefix { first.add("prefix", prefix) }
         if let limit, limit < Self.pageMax { first.add("limit", "\(limit)") }
         if keys { first.add("keys") }
         if consistency == .local { first.add("consistency", "local") }
         var remaining = limit ?? .max
         var cursor: [UInt8]?
+        var state = moment
         repeat {
             var request = first
             if let cursor { request.add("cursor", cursor) }
-            let response = try client.expectSuccess(request)
+            if let state { request.add("at", state.parameter) }
+            let response = try client.send(request)
+            guard response.isSuccess else {
+                throw moment?.refusal(response, of: .prefix(prefix ?? [])) ?? refused(response)
+            }
             guard let page = JSONValue(response.body), let entries = page["entries"]?.elements else {
                 throw failed("\(response.endpoint): its response is not a list of keys.")
             }
             try show(entries.prefix(remaining), in: response.body)
             remaining -= min(remaining, entries.count)
             cursor = page["next"]?.bytes
+            if state?.isRecent == true, let revision = page["revision"]?.number {
+                state = .revision(revision)
+            }
         } while cursor != nil && remaining > 0
     }
 

@@ -1,0 +1,105 @@
+// `rast revert`: gives a key or a folder its state of a past revision or time.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastServer
+
+struct RevertCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "revert",
+        abstract: "Undo changes of a key or a folder, and print the new revision.",
+        discussion: """
+            Changed and deleted keys get their past values, and keys that were created since are deleted, \
+            all at one new revision. Keys that have or had a TTL or lease are left alone. Standard error \
+            names them, and has the command that undoes the revert. If the cluster does not know the past \
+            state exactly, nothing changes.
+
+            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
+            "Outcome unknown" (exit status 3) means that no response arrived in time: the keys may have been \
+            reverted, or may still be.
+
+            EXAMPLES:
+              rast revert config/app --to 41            `rast history config/app` shows the revisions
+              rast revert --prefix config/ --to 10m --dry-run
+              rast revert --prefix config/ --to 2027-01-04T09:30:00Z
+
+            EXIT STATUS: 0 done, 1 the state is not known, the only key is left alone or the node refuses, \
+            2 usage, 3 no leader, unreachable or outcome unknown.
+            """)
+
+    @Argument(help: .value("key", "The key, or with --prefix the beginning of keys."))
+    var name: String?
+    @Flag(help: "Revert all keys that begin with KEY.")
+    var prefix = false
+    @Flag(help: "Revert all keys of the cluster.")
+    var all = false
+    @Option(help: PastMoment.help("The state to restore"))
+    var to: String
+    @Flag(help: "Print the keys that would be restored or deleted, and change nothing.")
+    var dryRun = false
+    @Option(help: "text: the revision, or the keys of a dry run; json: the node's response.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        let keys = try KeySelection(name, isPrefix: prefix, isAll: all)
+        let moment = try PastMoment(to, option: "--to")
+        var client = try options.client()
+        let response = try client.send(request(keys, moment))
+        if response.status == 410 { printError("nothing was changed.") }
+        guard response.isSuccess else { throw moment.refusal(response, of: keys) }
+        guard let result = JSONValue(response.body), let revision = result["revision"]?.number,
+            let restored = result["restored"]?.number, let deleted = result["deleted"]?.number
+        else { throw failed("\(response.endpoint): its response is not the result of a revert.") }
+        let skipped = result["skipped"]?.number ?? 0
+        if output == .json { try writeOutput(response.body) }
+        if case .key = keys, skipped > 0 {
+            throw failed("nothing was changed: \(keys.text) has or had a TTL or lease.")
+        }
+        if output == .text { try dryRun ? showPlan(result) : writeLine("\(revision)") }
+        let isChange = restored > 0 || deleted > 0
+        if !isChange {
+            printError("nothing to revert: no \(skipped > 0 ? "other " : "")key differs from \(moment.text).")
+        } else if dryRun {
+            printError("would restore \(keyCount(restored)) and delete \(deleted). Nothing was changed.")
+        } else {
+            printError("restored \(keyCount(restored)) and deleted \(deleted).")
+        }
+        if skipped > 0 {
+            let names = Self.names(result["skippedKeys"], of: skipped).joined(separator: ", ")
+            printError("left alone because of a TTL or lease: \(names)")
+        }
+        if isChange && !dryRun { keys.printUndo(of: revision, options) }
+    }
+
+    private func request(_ keys: KeySelection, _ moment: PastMoment) -> ClientRequest {
+        func text(_ bytes: [UInt8]) -> [UInt8] { jsonString(String(decoding: bytes, as: UTF8.self)) }
+        func flag(_ isSet: Bool) -> [UInt8]? { isSet ? Array("true".utf8) : nil }
+        let (key, prefix): ([UInt8]?, [UInt8]?) =
+            switch keys {
+            case .key(let key): (text(key), nil)
+            case .prefix(let prefix): (nil, text(prefix))
+            }
+        var request = ClientRequest(.post, path: "/revert")
+        request.sendsTimeout = true
+        if dryRun { request.isRepeatable = true } else { request.addIdempotencyKey() }
+        request.attach(
+            json: jsonObject([
+                "key": key, "prefix": prefix, "all": flag(all), "to": moment.json, "dryRun": flag(dryRun),
+            ]))
+        return request
+    }
+
+    private func showPlan(_ result: JSONValue) throws {
+        for (action, member) in [("restore", "restored"), ("delete", "deleted")] {
+            for name in Self.names(result["\(member)Keys"], of: result[member]?.number ?? 0) {
+                try writeLine("\(action)\t\(name)")
+            }
+        }
+    }
+
+    /// The keys that a response names, and the number of the others.
+    private static func names(_ keys: JSONValue?, of count: UInt64) -> [String] {
+        let names = (keys?.elements ?? []).map { printable($0.bytes ?? []) }
+        return names + (count > names.count ? ["<\(count - UInt64(names.count)) more>"] : [])
+    }
+}

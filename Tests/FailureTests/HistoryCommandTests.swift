@@ -1,0 +1,94 @@
+// `rast history`, `rast revert`, `--at`, and the examples of history.md.
+import Foundation
+import Testing
+
+extension Failures {
+    @Suite("History and undo", .serialized)
+    struct HistoryCommands {
+        /// A shell whose commands go to a new node.
+        private func session(_ flags: String = "") throws -> ShellSession {
+            let (shell, port) = (try ShellSession(), try Ports.free(1)[0])
+            try shell.run("rast token create root --admin --file tokens >'my token'")
+            try shell.start(
+                "rast serve --data d --listen 127.0.0.1:\(port) \(flags)", until: LogMessage.becameLeader)
+            shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(port)"
+            return shell
+        }
+
+        @Test("the examples of history.md print the shown output")
+        func recipe() throws {
+            let page = URL(filePath: #filePath).deletingLastPathComponent()
+                .appending(path: "../../docs/guide/history.md")
+            let blocks = try String(contentsOf: page, encoding: .utf8).components(separatedBy: "\n```bash\n")
+            let script = blocks.dropFirst().map { $0.components(separatedBy: "\n```")[0] }
+                .joined(separator: "\n")
+            let shown = script.split(separator: "\n").compactMap { line in
+                line.range(of: "# → ").map { String(line[$0.upperBound...]) }
+            }
+            try #require(shown.count > 10)
+            // `rast get` ends its line only on a terminal.
+            let terminal = #"rast() { command rast "$@" && { [ "$1" != get ] || echo; }; }"#
+            let output = try session().run("set -e; \(terminal)\n\(script)")
+            func lines(_ text: String) -> [Substring] {
+                text.replacing(/\d{4}-\d\d-\d\dT[\d:]{8}Z/, with: "TIME").split(separator: "\n")
+            }
+            #expect(lines(output) == lines(shown.joined(separator: "\n")))
+        }
+
+        @Test(
+            "the printed undo can be pasted, whatever the prefix, and has the options but no secret",
+            arguments: ["-x/", "a'\u{301}; touch bad #", "\\e[2J\\n\\\\'$(touch bad)"])
+        func undo(escapedPrefix: String) throws {
+            let shell = try session("--tokens tokens")
+            try escapedPrefix.write(toFile: "\(shell.folder.path)/prefix", atomically: true, encoding: .utf8)
+            shell.profile += """
+
+                p=$(printf %b "$(cat prefix)"); url=$RAST_ENDPOINTS; unset RAST_ENDPOINTS
+                r() { rast "$1" --endpoints $url --token-file 'my token' "${@:2}"; }
+                """
+            try shell.run(#"r put -- "${p}k" $'\e[31mred' && r delete --prefix -- "$p" 2>undo"#)
+            let undo = try shell.run("cat undo", 0, "--to 2", "--token-file 'my token'")
+            #expect(try !undo.contains(shell.run("printf $(cat 'my token')")))
+            let output = try shell.run(
+                #"eval "$(sed 's/^rast: to undo this: //' undo)" && r history --all && r history -- "${p}k""#,
+                0, "restored 1 key", #"  \x1b[31mred"#)
+            #expect(!(undo + output).utf8.contains(0x1B))
+            try shell.run("test ! -e bad")
+        }
+
+        @Test("all pages of a past list show one state, and dry runs change nothing")
+        func pages() throws {
+            let shell = try session()
+            try shell.run("curl -sf --noproxy '*' -Z -o /dev/null -X PUT -d x $RAST_ENDPOINTS/kv/a/[1-1001]")
+            #expect(try shell.run("rast delete --prefix a/ --dry-run 2>/dev/null | wc -l") == "1001\n")
+            try shell.run("rast delete --prefix a/", 0, "1001\n", "--to 1002")
+            try shell.run("rast revert --prefix a/ --to 1002 --dry-run", 0, "restore\t<1 more>")
+            #expect(try shell.run("rast list a/ --at 1002 | wc -l; rast list a/") == "1001\n")
+        }
+
+        @Test("a revert names the keys that it leaves alone, and refuses a state that is not known")
+        func limits() throws {
+            let shell = try session("--history-events 1")
+            try shell.run("rast put a/b 1 && rast put a/b 2 && rast put a/lock x --ttl 1h")
+            try shell.run("rast revert --prefix a/ --to 2", 0, "restored 1 key", "lease: a/lock", "--to 4")
+            try shell.run("rast revert a/lock --to 2", 1, "TTL or lease")
+            try shell.run("for value in {1..12}; do rast put hot $value; done")
+            try shell.run("rast revert hot --to 6", 1, "nothing was changed", "rast history hot")
+            try shell.run("rast get hot --at 6", 1, "at revision 6 exactly")
+            #expect(try shell.run("rast get hot; rast get a/b --at 3") == "122")
+        }
+
+        @Test("wrong usage is refused before any request")
+        func usage() throws {
+            let shell = try ShellSession()
+            shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(try Ports.free(1)[0])"
+            for command in [
+                "revert a", "revert --to 2", "revert --prefix '' --to 2", "revert --all a --to 2",
+                "revert a --to 0", "revert a --to -5m", "revert a --to 1.5", "get a --at 2027-01-04T09:30:00",
+                "get a --at 2 --wait 1s", "history --purge --prefix ''", "delete a --dry-run",
+            ] {
+                try shell.run("rast \(command)", 2)
+            }
+        }
+    }
+}

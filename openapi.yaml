@@ -67,6 +67,7 @@ paths:
         - $ref: '#/components/parameters/Wait'
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/At'
+        - $ref: '#/components/parameters/History'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
         - $ref: '#/components/parameters/IfMatch'
@@ -89,8 +90,8 @@ paths:
           content:
             application/json:
               schema:
-                description: An entry with `format=json`. Otherwise, the stored value, if its type is JSON.
-                anyOf: [{ $ref: '#/components/schemas/Entry' }, {}]
+                description: An entry with `format=json`, or versions with `history`. Otherwise, the stored value, if its type is JSON.
+                anyOf: [{ $ref: '#/components/schemas/Entry' }, { $ref: '#/components/schemas/Versions' }, {}]
               examples:
                 text:
                   summary: format=json, with a value that is text
@@ -98,6 +99,13 @@ paths:
                 bytes:
                   summary: format=json, a value that is not UTF-8
                   value: { key: logo, value: /wD/, encoding: base64, contentType: image/x-tiny, revision: 10, createdRevision: 10, version: 1 }
+                history:
+                  summary: history, of a deleted key
+                  value:
+                    key: app/a
+                    versions:
+                      - { event: delete, revision: 3, time: '2027-01-04T09:31:12Z' }
+                      - { event: put, time: '2027-01-04T09:30:05Z', key: app/a, value: '1', encoding: utf-8, contentType: text/plain, revision: 2, createdRevision: 2, version: 1 }
             '*/*':
               schema: { type: string, format: binary, maxLength: 1048576 }
               examples:
@@ -129,6 +137,7 @@ paths:
         - $ref: '#/components/parameters/Wait'
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/At'
+        - $ref: '#/components/parameters/History'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
         - $ref: '#/components/parameters/IfMatch'
@@ -251,6 +260,7 @@ paths:
       summary: Delete a key
       description: Deleting an absent key is not an error. Then `deleted` is 0, and the revision does not change.
       parameters:
+        - $ref: '#/components/parameters/Purge'
         - $ref: '#/components/parameters/Previous'
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
@@ -312,6 +322,7 @@ paths:
         - $ref: '#/components/parameters/Wait'
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/At'
+        - $ref: '#/components/parameters/History'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
         - name: If-None-Match
@@ -334,7 +345,7 @@ paths:
             Rast-Leader-Contact: { $ref: '#/components/headers/Rast-Leader-Contact' }
           content:
             application/json:
-              schema: { $ref: '#/components/schemas/Page' }
+              schema: { oneOf: [{ $ref: '#/components/schemas/Page' }, { $ref: '#/components/schemas/Changes' }] }
               examples:
                 whole:
                   summary: prefix=app/
@@ -356,6 +367,12 @@ paths:
                 folded:
                   summary: delimiter=/
                   value: { revision: 9, count: 1, entries: [], prefixes: [app/] }
+                history:
+                  summary: prefix=app/&history
+                  value:
+                    changes:
+                      - { revision: 3, time: '2027-01-04T09:31:12Z', put: 0, deleted: 1, keys: [app/a] }
+                      - { revision: 2, time: '2027-01-04T09:30:05Z', put: 1, deleted: 0, keys: [app/a] }
             application/x-ndjson:
               schema: { type: string }
               example: |
@@ -392,6 +409,7 @@ paths:
         Other ranges, which may have all keys, need `all=true`. Then `prefix` and `start` may be empty, but `end` may
         not. A request that would delete more than 10,000 keys is refused with `422`.
       parameters:
+        - $ref: '#/components/parameters/Purge'
         - $ref: '#/components/parameters/Previous'
         - $ref: '#/components/parameters/Prefix'
         - $ref: '#/components/parameters/Start'
@@ -495,6 +513,48 @@ paths:
         '413': { $ref: '#/components/responses/TooLarge' }
         '415': { $ref: '#/components/responses/UnsupportedEncoding' }
         '417': { $ref: '#/components/responses/BadExpect' }
+        '422': { $ref: '#/components/responses/Unprocessable' }
+        '429': { $ref: '#/components/responses/Overloaded' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/WriteTimeout' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+        default: { $ref: '#/components/responses/Problem' }
+
+  /revert:
+    post:
+      tags: [keys]
+      operationId: revert
+      summary: Give a key or a prefix its past state
+      description: |
+        Changed and deleted keys get their past values, and newer keys are deleted, at one new revision. Keys that have
+        a TTL or lease, or had one then, are left alone. Nothing changes after an error: `410` `compacted` if the past
+        state is not known exactly, `400` `future_revision`, `409` `format_not_active` before format 4, `422`
+        `too_many_keys` above 100,000 changes, and `507` if the store is full.
+      parameters:
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/Revert' }
+            examples:
+              folder: { value: { prefix: app/, to: 2 } }
+              dryRun: { value: { key: app/a, to: 2, dryRun: true } }
+      responses:
+        '200':
+          description: The keys have their past state, or would have it without `dryRun`.
+          headers: *changedHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Reverted' }
+              examples:
+                folder: { value: { revision: 4, restored: 1, deleted: 0, skipped: 0, skippedKeys: [] } }
+                dryRun: { value: { revision: 3, restored: 1, deleted: 0, skipped: 0, skippedKeys: [], restoredKeys: [app/a], deletedKeys: [] } }
+        '307': { $ref: '#/components/responses/NotLeader' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '403': { $ref: '#/components/responses/CrossOrigin' }
         '422': { $ref: '#/components/responses/Unprocessable' }
         '429': { $ref: '#/components/responses/Overloaded' }
         '503': { $ref: '#/components/responses/Unavailable' }
@@ -1521,9 +1581,23 @@ components:
       name: at
       in: query
       description: >-
-        Reads the state at this revision of the store. One before the history gets `410` `compacted`, and one after the
-        store's `400` `future_revision`. Not with `wait`.
-      schema: { $ref: '#/components/schemas/Revision' }
+        Reads the state at this revision of the store, or after all writes of this second. A state that is not known
+        exactly gets `410` `compacted`, and a revision after the store's `400` `future_revision`. Not with `wait`.
+      schema: { $ref: '#/components/schemas/Moment' }
+    History:
+      name: history
+      in: query
+      description: >-
+        Returns the last 10 versions of a key, also of a deleted one. For a list, returns the newest revisions that
+        changed its keys, 100 unless `limit` is given. Not with `at` or `wait`.
+      schema: { type: boolean, default: false }
+    Purge:
+      name: history
+      in: query
+      description: >-
+        Drops the past values instead of the current ones, and counts them in `deleted`. It also drops the watch events
+        of all keys up to the last change of these. It needs an admin.
+      schema: { type: boolean, default: false }
     Previous:
       name: previous
       in: query
@@ -1665,8 +1739,8 @@ components:
     Unprocessable:
       description: |
         The idempotency key was used for another request (`idempotency_key_reused`), or too many keys would change at
-        once or belong to one lease (`too_many_keys`, with their number in `count`). The maximum for both is 10,000. The
-        request had no effect.
+        once or belong to one lease (`too_many_keys`, with their number in `count`). The maximum for both is 10,000, and
+        100,000 for a revert. The request had no effect.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -1816,6 +1890,68 @@ components:
         keyBase64: *keyBase64
         previous: { $ref: '#/components/schemas/Entry' }
         oldest: { description: '`lagging`: the oldest valid `since`.', $ref: '#/components/schemas/Revision' }
+    Time: { type: string, format: date-time, description: 'A second of the leader''s clock (RFC 3339).' }
+    Moment:
+      description: A state of the store.
+      oneOf: [{ $ref: '#/components/schemas/Revision' }, { $ref: '#/components/schemas/Time' }]
+    Versions:
+      type: object
+      required: [key, versions]
+      properties:
+        key: { type: string }
+        versions:
+          type: array
+          description: The newest is first.
+          maxItems: 10
+          items:
+            type: object
+            description: A `put` also has the members of an `Entry`. Writes from before format 4 or a restore have no time.
+            required: [event, revision]
+            properties:
+              event: { type: string, enum: [put, delete, expire] }
+              revision: { $ref: '#/components/schemas/Revision' }
+              time: { $ref: '#/components/schemas/Time' }
+    Changes:
+      type: object
+      required: [changes]
+      additionalProperties: false
+      properties:
+        changes:
+          type: array
+          description: The newest is first. A change counts only the keys whose versions are still known.
+          items:
+            type: object
+            required: [revision, put, deleted, keys]
+            additionalProperties: false
+            properties:
+              revision: { $ref: '#/components/schemas/Revision' }
+              time: { $ref: '#/components/schemas/Time' }
+              put: { $ref: '#/components/schemas/Count' }
+              deleted: { $ref: '#/components/schemas/Count' }
+              keys: { type: array, maxItems: 10, items: { type: string } }
+    Revert:
+      type: object
+      description: It has either `key` or `prefix`.
+      required: [to]
+      additionalProperties: false
+      properties:
+        key: { type: string, minLength: 1, maxLength: 1024 }
+        prefix: { type: string }
+        all: { type: boolean, default: false, description: Allows an empty prefix. }
+        to: { $ref: '#/components/schemas/Moment' }
+        dryRun: { type: boolean, default: false, description: 'Names the keys that would change, and changes nothing.' }
+    Reverted:
+      type: object
+      required: [revision, restored, deleted, skipped]
+      additionalProperties: false
+      properties:
+        revision: { $ref: '#/components/schemas/Revision', description: 'The new revision, or the store''s if nothing has changed.' }
+        restored: { $ref: '#/components/schemas/Count' }
+        deleted: { $ref: '#/components/schemas/Count' }
+        skipped: { $ref: '#/components/schemas/Count', description: The changed keys that are left alone because of a TTL or lease. }
+        skippedKeys: { type: array, items: { type: string }, description: The first 8 KiB of their names. }
+        restoredKeys: { type: array, maxItems: 1000, items: { type: string }, description: Only in a dry run. }
+        deletedKeys: { type: array, maxItems: 1000, items: { type: string }, description: Only in a dry run. }
     Written:
       type: object
       required: [key, revision, createdRevision, version]
@@ -1832,7 +1968,7 @@ components:
       required: [deleted, revision]
       additionalProperties: false
       properties:
-        deleted: { type: integer, minimum: 0, maximum: 10000 }
+        deleted: { type: integer, minimum: 0, description: 'The number of keys, at most 10,000, or of purged values.' }
         revision: { $ref: '#/components/schemas/Revision' }
         previous: &previousEntries { type: array, items: { $ref: '#/components/schemas/Entry' } }
     Bytes:
@@ -1993,7 +2129,7 @@ components:
       additionalProperties: false
       properties:
         key: { type: string }
-        deleted: { type: integer, enum: [0, 1] }
+        deleted: { type: integer, minimum: 0, description: '0 or 1, or the number of purged values.' }
         previous: *previous
         revision: { $ref: '#/components/schemas/Revision' }
     Member:

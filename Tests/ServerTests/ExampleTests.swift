@@ -41,6 +41,7 @@ import Testing
         try watches(play, port: cluster.nodes[0].port)
         try alone(contract)
         try tokens(contract)
+        try history(contract)
         try losses(contract, cluster, callers)
         #expect(try Set(contract.unused) == Self.unprovoked)
     }
@@ -55,6 +56,23 @@ import Testing
         try play.ask("listTokens", gives: 200)
         try play.ask("createToken", with: .example("application/json"), gives: 201, like: "")
         try play.ask("revokeToken", at: ["name": "@"], gives: 200)
+    }
+
+    /// Versions and reverts, from revision 1 of a node of their own.
+    private func history(_ contract: APIContract) throws {
+        let node = try TestNode()
+        let play = ExamplePlayer(contract: contract, caller: try TestClient(node.port))
+        try play.ask("putKey", at: ["key": "app/a"], with: .bytes("text/plain", [0x31]), gives: 201)
+        try play.ask("deleteKey", at: ["key": "app/a"], gives: 200)
+        try play.ask(
+            "getKey", at: ["key": "app/a", "history": ""], gives: 200, like: "history", masked: ["time"])
+        try play.ask(
+            "listKeys", at: ["prefix": "app/", "history": ""], gives: 200, like: "history", masked: ["time"])
+        for name in ["dryRun", "folder"] {
+            try play.ask("revert", with: .example("application/json", name), gives: 200, like: name)
+        }
+        try play.ask("deleteKey", at: ["key": "app/a", "history": ""], gives: 200)
+        try play.ask("revert", with: .example("application/json", "folder"), gives: 410)
     }
 
     /// Revisions 2 to 9: responses about one key.

@@ -35,7 +35,7 @@ private struct Family: Decodable {
         "rast_raft_applied_index": "gauge", "rast_raft_last_index": "gauge", "rast_store_revision": "gauge",
         "rast_store_keys": "gauge", "rast_store_bytes": "gauge", "rast_leases": "gauge",
         "rast_store_memory_bytes": "gauge", "rast_store_max_bytes": "gauge",
-        "rast_history_memory_bytes": "gauge",
+        "rast_history_memory_bytes": "gauge", "rast_versions_memory_bytes": "gauge",
         "rast_watchers": "gauge", "rast_disk_free_bytes": "gauge", "rast_disk_log_bytes": "gauge",
         "rast_disk_reserve_bytes": "gauge",
         "rast_certificate_expiry_timestamp_seconds": "gauge",

@@ -23,6 +23,11 @@ static const unsigned char dashboard[] = {
 #embed "dashboard/editor.js" suffix(, )
 #embed "dashboard/changes.js" suffix(, )
 #embed "dashboard/live.js" suffix(, )
+#embed "dashboard/previews.js" suffix(, )
+#embed "dashboard/diff.js" suffix(, )
+#embed "dashboard/versions.js" suffix(, )
+#embed "dashboard/revert.js" suffix(, )
+#embed "dashboard/transfer.js" suffix(, )
 #embed "dashboard/leases.js" suffix(, )
 #embed "dashboard/tokens.js" suffix(, )
 #embed "dashboard/start.js" suffix(, )
@@ -36,8 +41,8 @@ static const unsigned char openapi[] = {
 // `Tests/Acceptance/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-vVOX0TXd8g/NROXeT88YTuxow1n8jod3jr4+m54udus='; "
-    "style-src 'sha256-oICYyfyLUUX2V6zfaZQ2sJiZOr5J/lFB0SmcxRVEido='; "
+    "script-src 'sha256-XmbnrOatug0e2JbcUxGhznVbkAxvAXW+AVc9UmdtLu0='; "
+    "style-src 'sha256-CB9r+fQaLWlYxoUkw8vySS3cuT4iAVvnMkP3W8i+W88='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 const unsigned char *rast_asset_dashboard(size_t *count) {

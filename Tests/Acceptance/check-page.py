@@ -13,6 +13,7 @@ import tempfile
 from playwright.sync_api import expect, sync_playwright
 
 import page_access
+import page_history
 import page_keys
 import page_members
 import page_tokens
@@ -25,7 +26,7 @@ options.add_argument("--rast", type=pathlib.Path, default=root / ".build/release
 options.add_argument("--pictures", type=pathlib.Path)
 options.add_argument("--files", action="store_true")
 options.add_argument("--port", type=int, default=18431)
-options.add_argument("--only", choices=["cluster", "access", "members", "tokens"])
+options.add_argument("--only", choices=["cluster", "access", "members", "tokens", "history"])
 options = options.parse_args(sys.argv[2:])
 
 urls = {node: f"http://127.0.0.1:{options.port + node - 1}" for node in (1, 2, 3)}
@@ -196,7 +197,9 @@ def with_dev_cluster(visitor, rast, folder):
             cluster.kill()
 
 
-PARTS = {"cluster": with_dev_cluster, "access": page_access.run, "members": page_members.run, "tokens": page_tokens.run}
+PARTS = {
+    "cluster": with_dev_cluster, "access": page_access.run, "members": page_members.run,
+    "tokens": page_tokens.run, "history": page_history.run}
 with data, sync_playwright() as play:
     browser = play.chromium.launch(
         executable_path=shutil.which("chromium"),

@@ -68,11 +68,11 @@ def with_grants(visitor, cluster, node, token):
     page, refused = visitor.visit(node, 375, 667, "dark", is_open=False), []
     page.on("response", lambda response: response.status == 403 and refused.append(response.url))
     sign_in(page, token)
-    expect(page.locator("#list a")).to_have_text(["app/", "shared/flags/"])
+    expect(page.locator("#list .name")).to_have_text(["app/", "shared/flags/"])
     expect(page.locator("#banner")).to_have_class("is-good")
     visitor.take_picture(page, "grants-phone-dark")
     page.fill("#search", "olo")
-    expect(page.locator("#list a")).to_have_text(["app/colour", "shared/flags/colour"])
+    expect(page.locator("#list .name")).to_have_text(["app/colour", "shared/flags/colour"])
     open_key(page, "shared/flags/colour")
     expect(page.locator("#value")).not_to_be_editable()
     expect(page.locator("#save:visible, #delete:visible, #to-leases:visible")).to_have_count(0)

@@ -227,13 +227,13 @@ def search(visitor, page, url):
     """The search finds parts of names, and says if it has not read all names."""
     go(page, "#/kv")
     page.fill("#search", "HRE")
-    expect(page.locator("#list a")).to_have_text(["page/three"])
+    expect(page.locator("#list .name")).to_have_text(["page/three"])
     expect(page.locator("#list mark")).to_have_text("hre")
     page.fill("#search", "page/one")
     page.keyboard.press("Enter")
     expect(page.locator("#title")).to_have_text("page/one")
     go(page, "#/kv?search=wo")
-    expect(page.locator("#list a")).to_have_text(["page/two"])
+    expect(page.locator("#list .name")).to_have_text(["page/two"])
     for start in range(0, 51_000, 1_000):
         transact(url, *[{"put": {"key": f"many/{n:05}", "value": ""}} for n in range(start, start + 1_000)])
     transact(url, {"put": {"key": "many/needle/last", "value": ""}})
@@ -241,14 +241,14 @@ def search(visitor, page, url):
     expect(page.locator("#list-note")).to_contain_text("others were not searched yet", timeout=20000)
     visitor.take_picture(page, "search")
     page.click("text=Search further")
-    expect(page.locator("#list a")).to_have_text(["needle/last"])
+    expect(page.locator("#list .name")).to_have_text(["needle/last"])
 
 
 def folders(visitor, page, url):
     """A folder is deleted with all its keys, after a confirmation with their number."""
     transact(url, *[{"put": {"key": key, "value": ""}} for key in ("old/a", "old/b/c", "older")])
     go(page, "#/kv?prefix=old/")
-    expect(page.locator("#list a")).to_have_text(["a", "b/"])
+    expect(page.locator("#list .name")).to_have_text(["a", "b/"])
     page.click("#delete-folder")
     expect(page.locator("#ask-text")).to_contain_text("Delete 2 keys that begin with “old/”")
     visitor.take_picture(page, "delete-folder")
@@ -287,7 +287,7 @@ def leases(visitor, page, url):
 
 def by_keyboard(page):
     go(page, "#/kv?prefix=page/")
-    expect(page.locator("#list a")).to_have_text(["json", "one", "three", "two"])
+    expect(page.locator("#list .name")).to_have_text(["json", "one", "three", "two"])
     page.focus("#search")
     seen = []
     for _ in range(5):

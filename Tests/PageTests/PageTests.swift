@@ -28,7 +28,7 @@ struct PageTests {
     func complete() {
         #expect(text.hasPrefix("<!doctype html>"))
         #expect(text.hasSuffix("</html>\n"))
-        #expect(page.count < 144 * 1_024)
+        #expect(page.count < 168 * 1_024)
         let openapi = String(decoding: Self.bytes(of: rast_asset_openapi), as: UTF8.self)
         #expect(openapi.hasPrefix("openapi: 3.1."))
         #expect(openapi.contains("\n  /kv/{key}:\n"))

@@ -8,21 +8,31 @@ let isSignedOut = false, lastName;
 const unrestricted = { admin: true, grants: [] };
 
 const isAdmin = () => !!access?.admin;
+function grantNames(right, isExact) {
+  const grants = (access?.grants || []).filter(grant => grant[right] && !!grant.exact === isExact);
+  return [...new Set(grants.map(grant => grant.prefix))].sort();
+}
 /** The prefixes with the right `read` or `write`, without those that another one includes. */
 function granted(right) {
   if (isAdmin()) return [''];
-  const all = [...new Set((access?.grants || []).filter(grant => grant[right]).map(grant => grant.prefix))].sort();
+  const all = grantNames(right, false);
   return all.filter(prefix => !all.some(other => other !== prefix && prefix.startsWith(other)));
 }
-/** Whether the token has a right for a key, or for all keys with a prefix. */
-const may = (right, key) => granted(right).some(prefix => key.startsWith(prefix));
+/** Whether the token has a right for all keys with a prefix. */
+const mayAll = (right, folder) => granted(right).some(prefix => folder.startsWith(prefix));
+/** The single keys with a right, outside the granted prefixes. */
+const grantedKeys = right => grantNames(right, true).filter(key => !mayAll(right, key));
+const may = (right, key) => mayAll(right, key) || grantNames(right, true).includes(key);
+/** The parameters of a list that begins with this key. An exact grant does not cover the key as a prefix. */
+const rangeOf = key => mayAll('read', key) ? { prefix: key } : { start: key, end: `${key}\0` };
 /** The parts of a folder for which the token has a right. */
 const grantedIn = (right, folder) =>
-  may(right, folder) ? [folder] : granted(right).filter(prefix => prefix.startsWith(folder));
+  mayAll(right, folder) ? [folder] : granted(right).filter(prefix => prefix.startsWith(folder));
 function grantsText(right) {
-  const prefixes = granted(right), quoted = prefixes.map(prefix => `“${prefix}”`).join(', ');
-  const keys = !prefixes.length ? 'no keys' : prefixes[0] ? `only keys that begin with ${quoted}` : 'all keys';
-  return `Your token may ${right} ${keys}.`;
+  if (mayAll(right, '')) return `Your token may ${right} all keys.`;
+  const named = (text, names) => names.length ? [text + names.map(name => `“${name}”`).join(', ')] : [];
+  const parts = [...named('keys that begin with ', granted(right)), ...named('exactly ', grantedKeys(right))];
+  return `Your token may ${right} ${parts.length ? `only ${parts.join(', and ')}` : 'no keys'}.`;
 }
 
 /** Nodes of version 0.1 have no tokens, and do not know the route. */
@@ -51,7 +61,9 @@ function clearViews() {
   closeEditor();
   listing++;
   listed.folder = null;
-  for (const id of ['list', 'lease-list', 'token-list', 'done', 'json', 'bytes']) $(id).replaceChildren();
+  for (const id of ['list', 'lease-list', 'token-list', 'done', 'json', 'bytes', 'ask-more', 'change-list']) {
+    $(id).replaceChildren();
+  }
   $('value').value = '';
   for (const each of document.querySelectorAll('dialog[open]')) each.close('no');
 }
@@ -113,7 +125,7 @@ function showAccess() {
   $('to-leases').hidden = !isAdmin();
   // Older nodes keep no tokens in the cluster, and report no `access`.
   $('to-tokens').hidden = !isAdmin() || !status?.access;
-  $('new').hidden = !granted('write').length;
+  $('new').hidden = !isAdmin() && !access?.grants.some(grant => grant.write);
   if (!access) return;
   const end = Date.parse(access.expires), now = Date.now();
   const parts = [access.name ? `Signed in as ${access.name}` : 'Signed in', ...(isAdmin() ? ['admin'] : [])];

@@ -29,7 +29,7 @@ function presentEntry(key, { body }) {
 async function storeLarge(key, bytes, contentType, expiry, revision) {
   const condition = revision ? { 'If-Match': `"${revision}"` } : { 'If-None-Match': '*' };
   const query = new URLSearchParams({ redirect: 'no', ...expiry });
-  const answer = await request(`kv/${encodeURIComponent(key)}?${query}`, {
+  const answer = await request(`${pathOf(key)}?${query}`, {
     method: 'PUT', body: bytes, headers: { 'Content-Type': contentType, ...condition }, patience: 60000,
   });
   if (answer.status === 412) { const now = await readKey(key); return { answer: now, present: now.entry }; }
@@ -44,6 +44,12 @@ async function save(revision) {
   const bytes = edited(), contentType = $('type').value.trim() || 'application/octet-stream';
   if (!bytes) { notify('bad', 'This is not valid base64.'); return; }
   if (!may('write', key)) { notify('bad', grantsText('write')); return; }
+  const fault = jsonFault(key, contentType);
+  if (fault && !await confirmed(`This is not valid JSON: ${fault}`, 'Save anyway', true)) {
+    if (open === entry) { showView(false); $('value').focus(); }
+    return;
+  }
+  if (open !== entry) return;
   if (!may('read', key)) { await saveUnseen(key, bytes, contentType); return; }
   const { answer, stored, present } = await store(key, bytes, contentType, expiryOf(entry), revision);
   if (open !== entry) return;
@@ -57,7 +63,16 @@ async function save(revision) {
   showAbout();
   notify('good', `Saved at revision ${number(stored.revision)}.`);
   follow();
+  keepVersions();
   if (!listed.search) list(true);
+}
+/** The syntax error of the typed value, if its type, name, beginning or stored value suggest JSON. */
+function jsonFault(key, contentType) {
+  const text = $('value').value.replace(/^\uFEFF/, '');
+  const isMeant = /[/+]json\s*(;|$)/i.test(contentType) || /\.json$/i.test(key) || indented(open.shown)
+    || (/^\s*(\[\s*)?\{\s*"/.test(text) && !/json/i.test(contentType));
+  if (open.isBase64 || !isMeant) return null;
+  try { JSON.parse(text); return null; } catch (error) { return error.message; }
 }
 /** A condition counts as a read, so a token that may only write cannot avoid replacing a value. */
 async function saveUnseen(key, bytes, contentType) {
@@ -159,9 +174,10 @@ async function deleteKey() {
     arrive();
     const undo = button('Restore it', 'small', async () => {
       const { answer, stored } = await store(key, entry.bytes, contentType, expiryOf(entry), 0);
-      if (stored) go(addressOf(key)); else announce('bad', explain(answer));
+      if (stored) go(addressOf(key));
+      else announce('bad', answer.status === 200 ? `“${key}” exists again.` : explain(answer));
     });
-    announce('good', `Deleted “${key}”. `, undo);
+    conclude('good', `Deleted “${key}”. `, undo);
   });
 }
 $('editor').addEventListener('submit', event => { event.preventDefault(); busy(() => save(open.revision)); });
@@ -173,11 +189,7 @@ $('discard').addEventListener('click', () => {
 $('value').addEventListener('keydown', event => {
   if (event.key === 's' && (event.ctrlKey || event.metaKey)) { event.preventDefault(); $('editor').requestSubmit(); }
 });
-$('download').addEventListener('click', () => {
-  const url = URL.createObjectURL(new Blob([open.bytes], { type: 'application/octet-stream' }));
-  make('a', { href: url, download: open.key.split('/').pop() || 'value' }).click();
-  setTimeout(() => URL.revokeObjectURL(url), 60000);
-});
+$('download').addEventListener('click', () => download(open.bytes, open.key.split('/').pop() || 'value'));
 $('upload').addEventListener('click', () => $('file').click());
 $('file').addEventListener('change', async () => {
   const [file] = $('file').files, entry = open;

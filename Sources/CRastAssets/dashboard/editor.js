@@ -8,7 +8,7 @@ let reading = 0;
 /** Reads a key. The entry of an absent key has revision 0. */
 async function readKey(key) {
   // A list finds every key, and a path does not: see `transact`.
-  const answer = await readKeys({ prefix: key, limit: 1 });
+  const answer = await readKeys({ ...rangeOf(key), limit: 1 });
   if (answer.status !== 200) return answer;
   const found = answer.body.entries.find(entry => entry.key === key) || { key, revision: 0 };
   const contact = answer.headers.get('Rast-Leader-Contact');
@@ -26,11 +26,13 @@ async function openKey(key) {
   if (draft) restore(draft, answer.entry);
   else if (!answer.entry.revision) notify('', 'No key has this name. Save a value to create it.');
   follow();
+  keepVersions();
 }
 function createKey() {
   closeEditor();
   edit({ key: null, revision: 0, seen: 0 });
-  $('name').value = grantedIn('write', listed.folder || '')[0] ?? granted('write')[0] ?? '';
+  $('name').value = grantedIn('write', listed.folder || '')[0] ?? granted('write')[0]
+    ?? grantedKeys('write')[0] ?? '';
   if (drafts.has('')) restore(drafts.get(''));
   $('name').focus();
 }
@@ -82,6 +84,7 @@ function edit(entry) {
 }
 function closeEditor() {
   unfollow();
+  clearVersions();
   reading++;
   open = null;
   $('editor').hidden = true;
@@ -98,11 +101,11 @@ function showAbout() {
   $('value').readOnly = $('type').readOnly = isReadOnly || isBusy;
   $('delete').hidden = !exists || isReadOnly;
   $('download').hidden = !exists;
-  // Links cannot carry the token, and browsers remove these path segments.
-  $('raw').hidden = !exists || !!token || ['.', '..'].includes(key);
+  // Links cannot carry the token.
+  $('raw').hidden = !exists || !!token || !hasPath(key);
   setText($('save'), exists ? 'Save' : 'Create');
   showDirty();
-  if (exists) $('raw').href = `kv/${encodeURIComponent(key)}?consistency=local`;
+  if (exists) $('raw').href = `${pathOf(key)}?consistency=local`;
   const facts = [];
   if (exists) {
     facts.push(['revision', number(revision)], ['version', number(version)], ['created at', number(createdRevision)]);

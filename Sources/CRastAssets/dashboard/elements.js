@@ -46,9 +46,16 @@ const nodes = ids =>
   ids.length === 1 ? `node ${ids[0]}` : `nodes ${ids.slice(0, -1).join(', ')} and ${ids[ids.length - 1]}`;
 const capitalized = text => text[0].toUpperCase() + text.slice(1);
 
+function download(content, name) {
+  const url = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }));
+  make('a', { href: url, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(url), 60000);
+}
+
 const dialog = $('ask');
-/** Asks the user. Returns true for yes. */
-function confirmed(text, yes, isDanger) {
+/** Asks the user, with `details` below the question. Returns true for yes. */
+function confirmed(text, yes, isDanger, ...details) {
+  $('ask-more').replaceChildren(...details);
   $('ask-text').textContent = text;
   $('ask-yes').textContent = yes;
   $('ask-yes').className = isDanger ? 'danger' : 'main';

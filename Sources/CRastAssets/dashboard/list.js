@@ -26,13 +26,15 @@ function showPath(folder) {
   });
   links.at(-1).setAttribute('aria-current', 'location');
   $('path').replaceChildren(...links);
-  $('delete-folder').hidden = !folder || !!listed.search || !may('read', folder) || !may('write', folder);
-  $('fold').parentElement.hidden = !!listed.search || !may('read', folder);
+  const isListed = !listed.search && mayAll('read', folder);
+  $('delete-folder').hidden = !folder || !isListed || !mayAll('write', folder);
+  $('fold').parentElement.hidden = $('show-changes').hidden = $('export').hidden = !isListed;
+  $('import').hidden = !!listed.search || !grantedIn('write', folder).length;
 }
 
 async function list(isQuiet) {
   const id = ++listing, { folder, limit } = listed, folded = $('fold').checked ? { delimiter: '/' } : {};
-  if (!may('read', folder)) { showGranted(folder); return; }
+  if (!mayAll('read', folder)) { showGranted(folder); return; }
   const answer = await readKeys({ prefix: folder, limit, keys: true, ...folded });
   if (id !== listing || (isQuiet && answer.status !== 200)) return;
   if (answer.status !== 200) { showListError(answer); return; }
@@ -50,10 +52,12 @@ async function list(isQuiet) {
 }
 /** The node never filters a list. So a folder that the token may not read shows its readable parts. */
 function showGranted(folder) {
-  showItems(grantedIn('read', folder).map(key => ({ key, isFolder: true })));
+  showItems([...grantedIn('read', folder).map(key => ({ key, isFolder: true })), ...singleKeysIn(folder)]);
   $('more').hidden = true;
   showNote(grantsText('read'));
 }
+const singleKeysIn = folder =>
+  grantedKeys('read').filter(key => key.startsWith(folder)).map(key => ({ key }));
 function showListError(answer) {
   showItems([]);
   $('more').hidden = true;
@@ -70,10 +74,14 @@ function showItems(found) {
   for (const entry of found) {
     const id = `${entry.isFolder ? 'folder' : 'key'} ${entry.key}`, item = items.get(id) || newItem(entry);
     setText(item.querySelector('.expiry-kind'), entry.lease ? 'lease' : entry.ttl !== undefined ? 'expires' : '');
+    item.entry = entry;
     kept.set(id, item);
   }
   items = kept;
   setChildren($('list'), [...kept.values()]);
+  sight.disconnect();
+  inSight.clear();
+  for (const item of kept.values()) sight.observe(item);
   markItems();
 }
 function newItem({ key, isFolder }) {
@@ -81,7 +89,8 @@ function newItem({ key, isFolder }) {
   const name = make('span', { class: 'name' }, ...markedName(text, listed.search));
   const address = isFolder ? folderAddress(key) : addressOf(key);
   const kind = isFolder ? 'folder' : 'key';
-  const link = make('a', { href: address, title: key, class: kind }, name, make('span', { class: 'expiry-kind' }));
+  const link = make('a', { href: address, title: key, class: kind }, name,
+    make('span', { class: 'preview' }), make('span', { class: 'expiry-kind' }));
   link.dataset.key = key;
   return make('li', null, link);
 }
@@ -137,7 +146,9 @@ async function deleteFolder() {
   const amount = `${total.isAll ? '' : 'more than '}${count(total.keys, 'key')}`;
   const steps = total.keys > listMax ? ` They are deleted in steps of ${number(listMax)}.` : '';
   const begins = total.keys === 1 ? 'begins' : 'begin';
-  const text = `Delete ${amount} that ${begins} with “${prefix}”?${steps} This cannot be undone.`;
+  const undo = !keepsVersions() ? 'This cannot be undone.'
+    : 'You can undo this while the cluster keeps their versions, except for keys with a TTL or lease.';
+  const text = `Delete ${amount} that ${begins} with “${prefix}”?${steps} ${undo}`;
   if (!await confirmed(text, `Delete ${amount}`, true)) return;
   $('delete-folder').disabled = true;
   await deletePrefix(prefix);
@@ -145,19 +156,20 @@ async function deleteFolder() {
 }
 /** Deletes all keys with a prefix. The API deletes at most 10,000 at once, so more are deleted in steps. */
 async function deletePrefix(prefix) {
-  let deleted = 0, end = {};
+  let deleted = 0, end = {}, first = 0;
   for (;;) {
     const query = new URLSearchParams({ prefix, redirect: 'no', ...end });
     const answer = await request(`kv?${query}`, { method: 'DELETE' });
     noteChange(answer);
     if (answer.status === 200) {
       deleted += answer.body.deleted;
+      if (deleted) first ||= answer.body.revision;
       if (!end.end) break;
       end = {};
       announce('', `Deleted ${count(deleted, 'key')} so far.`);
     } else if (answer.body?.code === 'too_many_keys' && !end.end) {
-      const first = new URLSearchParams({ prefix, limit: listMax, keys: true, redirect: 'no' });
-      const page = await request(`kv?${first}`);
+      const names = new URLSearchParams({ prefix, limit: listMax, keys: true, redirect: 'no' });
+      const page = await request(`kv?${names}`);
       if (page.status !== 200) { announce('bad', explain(page)); return; }
       end = page.body.next ? { end: page.body.entries.at(-1).key } : {};
     } else {
@@ -169,6 +181,7 @@ async function deletePrefix(prefix) {
   const isInside = route.folder === prefix || route.key?.startsWith(prefix);
   if (isInside) history.replaceState(null, '', folderAddress(folderOf(prefix)));
   arrive();
-  announce('good', `Deleted ${count(deleted, 'key')} that began with “${prefix}”.`);
+  const text = `Deleted ${count(deleted, 'key')} that began with “${prefix}”. `;
+  conclude('good', text, undoButton({ prefix }, first));
 }
 $('delete-folder').addEventListener('click', deleteFolder);

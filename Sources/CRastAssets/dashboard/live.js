@@ -49,12 +49,16 @@ function take(event) {
   if (event.event === 'put') update({ ...event, seen, readAt });
   else if (event.event === 'delete' || event.event === 'expire') update({ key: event.key, revision: 0, seen, readAt });
 }
+const staleHeads = ['Removed', ...Object.values(unreadyHeads)];
 let isLive = false;
 function showLive(isOn) {
   isLive = isOn;
   $('live').hidden = !open?.revision;
-  setText($('live'), isOn ? 'live' : 'delayed');
-  $('live').className = isOn ? 'pill live' : 'pill';
+  // A watch stays open for some seconds on a node that no longer receives changes.
+  const isCutOff = lostAt !== null || (status && !status.cluster.leader)
+    || staleHeads.includes(shownHealth.head);
+  setText($('live'), isCutOff ? 'may be stale' : isOn ? 'live' : 'delayed');
+  $('live').className = isCutOff ? 'pill cut' : isOn ? 'pill live' : 'pill';
 }
 /** Without a working watch, such as behind a proxy that collects responses, changes of the store trigger a read. */
 let checkedRevision = 0;

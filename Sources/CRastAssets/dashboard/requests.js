@@ -2,8 +2,8 @@
 /** With `X-Requested-With`, a `401` has no Basic challenge, for which the browser would open its own dialog. */
 const commonHeaders = () => ({ 'X-Requested-With': 'fetch', ...(token ? { Authorization: `Bearer ${token}` } : {}) });
 
-/** Sends a request. `status` is -1 without a response, and 0 for a redirect. */
-async function request(path, { patience = 8000, headers, ...options } = {}) {
+/** Sends a request. `status` is -1 without a response, and 0 for a redirect. `isRaw` parses only errors. */
+async function request(path, { patience = 8000, headers, isRaw, ...options } = {}) {
   const sent = token;
   try {
     const answer = await fetch(path, {
@@ -13,7 +13,7 @@ async function request(path, { patience = 8000, headers, ...options } = {}) {
     // A late refusal of an earlier token says nothing about the present one.
     if (answer.status === 401 && sent === token) requireSignIn();
     const text = await answer.text();
-    const isJSON = (answer.headers.get('Content-Type') || '').includes('json');
+    const isJSON = text && !(isRaw && answer.ok) && answer.headers.get('Content-Type')?.includes('json');
     return { status: answer.status, headers: answer.headers, text, body: isJSON ? JSON.parse(text) : null };
   } catch (error) {
     return { status: -1, headers: new Headers(), text: '', body: null, error: String(error.message || error) };
@@ -23,17 +23,21 @@ async function request(path, { patience = 8000, headers, ...options } = {}) {
 /** The revision of the user's last change. Older copies of the store are not shown. */
 let leastRevision = 0;
 /** Reads keys from this node's copy of the store, which works without a leader, too. */
-async function readKeys(parameters) {
+async function readKeys(parameters, path = 'kv', options) {
   const query = new URLSearchParams({ ...parameters, consistency: 'local', redirect: 'no' });
-  if (!leastRevision) return request(`kv?${query}`);
-  const answer = await request(`kv?${query}&min-revision=${leastRevision}&timeout=2s`);
+  if (!leastRevision) return request(`${path}?${query}`, options);
+  const answer = await request(`${path}?${query}&min-revision=${leastRevision}&timeout=2s`, options);
   if (answer.status !== 504) return answer;
   leastRevision = 0;
-  return request(`kv?${query}`);
+  return request(`${path}?${query}`, options);
 }
+const pathOf = key => `kv/${encodeURIComponent(key)}`;
+/** Browsers remove these path segments. */
+const hasPath = key => key !== '.' && key !== '..';
 /** Runs a transaction. Keys are in its body, because browsers and proxies change some paths, such as `a//b`. */
-async function transact(transaction) {
-  const answer = await request('txn?redirect=no', {
+async function transact(transaction, seconds = 5) {
+  const answer = await request(`txn?redirect=no&timeout=${seconds}s`, {
+    patience: (seconds + 3) * 1000,
     method: 'POST', body: JSON.stringify(transaction), headers: { 'Content-Type': 'application/json' },
   });
   noteChange(answer);

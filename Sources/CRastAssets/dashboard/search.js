@@ -5,17 +5,21 @@ const searchedMax = 50000, foundMax = 200, searchTime = 3000;
 async function find(isMore) {
   const id = ++listing, { folder, search } = listed;
   if (!isMore) Object.assign(listed, { found: [], searched: 0, cursor: null, rest: grantedIn('read', folder) });
-  if (!isMore && !listed.rest.length) { showGranted(folder); return; }
+  if (!isMore) {
+    const isFound = key => key.slice(folder.length).toLowerCase().includes(search.toLowerCase());
+    listed.found = singleKeysIn(folder).filter(({ key }) => isFound(key));
+    if (!listed.rest.length && !listed.found.length) { showGranted(folder); return; }
+  }
   showNote('Searching…');
   // Names that begin with the text are found at once, even among millions.
-  if (!isMore && may('read', folder + search)) {
+  if (!isMore && mayAll('read', folder + search)) {
     const answer = await readKeys({ prefix: folder + search, limit: 50, keys: true });
     if (id !== listing) return;
     if (answer.status !== 200) { showListError(answer); return; }
-    listed.found = answer.body.entries;
+    listed.found.push(...answer.body.entries);
     showItems(listed.found);
   }
-  const answer = await findContaining(id);
+  const answer = listed.rest.length ? await findContaining(id) : null;
   if (id !== listing) return;
   if (answer && answer.status !== 200) { showListError(answer); return; }
   showItems(listed.found);

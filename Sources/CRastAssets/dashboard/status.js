@@ -33,6 +33,8 @@ async function refresh() {
   if (!access) return;
   keepListed(now);
   keepOpen();
+  keepVersions();
+  keepPreviews();
   keepLeases(now);
   keepTokens(now);
 }
@@ -51,10 +53,12 @@ async function readReport() {
 /** Only the response to a linearizable read explains why there is no leader. */
 async function readAbsence(now) {
   if (status.cluster.leader) { absence = null; probedAt = 0; return; }
-  const [prefix] = granted('read');
-  if (prefix === undefined || now < probedAt + 2500) return;
+  const key = granted('read')[0] ?? grantedKeys('read')[0];
+  if (key === undefined || now < probedAt + 2500) return;
   probedAt = now;
-  const query = new URLSearchParams({ prefix, limit: 1, keys: true, redirect: 'no', timeout: '500ms' });
+  const query = new URLSearchParams({
+    ...rangeOf(key), limit: 1, keys: true, redirect: 'no', timeout: '500ms',
+  });
   const answer = await request(`kv?${query}`, { patience: 2000 });
   if (answer.body?.code === 'no_leader') absence = answer.body;
 }
@@ -96,7 +100,8 @@ function health() {
     const isShort = !absence || ['election', 'starting'].includes(absence.reason);
     const text = absence ? absenceText(absence) : 'A leader is being elected.';
     const kind = isShort ? 'warn' : 'bad';
-    return { kind, head: 'No leader', text: `Writes are refused, and reads here still work. ${text}` };
+    const effect = 'Writes and linearizable reads are refused. Keys on this page may be stale.';
+    return { kind, head: 'No leader', text: `${effect} ${text}` };
   }
   const idsOf = holds => members.filter(holds).map(member => member.id);
   const missing = idsOf(member => member.healthy === false);
@@ -172,6 +177,7 @@ function show() {
   showBanner();
   showAge();
   showAccess();
+  showLive(isLive);
   if (!status || !access) return;
   const { node } = status;
   document.title = `${lostAt ? '✕ ' : ''}${route.key ?? `node ${node.id} · ${node.role}`} · rast`;

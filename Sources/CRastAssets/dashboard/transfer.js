@@ -1,0 +1,136 @@
+// Exports a folder as JSON lines, like `rast export`, and imports such a file through transactions.
+const operationsMax = 1000, batchBytesMax = (4 << 20) - 100, importBytesMax = 256 << 20;
+
+async function exportFolder() {
+  const prefix = listed.folder;
+  const answer = await request(`kv?${new URLSearchParams({ prefix, redirect: 'no' })}`, {
+    headers: { Accept: 'application/x-ndjson' }, isRaw: true, patience: 600000,
+  });
+  if (answer.status !== 200) { conclude('bad', explain(answer)); return; }
+  download(answer.text, `${prefix.split('/').filter(Boolean).join('-') || 'rast'}.jsonl`);
+  const keys = count(answer.text.split('\n').length - 1, 'key');
+  announce('good', `Exported ${keys} of revision ${number(Number(answer.headers.get('Rast-Revision')))}.`);
+}
+
+/** Parses a line of an export. Throws the reason why it cannot be imported. */
+function parseEntry(line, folder) {
+  let entry;
+  try { entry = JSON.parse(line); } catch { /* refused below */ }
+  const { key, value, encoding = 'utf-8', contentType = 'application/octet-stream' } = entry || {};
+  if ([key, value, contentType].some(each => typeof each !== 'string')) {
+    throw Error('this is no JSON object with a key and a value. “rast import” reads other formats');
+  }
+  if (entry.keyBase64) throw Error('the key is not UTF-8. Use “rast import”');
+  if (!key || toBytes(key).length > 1024) throw Error('a key has 1 to 1,024 bytes');
+  if (!key.startsWith(folder)) throw Error(`“${key}” is outside “${folder}”. Import it in “All keys”`);
+  if (!may('read', key) || !may('write', key)) throw Error(`your token may not read and write “${key}”`);
+  if (!['utf-8', 'base64'].includes(encoding)) throw Error('the encoding is neither utf-8 nor base64');
+  let bytes;
+  try { bytes = bytesOf(entry); } catch { throw Error('the value is not base64'); }
+  const put = { key, ...(encoding === 'base64' ? { base64: toBase64(bytes) } : { value }), contentType };
+  const isLeased = entry.lease !== undefined;
+  if (entry.ttl !== undefined && !isLeased) {
+    if (typeof entry.ttl !== 'number') throw Error('the TTL is not a number of seconds');
+    put.ttl = `${Math.max(1, Math.ceil(entry.ttl))}s`;
+  }
+  return { key, bytes, put, isLeased };
+}
+async function parseExport(file, folder) {
+  if (file.size > importBytesMax) throw Error(`it has more than ${size(importBytesMax)}. Use “rast import”`);
+  const bytes = new Uint8Array(await file.arrayBuffer()), entries = new Map();
+  let text;
+  // Windows PowerShell redirects output as UTF-16.
+  const decoder = new TextDecoder(bytes[0] === 255 ? 'utf-16' : 'utf-8', { fatal: true });
+  try { text = decoder.decode(bytes); } catch { throw Error('it is not UTF-8'); }
+  text.split('\n').forEach((line, place) => {
+    if (!line.trim()) return;
+    try {
+      const entry = parseEntry(line, folder);
+      if (entries.has(entry.key)) throw Error(`“${entry.key}” appears twice`);
+      entries.set(entry.key, entry);
+    } catch (error) { throw Error(`in line ${place + 1}, ${error.message}`); }
+  });
+  return [...entries.values()];
+}
+/** Gives each entry the stored key's `revision` and `lease`, and `isSame`. Returns an error response. */
+async function compareStored(entries) {
+  for (let at = 0, step = operationsMax; at < entries.length;) {
+    const part = entries.slice(at, at + step);
+    const answer = await transact({ then: part.map(({ key }) => ({ get: { key } })) });
+    if (answer.body?.code === 'answer_too_large' && step > 1) { step = Math.ceil(step / 10); continue; }
+    if (answer.status !== 200) return answer;
+    part.forEach((entry, place) => {
+      const stored = answer.body.results[place].get;
+      entry.revision = stored?.revision || 0;
+      entry.lease = stored?.lease;
+      entry.isSame = stored?.contentType === entry.put.contentType && areEqual(bytesOf(stored), entry.bytes)
+        && (stored.ttl === undefined) === !entry.put.ttl;
+    });
+    at += part.length;
+  }
+}
+/** Splits writes into transactions. Each applies only to the revisions that the preview has seen. */
+function batchesOf(entries) {
+  const batches = [];
+  let bytes = Infinity;
+  for (const { key, revision, put } of entries) {
+    const length = toBytes(JSON.stringify([{ key, revision }, { put }])).length;
+    if (bytes + length > batchBytesMax || batches.at(-1).then.length === operationsMax) {
+      batches.push({ if: [], then: [] });
+      bytes = 0;
+    }
+    bytes += length;
+    batches.at(-1).if.push({ key, revision });
+    batches.at(-1).then.push({ put });
+  }
+  return batches;
+}
+async function importFile(file) {
+  const prefix = listed.folder;
+  let all;
+  try { all = await parseExport(file, prefix); } catch (error) {
+    conclude('bad', `Nothing of “${file.name}” was imported: ${error.message}.`);
+    return;
+  }
+  const entries = all.filter(entry => !entry.isLeased), failure = await compareStored(entries);
+  if (failure) { conclude('bad', explain(failure)); return; }
+  const named = (what, holds) => namedKeys(what, all.filter(holds).map(entry => entry.key));
+  const changed = entries.filter(entry => !entry.isSame), batches = batchesOf(changed);
+  const held = changed.find(entry => entry.lease);
+  if (held) {
+    conclude('bad', `Nothing was imported: “${held.key}” belongs to a lease, and would become permanent.`);
+    return;
+  }
+  const left = named('left out, because of a lease', entry => entry.isLeased);
+  const same = `Unchanged: ${count(entries.length - changed.length, 'key')}.`;
+  if (!changed.length) { conclude('', `There is nothing to import. ${same}`, left); return; }
+  const how = batches.length > 1 ? `${batches.length} transactions, so not atomically` : 'one transaction';
+  const isAgreed = await confirmed(`Import “${file.name}” in ${how}? ${same}`,
+    `Import ${count(changed.length, 'key')}`, false, named('to add', entry => entry.revision === 0),
+    named('to change', entry => entry.revision && !entry.isSame), left);
+  if (isAgreed) await writeBatches(batches, changed.length, prefix);
+}
+async function writeBatches(batches, total, prefix) {
+  let written = 0, first = 0, error = '';
+  for (const batch of batches) {
+    announce('', `Imported ${number(written)} of ${count(total, 'key')} so far.`);
+    const answer = await transact(batch, 30);
+    if (!answer.body?.succeeded) {
+      error = answer.status === 200 ? 'A key has changed since the preview.' : explain(answer);
+      break;
+    }
+    first ||= answer.body.revision;
+    written += batch.then.length;
+  }
+  const rest = error && ` of ${number(total)}. ${error} Import the file again to continue`;
+  conclude(error ? 'bad' : 'good', `Imported ${count(written, 'key')}${rest}. `,
+    undoButton({ prefix }, first));
+  showWritten();
+}
+$('export').addEventListener('click', () => alone(exportFolder));
+$('import').addEventListener('click', () => $('import-file').click());
+$('import-file').addEventListener('change', () => {
+  const [file] = $('import-file').files;
+  $('import-file').value = '';
+  if (file) alone(() => importFile(file));
+});

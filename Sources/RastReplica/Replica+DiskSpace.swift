@@ -25,7 +25,7 @@ extension Replica {
     private static let headroomBytesMin: UInt64 = 384 << 20
 
     /// The memory of everything that a snapshot contains.
-    var stateBytes: Int { store.memoryBytes + store.history.memoryBytes }
+    var stateBytes: Int { store.memoryBytes + store.history.memoryBytes + store.versions.bytes }
 
     /// An estimate of the next snapshot's size, rather too high.
     public var nextSnapshotBytes: Int {

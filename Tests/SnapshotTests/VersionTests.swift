@@ -1,5 +1,6 @@
 // Kept versions, past states and reverts, against a model that keeps every state (rule 40).
 import RastKeyValue
+import RastSnapshot
 import Testing
 
 /// A store, and all states that it has had.
@@ -125,7 +126,7 @@ struct VersionTests {
         for key in Set(before.keys).union(then.keys).union(after.keys) {
             if !range.contains(key.span) || result.skippedKeys.contains(key) {
                 #expect(after[key] == before[key])
-            } else if then[key]?.expiry ?? .none == .none {
+            } else if then[key]?.expiry.end == nil {
                 #expect(after[key]?.value == then[key]?.value)
             }
         }

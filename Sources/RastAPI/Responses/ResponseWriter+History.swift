@@ -95,6 +95,11 @@ extension ResponseWriter {
 
 extension Refusal {
     init(revertFailure failure: OperationFailure) {
+        if failure == .tooManyScans {
+            self.init(
+                422, .tooManyKeys, "The prefix has too many keys to revert it so far. Revert it in parts.")
+            return
+        }
         let detail = "The state of these keys at that point is not known exactly. Nothing was changed."
         self = failure == .compacted ? Refusal(410, .compacted, detail) : Refusal(failure)
     }

@@ -28,6 +28,7 @@ extension RestAPI {
 
     static func respond(past store: Store, _ staleness: Staleness?, _ id: CallID, _ calls: inout CallTable) {
         calls[id].pin?.bytesMax = store.memoryBytes
+        calls[id].pin?.pastRevision = store.revision
         guard calls[id].request.listing == nil else { return list(id, store, staleness, &calls) }
         let key = calls[id].key.copied
         respond(id, store.record(key.span), store.revision, staleness, &calls)

@@ -274,7 +274,9 @@ extension Restoration {
                 || order == 0 && entry.mark != .lost && lastVersion?.revision ?? .empty <= entry.revision
         else { return false }
         lastVersion = entry
-        if keepsRecords { store.versions.append(entry) }
+        endRecords()
+        let current = entry.mark == nil ? entry.withKey { store.record($0) } : nil
+        if keepsRecords { store.versions.append(entry, at: (current ?? entry).revision) }
         return true
     }
 }

@@ -17,6 +17,9 @@ public struct RevisionChanges: Sendable {
 }
 
 extension Store {
+    /// The visits of records for a revert beyond the events: a million keys, or half as many deleted ones.
+    private static let revertScansMax = 4_000_000
+
     /// The point's revision; nil for a time that the events do not reach.
     ///
     /// - Throws: if the revision lies in the future.
@@ -25,8 +28,10 @@ extension Store {
         case .revision(let past):
             guard past <= revision else { throw .futureRevision }
             return past
-        case .time:
-            guard let start = versions.summary?.start, point.includes(start) else { throw .compacted }
+        case .time(let seconds):
+            guard let start = versions.summary?.start, point.includes(start),
+                !versions.isClockBehind(seconds, at: clusterTime)
+            else { throw .compacted }
             let last = history.lastRevision { point.includes($0.record.moment) }
             return last ?? (history.floor <= start.revision ? start.revision : nil)
         }
@@ -62,7 +67,7 @@ extension Store {
     func changes(in range: KeyRange, since point: PastPoint) throws(OperationFailure) -> [ChangedKey] {
         let past = try revision(at: point)
         guard let past, past >= oldestReadable else {
-            var budget = ScanBudget(limit: .max)
+            var budget = ScanBudget(limit: Self.revertScansMax)
             return try keptChanges(in: range, since: past.map(PastPoint.revision) ?? point, &budget).changed
         }
         var (seen, changed) = (Tree(), [ChangedKey]())
@@ -85,6 +90,9 @@ extension Store {
         else { throw .compacted }
         var changed: [ChangedKey] = []
         var last = point.includes(summary.floor) ? summary.floor.revision : summary.start.revision
+        for (_, end) in versions.vanished.prefixes where point.includes(end) {
+            last = max(last, end.revision)
+        }
         func add(_ name: Record, _ list: VersionList, current: Record?) {
             let entry = list.entries.last { point.includes($0.moment) }
             last = max(last, entry?.revision ?? last)

@@ -14,15 +14,18 @@ struct VersionList: Sendable {
     private(set) var entries: [Record] = []
     /// The memory of the entries.
     private(set) var bytes = 0
+    /// The revision of the last entry if it is a mark, or else that of the current record.
+    private(set) var lastChange = Revision.empty
 
     /// The most versions, besides the mark of lost ones.
     static let countMax = 10
 
-    mutating func append(_ entry: Record) {
+    mutating func append(_ entry: Record, at revision: Revision) {
         if entries.count > Self.countMax || entries.count == Self.countMax && entries[0].mark != .lost {
             dropOldest()
         }
         entries.append(entry)
+        lastChange = revision
         bytes &+= entry.memoryBytes &+ MemoryUse.versionBytes
     }
 
@@ -34,6 +37,7 @@ struct VersionList: Sendable {
             entries.insert(mark, at: 0)
         }
         bytes &-= entries.remove(at: 1).memoryBytes &+ MemoryUse.versionBytes
+        if entries.count == 1 { lastChange = entries[0].revision }
     }
 
     var valueCount: Int { entries.count { $0.mark == nil } }
@@ -41,7 +45,7 @@ struct VersionList: Sendable {
     /// Before this moment, only the list knows whether the key existed; nil if the current record tells it.
     func lastRemoval(current: Record?) -> WriteMoment? {
         guard let first = entries.first, let last = entries.last else { return nil }
-        guard let current else { return last.moment }
+        guard let current, last.mark != .expiring else { return current?.moment ?? last.moment }
         if first.revision >= current.createdRevision { return nil }
         return (entries.first { $0.revision >= current.createdRevision } ?? current).moment
     }

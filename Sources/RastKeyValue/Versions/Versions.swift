@@ -21,7 +21,7 @@ public struct Versions: Sendable {
     }
 
     public static let defaultBytesMax = 64 << 20
-    public static let bytesRange = 0...(16 << 30)
+    public static let bytesRange = 0...(1 << 30)
 
     /// Nil until a leader of format 4 has written its clock to the log.
     public internal(set) var summary: Summary?
@@ -47,6 +47,12 @@ public struct Versions: Sendable {
     func time(at now: ClusterTime) -> UInt32 {
         guard let summary else { return 0 }
         return max(summary.timeFloor, UInt32(clamping: (now.milliseconds &+ summary.epoch) / 1_000))
+    }
+
+    /// Whether writes before a time may have a later one, because an earlier leader's clock was far ahead.
+    func isClockBehind(_ seconds: Int, at now: ClusterTime) -> Bool {
+        guard let summary, seconds < summary.timeFloor else { return false }
+        return (now.milliseconds + summary.epoch) / 1_000 + 5 < summary.timeFloor
     }
 
     func list(of key: Span<UInt8>) -> VersionList {
@@ -81,25 +87,25 @@ extension Versions {
     mutating func keep(_ old: Record, replacedBy new: Record) {
         guard summary != nil else { return }
         guard old.expiry == .none else { return vanished.add(old.key, at: new.moment) }
-        append(old)
-        if new.expiry != .none { append(new.marked(.expiring, at: new.moment)) }
+        append(old, at: new.revision)
+        if new.expiry != .none { append(new.marked(.expiring, at: new.moment), at: new.revision) }
     }
 
     /// Keeps the record of a key that is removed.
     mutating func keep(_ old: Record, _ mark: VersionMark, at moment: WriteMoment) {
         guard summary != nil else { return }
         if old.expiry == .none {
-            append(old)
+            append(old, at: moment.revision)
         } else {
             vanished.add(old.key, at: moment)
             guard old.withKey({ list(of: $0) }).entries.last?.mark == .expiring else { return }
         }
-        append(old.marked(mark, at: moment))
+        append(old.marked(mark, at: moment), at: moment.revision)
     }
 
-    mutating func append(_ entry: Record) {
+    mutating func append(_ entry: Record, at revision: Revision) {
         let slot = entry.withKey { key in slots.record(key).map { Int($0.version) } ?? addList(for: key) }
-        bytes &+= self[slot].growth { $0.append(entry) }
+        bytes &+= self[slot].growth { $0.append(entry, at: revision) }
     }
 
     private mutating func addList(for key: Span<UInt8>) -> Int {
@@ -134,7 +140,7 @@ extension Versions {
     mutating func relocate(chunk: Int) -> Bool {
         guard chunk < lists.count else { return false }
         lists[chunk] = lists[chunk].map { list in
-            list.entries.reduce(into: VersionList()) { $0.append($1.relocated) }
+            list.entries.reduce(into: VersionList()) { $0.append($1.relocated, at: list.lastChange) }
         }
         return true
     }
@@ -155,20 +161,22 @@ extension Versions {
         cutLargeLists(used.filter { self[$0].bytes > bytesMax / 128 }, bytesMax)
         let target = bytesMax - bytesMax / 16
         guard bytes > target else { return used.count / 16 }
+        var order = used.map { (revision: self[$0].lastChange, slot: $0) }.sorted {
+            $0.revision < $1.revision
+        }
+        // A delete that cannot be kept must not displace all other versions first.
+        let newest = Array(order.reversed().prefix { $0.revision == order.last?.revision })
+        if newest.reduce(0, { $0 + self[$1.slot].bytes }) > target {
+            order = newest + order.dropLast(newest.count)
+        }
         var last: Revision?
-        for (revision, slot) in used.map({ (lastChange(of: $0, tree), $0) }).sorted(by: { $0.0 < $1.0 }) {
+        for (revision, slot) in order {
             guard bytes > target || revision == last else { break }
             last = revision
             evict(slot, beside: tree)
         }
         if slots.count == 0 { (lists, freeSlots, slotCount) = ([], [], 0) }
         return used.count
-    }
-
-    /// The revision of the write that has last added to a list.
-    private func lastChange(of slot: Int, _ tree: Tree) -> Revision {
-        guard let last = self[slot].entries.last else { return .empty }
-        return last.mark == nil ? last.withKey { tree.record($0) }?.revision ?? last.revision : last.revision
     }
 
     /// Leaves half of the budget to the other keys, however large and busy some are.

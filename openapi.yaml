@@ -77,7 +77,7 @@ paths:
           description: The key exists.
           headers: &entryHeaders
             ETag: { $ref: '#/components/headers/ETag' }
-            Cache-Control: { $ref: '#/components/headers/Revalidate' }
+            Cache-Control: { $ref: '#/components/headers/ReadCaching' }
             Vary: { description: Present if the value has no stored type., schema: { type: string, const: Accept } }
             Rast-Node: { $ref: '#/components/headers/Rast-Node' }
             Rast-Revision: { $ref: '#/components/headers/Rast-Revision' }
@@ -336,7 +336,7 @@ paths:
           description: One page.
           headers: &listHeaders
             ETag: { description: 'The store''s revision, and a number for the parameters.', schema: { type: string, pattern: '^W/"[0-9]+-[0-9]+"$' } }
-            Cache-Control: { $ref: '#/components/headers/Revalidate' }
+            Cache-Control: { $ref: '#/components/headers/ReadCaching' }
             Vary: { description: The request headers that select the response., schema: { type: string, const: 'Accept, Accept-Encoding' } }
             Content-Encoding: { $ref: '#/components/headers/Content-Encoding' }
             Rast-Node: { $ref: '#/components/headers/Rast-Node' }
@@ -1647,7 +1647,7 @@ components:
   headers:
     ETag: { description: The key's revision in quotes. It is weak (`W/"7"`) if the response is JSON., schema: { type: string, pattern: '^(W/)?"[0-9]+"$' }, example: '"7"' }
     NoStore: { description: The response must not be cached., schema: { type: string, const: no-store } }
-    Revalidate: { description: Caches must revalidate the response before each use., schema: { type: string, const: no-cache } }
+    ReadCaching: { description: 'Caches must revalidate the response before each use. With `history`, they must not store it.', schema: { type: string, pattern: '^no-(cache|store)$' } }
     Content-Encoding: { description: Present if the body is compressed., schema: { type: string, const: gzip } }
     VaryEncoding: { description: Compression depends on the request., schema: { type: string, const: Accept-Encoding } }
     Rast-Node: { description: The id of the node that has responded., schema: { type: integer, minimum: 1 }, example: 1 }

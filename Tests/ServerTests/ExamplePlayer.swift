@@ -56,6 +56,10 @@ struct ExamplePlayer {
         }
         let response = try contract.resolved(declared)
         try check(answer, response, place)
+        if ["getKey", "listKeys"].contains(id), [200, 304].contains(status) {
+            let isHistory = parameters.contains { $0.key == "history" }
+            #expect(answer.field("Cache-Control") == (isHistory ? "no-store" : "no-cache"), "\(place)")
+        }
         guard status != 304, let media = response["content"] else { return answer }
         let own = answer.field("Content-Type")?.split(separator: ";").first.map(String.init) ?? ""
         #expect(media[own] != nil || media["*/*"] != nil, "\(place): \(own) is not in the document")

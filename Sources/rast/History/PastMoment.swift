@@ -39,11 +39,6 @@ enum PastMoment {
         }
     }
 
-    /// Whether writes can still belong to this state, even if the leader's clock is a minute behind.
-    var isRecent: Bool {
-        if case .time(let time) = self { time.seconds > Glibc.time(nil) - 60 } else { false }
-    }
-
     /// The value of the query parameter `at`.
     var parameter: String {
         switch self {

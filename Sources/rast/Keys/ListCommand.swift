@@ -52,12 +52,11 @@ struct ListCommand: ParsableCommand {
         if consistency == .local { first.add("consistency", "local") }
         var remaining = limit ?? .max
         var cursor: [UInt8]?
-        var state = moment
+        var firstRevision: UInt64?
         repeat {
             var request = first
             if let cursor { request.add("cursor", cursor) }
-            if let state { request.add("at", state.parameter) }
-            let response = try client.send(request)
+            let response = try send(request, at: moment, revision: firstRevision, with: &client)
             guard response.isSuccess else {
                 throw moment?.refusal(response, of: .prefix(prefix ?? [])) ?? refused(response)
             }
@@ -67,10 +66,23 @@ struct ListCommand: ParsableCommand {
             try show(entries.prefix(remaining), in: response.body)
             remaining -= min(remaining, entries.count)
             cursor = page["next"]?.bytes
-            if state?.isRecent == true, let revision = page["revision"]?.number {
-                state = .revision(revision)
-            }
+            firstRevision = firstRevision ?? page["revision"]?.number
         } while cursor != nil && remaining > 0
+    }
+
+    /// Requests a page. The second of a time may not be over, so later pages name the first one's revision.
+    /// Beyond the watch history, a node may know the state only by its time, which no write can join anymore.
+    private func send(
+        _ page: ClientRequest, at moment: PastMoment?, revision: UInt64?, with client: inout ClusterClient
+    ) throws -> ClientResponse {
+        func send(at moment: PastMoment?) throws -> ClientResponse {
+            var request = page
+            if let moment { request.add("at", moment.parameter) }
+            return try client.send(request)
+        }
+        guard case .time = moment, let revision else { return try send(at: moment) }
+        let response = try send(at: .revision(revision))
+        return response.status == 410 ? try send(at: moment) : response
     }
 
     private func show(_ entries: ArraySlice<JSONValue>, in text: [UInt8]) throws {

@@ -51,7 +51,7 @@ final class Checkers: SimulationPart {
     /// state, only the end of the run is checked.
     func checkState(_ node: SimulatedNode, at index: Int) throws(Violation) {
         guard !cluster.stateWasChanged, let process = node.process else { return }
-        // Retained events are part of the state (rule 24).
+        // Retained events and kept versions are part of the state (rules 24, 40).
         let history = process.replica.store.history
         var hash = process.replica.store.hash
         for number in [
@@ -59,6 +59,7 @@ final class Checkers: SimulationPart {
         ] {
             hash = mix(hash, number)
         }
+        hash = mix(hash, process.replica.store.versionsHash(isThorough: index % 8 == 0))
         try table.applied(hash: hash, through: index, on: node.index)
     }
 

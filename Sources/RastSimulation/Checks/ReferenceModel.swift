@@ -31,6 +31,7 @@ struct ReferenceModel {
     /// Keys with this prefix have a TTL, and are never deleted by clients.
     static let ttlPrefix = Array("~passing/".utf8)
     var leases = LeaseHistory()
+    private(set) var versions = VersionModel()
     /// By the name of a token: the store's revision when it was revoked.
     private(set) var revocations: [String: Revision] = [:]
     /// The limit of the store under which entries were admitted.
@@ -83,6 +84,8 @@ struct ReferenceModel {
         let reply = store.apply(command.span, index: UInt64(index))
         replies.append((reply, store.revision))
         leases.follow(reply, at: index, in: store)
+        versions.follow(command, reply, from: before, to: store)
+        problem = problem ?? versions.problem
         if store.tokens !== before.tokens {
             let names = store.tokens?.valid.map(\.name) ?? []
             for token in before.tokens?.valid ?? [] where !names.contains(token.name) {
@@ -146,7 +149,7 @@ struct ReferenceModel {
     private mutating func checkIdempotency(_ command: [UInt8], _ index: Int) {
         let mark = Array(",\"once\":{\"key\":\"".utf8)
         guard
-            let comma = command.indices.prefix(200).first(where: {
+            let comma = command.indices.prefix(400).first(where: {
                 command[$0] == mark[0] && command[$0...].starts(with: mark)
             })
         else { return }
@@ -300,10 +303,12 @@ struct ReferenceModel {
         return nil
     }
 
-    /// Clients delete ordinary keys. Keys with a TTL expire. Keys with a lease are deleted or expire.
+    /// Clients delete ordinary keys. Keys with a TTL expire. Keys with a lease, and the key that
+    /// sometimes has a TTL, are deleted or expire.
     private static func isKind(_ kind: String, of change: KeyChange) -> Bool {
         if change.record != nil { return kind == "put" }
         if change.key.starts(with: ttlPrefix) { return kind == "expire" }
+        if kind == "expire", change.key.elementsEqual(VersionModel.expiringKey.utf8) { return true }
         return kind == "delete" || kind == "expire" && change.key.starts(with: Array("~lease/".utf8))
     }
 

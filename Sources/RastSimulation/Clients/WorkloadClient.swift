@@ -26,8 +26,10 @@ final class WorkloadClient {
     var accounts: [Account?] = Array(repeating: nil, count: Workloads.accountsCount)
     /// The list that it is paging through.
     var traversal: ListTraversal?
+    /// A point from its last response: the time of a version, or the revision before its revert.
+    var knownPoint: NamedPoint?
 
-    enum Workload { case leases, accounts, lists, localReads, contestedLeases }
+    enum Workload { case leases, accounts, lists, localReads, contestedLeases, history }
     let workload: Workload
 
     init(index: Int, node: Int, random: Random, workload: Workload? = nil) {
@@ -82,4 +84,5 @@ enum WorkloadRequest {
     case localRead(key: Int, atLeast: Revision, age: Interval?)
     /// Puts a key with a TTL.
     case putWithTTL(ttlMilliseconds: UInt64)
+    case history(HistoryRequest)
 }

@@ -62,6 +62,7 @@ extension Workloads {
         drawLeaseContenders()
         drawEtcdClients()
         drawTokenClients()
+        drawHistoryClients()
     }
 
     /// Starts one or several calls at once, by idle clients, and schedules the next ones.

@@ -49,6 +49,7 @@ final class Workloads: SimulationPart {
         case .leases: break
         case .lists: return nextListRequest(client)
         case .contestedLeases: return nextContestedRequest(client)
+        case .history: return .history(HistoryRequest(for: client, latest: highestReceived))
         case .localReads:
             if draw < 30 { return .putWithTTL(ttlMilliseconds: client.random.draw(1_000...3_000)) }
             // Reads the node's current revision, or the highest one that any client has received.
@@ -105,6 +106,13 @@ final class Workloads: SimulationPart {
         case .compact(let first):
             return network.request(
                 "POST /v3/kv/compaction", body: Array(#"{"revision":\#(first)}"#.utf8), as: network.admin)
+        case .history(let request):
+            let (line, body) = request.text(value: "\(client.index)/\(client.requestNumber)")
+            switch request.action {
+            case .put, .delete, .revert(_, isDryRun: false): return write(line, body)
+            case .listVersions, .read, .revert: return read(line, body)
+            case .purge: return network.request(line + options, as: network.admin)
+            }
         case .add(let from, let to, let money): return write("POST /txn?", addition(from, to, money))
         case .readAccounts: return read("POST /txn?", transaction(then: Self.accounts.map(get)))
         case .openAccounts:
@@ -183,7 +191,8 @@ final class Workloads: SimulationPart {
     private func scheduleNextRequest(_ client: WorkloadClient) {
         client.request = nil
         let isContender = client.workload == .contestedLeases
-        scheduleStep(client, after: isContender ? timeToContest(client) : client.random.draw(100...1_000))
+        let pause: ClosedRange<UInt64> = client.workload == .history ? 10...300 : 100...1_000
+        scheduleStep(client, after: isContender ? timeToContest(client) : client.random.draw(pause))
     }
 
     private func scheduleStep(_ client: WorkloadClient, after milliseconds: UInt64) {
@@ -231,6 +240,7 @@ final class Workloads: SimulationPart {
         case (.add(let from, let to, let money), nil):
             try checkOrder(of: revision, seenBy: client, isChange: true)
             try check(addition: body, of: money, between: [from, to])
+        case (.history(let request), _): try check(response, to: request, of: client)
         case (.page, nil): try check(page: body, for: client)
         case (.localRead, nil), (.localRead, "key_not_found"): try check(localRead: response, request)
         case (.audit(let past), nil): try check(audit: body, at: past)

@@ -196,7 +196,7 @@ extension SimulatedCluster {
         settings.checkpointInterval = Self.checkpointInterval
         if hasFaults, let storeBytesMax = checkers.storeBytesMax { settings.storeBytesMax = storeBytesMax }
         if plan.seed >> 9 & 1 == 0 {
-            settings.versionBytesMax = 2_000 << (plan.seed >> 10 & 3 + node.id.rawValue & 1)
+            settings.versionBytesMax = 2_000 << ((plan.seed >> 10 & 3) + (node.id.rawValue & 1))
         }
         settings.store = workloads.limits ?? Workloads.drawLimits(&node.random)
         return settings

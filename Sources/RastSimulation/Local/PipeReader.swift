@@ -86,6 +86,14 @@ struct JSONMembers {
     /// The objects in an array.
     var elements: [JSONMembers] { members.map { JSONMembers(Array(bytes[$0.text])) } }
 
+    /// The strings in an array.
+    var texts: [String] {
+        members.compactMap { member in
+            guard case .string(let text) = member.value else { return nil }
+            return String(decoding: text.unescaped(in: bytes.span), as: UTF8.self)
+        }
+    }
+
     /// The object or array with this name; empty if there is none.
     subscript(name: StaticString) -> JSONMembers { JSONMembers(Array(bytes[member(name)?.text ?? 0..<0])) }
 

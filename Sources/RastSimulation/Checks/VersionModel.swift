@@ -1,0 +1,230 @@
+// Every state of the history workload's keys, to check versions, past reads and reverts (rule 40).
+internal import RaftCore
+internal import RastKeyValue
+
+/// All changes of a few keys, and the time of each revision. It uses neither kept versions nor events.
+struct VersionModel {
+    /// Nil stands for a removal.
+    private typealias Change = (revision: Revision, record: Record?)
+
+    static let prefix = "~undo/"
+    static let keys = ["a/0", "a/1", "a/2", "b/0", "b/ttl"].map { prefix + $0 }
+    /// Only this key ever has a TTL.
+    static let expiringKey = prefix + "b/ttl"
+    private static let keyBytes = keys.map { Array($0.utf8) }
+    private static let versionsMax = 10
+
+    /// In the order of ``keys``, each oldest first.
+    private var changes = [[Change]](repeating: [], count: keys.count)
+    /// By revision: its time in seconds; 0 before the first clock of a leader.
+    private var times: [UInt64] = [0, 0]
+    private var epoch: UInt64?
+    private var seconds: UInt64 = 0
+    /// No state from this revision on is purged or older than the versions.
+    private var keptSince = Revision.largest
+    private var hadSmallBudget = false
+    private var purges: [(revision: Revision, prefix: String)] = []
+    /// The first contradiction within the committed log.
+    private(set) var problem: String?
+
+    /// The keys that a prefix or a key selects. No key is the prefix of another one.
+    static func keys(in prefix: String) -> [String] { keys.filter { $0.utf8.starts(with: prefix.utf8) } }
+
+    // The log ----------------------------------------------------------------------------------------------
+
+    /// Follows a committed entry. Its text is parsed here, and not by the store's reader.
+    mutating func follow(_ command: [UInt8], _ reply: Reply, from before: Store, to store: Store) {
+        if command.starts(with: "{\"epoch\":".utf8) {
+            let clock = JSONMembers(command)
+            if epoch == nil { keptSince = before.revision }
+            epoch = clock.number("epoch")
+            if clock.number("keep") != UInt64(Versions.defaultBytesMax) { hadSmallBudget = true }
+        }
+        if let epoch { seconds = max(seconds, (store.clusterTime.milliseconds + epoch) / 1_000) }
+        guard store.revision > before.revision else {
+            if case .deleted = reply { followPurge(command, at: store.revision) }
+            return
+        }
+        times.append(seconds)
+        for (index, key) in Self.keyBytes.enumerated() {
+            let record = store.record(key.span)
+            guard record?.revision != changes[index].last?.record?.revision else { continue }
+            changes[index].append((store.revision, record))
+            if case .failed = reply { problem = "revert: a refused command makes revision \(store.revision)" }
+            if let record, UInt64(record.time) != seconds {
+                problem = "versions: revision \(store.revision) has the time \(record.time), not \(seconds)"
+            }
+        }
+    }
+
+    private mutating func followPurge(_ command: [UInt8], at revision: Revision) {
+        var members = JSONMembers(command)
+        while members.number("at") == nil, !members["do"].elements.isEmpty { members = members["do"] }
+        guard !members["forget"].elements.isEmpty else { return }
+        keptSince = max(keptSince, revision)
+        if let start = members["forget"]["range"].text("start"), start.hasPrefix(Self.prefix) {
+            purges.append((revision, start))
+        }
+    }
+
+    // States -----------------------------------------------------------------------------------------------
+
+    private func changes(of key: String) -> [Change] {
+        Self.keys.firstIndex(of: key).map { changes[$0] } ?? []
+    }
+
+    private func record(of key: String, at revision: Revision) -> Record? {
+        changes(of: key).last { $0.revision <= revision }?.record
+    }
+
+    func time(of revision: Revision) -> UInt64 { times[Int(revision.rawValue)] }
+
+    /// The revision that a point names, in a store that has reached `latest`.
+    private func revision(at point: PastPoint, latest: Revision = .largest) -> Revision {
+        switch point {
+        case .revision(let revision): revision
+        case .time(let seconds): min(latest, Revision(UInt64(times.lastIndex { $0 <= seconds } ?? 1)))
+        }
+    }
+
+    // Checks -----------------------------------------------------------------------------------------------
+
+    /// Listed versions are true, newest first and not purged. With the default budget, none is missing.
+    func check(versions listed: [JSONMembers], of key: String, at revision: Revision) throws(Violation) {
+        let all = changes(of: key).filter { $0.revision <= revision }
+        let revisions = listed.map { $0.revision() }
+        func wrong(_ text: String) -> Violation {
+            Violation("versions: at revision \(revision), \(key) has the versions \(revisions), \(text)")
+        }
+        guard listed.count <= Self.versionsMax, zip(revisions, revisions.dropFirst()).allSatisfy({ $0 > $1 })
+        else { throw wrong("which are too many or not newest first") }
+        let purge = purges.last { $0.revision < revision && key.hasPrefix($0.prefix) }?.revision ?? .empty
+        for version in listed {
+            guard let index = all.firstIndex(where: { $0.revision == version.revision() }),
+                isTrue(version, all[index], previous: all[..<index].last?.record)
+            else { throw wrong("and \(version.revision()) was different") }
+            if all[index].record != nil, index + 1 < all.count, all[index + 1].revision <= purge {
+                throw wrong("but \(version.revision()) was purged at \(purge)")
+            }
+        }
+        let isComplete = !hadSmallBudget && key != Self.expiringKey
+        for change in all.suffix(Self.versionsMax) where !revisions.contains(change.revision) {
+            let isCurrent = change.record != nil && change.revision == all.last?.revision
+            if isCurrent || isComplete && change.revision > keptSince {
+                throw wrong("without \(change.revision)")
+            }
+        }
+    }
+
+    private func isTrue(_ version: JSONMembers, _ change: Change, previous: Record?) -> Bool {
+        let seconds = time(of: change.revision)
+        let clock = [seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60].map { "\($0 / 10)\($0 % 10)" }
+        let timeOfDay = seconds == 0 ? nil : clock.joined(separator: ":") + "Z"
+        let removals = previous?.hasExpiry == true ? ["delete", "expire"] : ["delete"]
+        return version.text("time").map { String($0.suffix(9)) } == timeOfDay
+            && (change.record == nil ? removals : ["put"]).contains(version.text("event") ?? "")
+            && ReceivedEvent.RecordMembers(version) == change.record.map { .init($0) }
+    }
+
+    /// A read of the past is exact. The state of a second grows until the second ends, so a request that
+    /// began at `start` may see any of its states from then on.
+    func check(
+        read found: [(key: String, value: [UInt8], revision: Revision)], of prefix: String,
+        at point: PastPoint, start: Revision
+    ) throws(Violation) {
+        let (first, last) = (revision(at: point, latest: start), revision(at: point))
+        for past in first.rawValue...last.rawValue {
+            let due = Self.keys(in: prefix).compactMap { record(of: $0, at: Revision(past)) }
+            let isEqual = due.elementsEqual(found) {
+                $0.key == Array($1.key.utf8) && $0.value == $1.value && $0.revision == $1.revision
+            }
+            if isEqual { return }
+        }
+        throw Violation("past revision: \(prefix) at \(point) did not have \(found.map(\.revision))")
+    }
+
+    /// With the default budget, the last versions of keys without a TTL must be known.
+    func checkRefusal(of prefix: String, at point: PastPoint, start: Revision) throws(Violation) {
+        let (past, keys) = (revision(at: point, latest: start), Self.keys(in: prefix))
+        guard !hadSmallBudget, past >= keptSince, !keys.contains(Self.expiringKey),
+            keys.allSatisfy({ key in changes(of: key).count { $0.revision > past } < Self.versionsMax })
+        else { return }
+        throw Violation("versions: the state of \(prefix) at \(point) is missing")
+    }
+
+    /// A revert makes all its changes at one revision, and a dry run names them.
+    func check(
+        revert body: JSONMembers, of prefix: String, to point: PastPoint, isDryRun: Bool
+    ) throws(Violation) {
+        let counts = [body.number("restored"), body.number("deleted"), body.number("skipped")]
+        let after = body.revision()
+        let before = isDryRun || counts[0] == 0 && counts[1] == 0 ? after : Revision(after.rawValue - 1)
+        let past = revision(at: point, latest: before)
+        func wrong(_ text: String) -> Violation {
+            Violation("revert: \(prefix) goes from revision \(before) back to \(past), and \(text)")
+        }
+        let skipped = body["skippedKeys"].texts
+        var (restored, deleted) = ([String](), [String]())
+        for key in Self.keys(in: prefix) {
+            let (old, current) = (record(of: key, at: past), record(of: key, at: before))
+            if skipped.contains(key) {
+                guard old?.hasExpiry == true || current?.hasExpiry == true else {
+                    throw wrong("skips \(key)")
+                }
+            } else if current?.hasExpiry == true {
+                guard old?.revision == current?.revision else { throw wrong("does not name \(key)") }
+            } else if let old, !old.hasExpiry {
+                if old.value != current?.value { restored.append(key) }
+            } else if current != nil {
+                // Beyond the events, a key that had a TTL and has ended since counts as absent.
+                deleted.append(key)
+            }
+        }
+        guard counts == [restored, deleted, skipped].map({ UInt64($0.count) }),
+            !isDryRun || body["restoredKeys"].texts == restored && body["deletedKeys"].texts == deleted
+        else { throw wrong("does not report \(restored) as restored and \(deleted) as deleted") }
+        for key in Self.keys where !isDryRun {
+            let new = record(of: key, at: after)
+            let isDue =
+                restored.contains(key)
+                ? new?.value == record(of: key, at: past)?.value && new?.hasExpiry == false
+                : new?.revision == (deleted.contains(key) ? nil : record(of: key, at: before)?.revision)
+            guard isDue else { throw wrong("\(key) is wrong afterwards") }
+        }
+    }
+}
+
+extension Record {
+    fileprivate var hasExpiry: Bool { expiry != KeyExpiry.none }
+}
+
+extension Store {
+    /// A hash of the kept versions and of all times. It reads all of them only if `isThorough`.
+    func versionsHash(isThorough: Bool) -> UInt64 {
+        guard let summary = versions.summary else { return 0 }
+        var hash = [
+            UInt64(versions.bytes), UInt64(summary.bytesMax), summary.epoch, UInt64(summary.timeFloor),
+            summary.start.revision.rawValue, UInt64(summary.start.time), summary.floor.revision.rawValue,
+            UInt64(summary.floor.time),
+        ].reduce(0) { mix($0, $1) }
+        guard isThorough else { return hash }
+        func addTime(_ record: Record) -> Bool {
+            hash = mix(mix(hash, record.revision.rawValue), UInt64(record.time))
+            return true
+        }
+        func add(_ entries: [Record]) -> Bool {
+            for entry in entries {
+                hash = mix(mix(hash, entry.createdRevision.rawValue), entry.version)
+                hash = entry.withKey { digest($0, $0.indices, after: hash) }
+                hash = entry.withValue { digest($0, 0..<min($0.count, 16), after: hash) }
+                _ = addTime(entry)
+            }
+            return true
+        }
+        forEach(in: .all, addTime)
+        history.forEach(after: .end(of: history.floor)) { addTime($0.record) }
+        versions.forEachKey(in: .all, add)
+        _ = add(versions.vanishedMarks)
+        return hash
+    }
+}

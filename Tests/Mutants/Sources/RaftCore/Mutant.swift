@@ -256,6 +256,18 @@ public enum Mutant: String, CaseIterable, Sendable {
     case watchOutlivesHealth
     /// The log of a restored cluster begins at index 1, so its leases get old ids.
     case leaseIDsRepeat
+    /// The store applies a write whose token was revoked earlier in the log (rule 38).
+    case revokedWriteApplied
+    /// A waiting request is answered although its token was revoked meanwhile (rule 38).
+    case revokedTokenReads
+    /// A store that is loaded from a snapshot lacks its kept versions (rule 40).
+    case versionsLostInSnapshot
+    /// A revert leaves the keys that were created since (rule 40).
+    case revertKeepsNewKeys
+    /// A key counts as absent where its versions are lost (rule 40).
+    case lostVersionsTakenForAbsent
+    /// The times of writes follow a new leader whose clock is behind (rule 40).
+    case timesGoBack
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

@@ -5,6 +5,11 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var cursorSkipsKey = false
     nonisolated(unsafe) public static var idempotencyKeysIgnored = false
     nonisolated(unsafe) public static var leaseGrantedTwice = false
+    nonisolated(unsafe) public static var revokedWriteApplied = false
+    nonisolated(unsafe) public static var versionsLostInSnapshot = false
+    nonisolated(unsafe) public static var revertKeepsNewKeys = false
+    nonisolated(unsafe) public static var lostVersionsTakenForAbsent = false
+    nonisolated(unsafe) public static var timesGoBack = false
 }
 
 extension Store {

@@ -53,9 +53,10 @@ import Testing
         let caller = try TestClient(node.port)
         caller.commonFields = bearer("root")
         let play = ExamplePlayer(contract: contract, caller: caller)
-        try play.ask("listTokens", gives: 200)
-        try play.ask("createToken", with: .example("application/json"), gives: 201, like: "")
-        try play.ask("revokeToken", at: ["name": "@"], gives: 200)
+        try play.ask("listTokens", gives: 200, like: "")
+        try play.ask(
+            "createToken", with: .example("application/json"), gives: 201, like: "", masked: ["token"])
+        try play.ask("revokeToken", at: ["name": "@"], gives: 200, like: "")
     }
 
     /// Versions and reverts, from revision 1 of a node of their own.

@@ -144,13 +144,14 @@ extension CallTable {
             }
             let isRead =
                 calls[id].request.action.traits.contains(.read) || calls[id].etcd?.needsLeader == false
+            let isUnchecked = calls[id].tokenCheck.generation == nil
             switch calls[id].phase {
             case .watching, .following, .streaming, .encoding: if lapse(id) != nil { close(id) }
             // A write is judged at its place in the log. Any other reply is checked when it comes.
             case .waiting where !isRead, .idle, .submitting, .forwarded:
                 continue
             // It has asked for the tokens, or waits for a leader that it can ask.
-            case .waiting where calls[id].tokenCheck.generation == nil: continue
+            case .waiting where isUnchecked, .receiving where isUnchecked: continue
             case .polling, .receiving, .waiting:
                 guard let refusal = lapse(id) else { continue }
                 watches.leave(&calls[id])

@@ -106,7 +106,7 @@ extension Workloads {
         client.call = number
         client.revisionAtStart = highestReceived
         client.tries = 0
-        client.hasIdempotencyKey = action != .read && client.random.happens(300_000)
+        client.hasIdempotencyKey = action != .read && client.random.happens(300_000) && !awaitsFirstToken
         client.mayBeApplied = false
         if client.random.happens(150_000) { client.node = faults.anyNode(&client.random) }
         if faults.availability.isActive { faults.availability.calls.append((number, now)) }

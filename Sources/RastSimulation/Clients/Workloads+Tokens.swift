@@ -41,6 +41,9 @@ extension Workloads {
         tokenPlan.step = network.hasTokensFile ? .importLeaver : .importFirst
     }
 
+    /// Idempotency keys belong to a token, so a write must not be repeated across the cluster's first one.
+    var awaitsFirstToken: Bool { tokenPlan.step == .importFirst }
+
     func step(_ client: TokenClient) {
         guard now < cluster.runEnd else { return }
         let isMoving = client.connection == nil || client.random.happens(400_000)
@@ -97,6 +100,7 @@ extension Workloads {
             return try check(Revision(response.number("rast-revision") ?? 0), seenWith: token)
         }
         let body = JSONMembers(response.body)
+        let lacksFile = client.connection.map(network.lacksTokensFile) == true
         switch (tokenPlan.step, response.status) {
         case (.importFirst, 201), (.revoke, 200), (.revoke, 404):
             if tokenPlan.step == .revoke { counts.count(.tokenRevoked) }
@@ -106,6 +110,7 @@ extension Workloads {
                 SimulatedToken(name: token.name, secret: body.text("token") ?? token.secret))
             (tokenPlan.step, pause) = (.revoke, client.random.draw(0...4_000))
         case (_, 307): return
+        case (_, 401) where lacksFile, (_, 409) where lacksFile: return
         case _ where body.text("code") == "format_not_active": return
         default: throw Violation("access: the admin gets \(response.text)")
         }

@@ -89,6 +89,7 @@ extension Workloads {
 
     private func take(_ refusal: ReceivedResponse, by watcher: SimulatedWatcher) throws(Violation) {
         if refusal.status >= 429 || refusal.status == 401 && watcher.token != nil { return }
+        if refusal.status == 401, watcher.connection.map(network.lacksTokensFile) == true { return }
         // Only events that are no longer retained may be refused, and none that another node has sent.
         guard refusal.status == 410, refusal.number("rast-revision") ?? 0 >= watcher.id.revision.rawValue
         else {

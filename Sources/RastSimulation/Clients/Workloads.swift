@@ -32,7 +32,7 @@ final class Workloads: SimulationPart {
             client.request = nextRequest(client)
             client.requestNumber += 1
             client.tries = 0
-            client.hasIdempotencyKey = client.random.happens(700_000)
+            client.hasIdempotencyKey = client.random.happens(700_000) && !awaitsFirstToken
             client.revisionAtStart = highestReceived
         }
         guard let request = client.request else { return }

@@ -59,6 +59,10 @@ extension SimulatedNetwork {
     var hasTokensFile: Bool { plan.seed % 5 == 1 }
     var sendsTokens: Bool { hasTokensFile || plan.seed % 10 == 2 }
     var admin: String { hasTokensFile ? "root" : "app" }
+    /// Such a node does not know the tokens of the file.
+    func lacksTokensFile(_ connection: SimulatedConnection) -> Bool {
+        nodes[connection.node].installation.hasLackedTokensFile
+    }
     static let credentials = MemoryHost().credentials([
         ("root", nil), ("app", Grant(prefix: [], mayRead: true, mayWrite: true)),
         ("leaver", Grant(prefix: [], mayRead: true, mayWrite: true)),
@@ -206,10 +210,14 @@ extension SimulatedNetwork {
             close(connection)
         }
         guard wasWaiting else { return }
+        var seen = end
+        if case .response(let response) = end, response.status == 401, lacksTokensFile(connection) {
+            seen = .unreachable
+        }
         switch connection.owner {
-        case .keyClient(let index): try workloads.take(end, for: workloads.clients[index])
-        case .etcdClient(let index): try workloads.take(end, for: workloads.etcdClients[index])
-        case .workloadClient(let index): try workloads.take(end, for: workloads.workloadClients[index])
+        case .keyClient(let index): try workloads.take(seen, for: workloads.clients[index])
+        case .etcdClient(let index): try workloads.take(seen, for: workloads.etcdClients[index])
+        case .workloadClient(let index): try workloads.take(seen, for: workloads.workloadClients[index])
         case .tokenClient(let index): try workloads.take(end, for: workloads.tokenClients[index])
         case .intruder(let line):
             close(connection)
@@ -217,7 +225,7 @@ extension SimulatedNetwork {
                 return
             }
             // A node that knows no token cannot judge one.
-            if response.status >= 500, nodes[connection.node].installation.hasLackedTokensFile { return }
+            if response.status >= 500, lacksTokensFile(connection) { return }
             throw Violation("access: \(line) gets \(response.status) without the right")
         case .watcher, .peer: return
         }

@@ -92,7 +92,7 @@ extension Failures {
         @Test("resident memory falls after large deletes", .enabled(if: mayLimitAddresses))
         func shrinking() throws {
             try withCluster(of: 1, isStarted: false) { cluster in
-                cluster.options = ["--history-bytes", "1000000"]
+                cluster.options = ["--history-bytes", "1000000", "--versions-bytes", "1000000"]
                 try cluster.start()
                 try cluster.ready()
                 func resident() -> Int {

@@ -27,8 +27,8 @@ extension Failures {
             let requests = try run(
                 "members add http://n7:1 --role voter", 0, "rast serve --join http://n1:1 --id 7",
                 (200, members()), (200, #"{"cluster":{"nextMemberId":7}}"#),
-                (201, #"{"id":7,"role":"learner","started":false}"#))
-            #expect(requests.last?.hasSuffix(#"{"id":7,"url":"http://n7:1","role":"voter"}"#) == true)
+                (201, #"{"id":7,"role":"learner","started":false}"#), (200, "{}"))
+            #expect(requests[2].hasSuffix(#"{"id":7,"url":"http://n7:1","role":"voter"}"#))
         }
 
         @Test("an unknown member counts as removed only after a lost response")

@@ -191,12 +191,12 @@ struct ClusterTokenTests {
 
 extension LocalNode {
     @discardableResult
-    fileprivate func ask(_ line: String, _ body: String? = nil, as field: String) throws -> ReceivedResponse {
+    func ask(_ line: String, _ body: String? = nil, as field: String) throws -> ReceivedResponse {
         try LocalClient(self).ask(line, body, fields: field)
     }
 
     /// Returns the field that presents the new token.
-    fileprivate func createToken(_ body: String, as field: String) throws -> String {
+    func createToken(_ body: String, as field: String) throws -> String {
         let text = try ask("POST /cluster/tokens", body, as: field).text
         let secret = try #require(text.firstMatch(of: /rast_[0-9a-f]{64}/), "\(text)").output
         return "Authorization: Bearer \(secret)\r\n"

@@ -82,7 +82,7 @@ struct HistoryRouteTests {
         _ = try node.ask("POST /leases", #"{"ttl":60,"id":"7"}"#, as: admin)
         _ = try node.ask("PUT /kv/lock/ab?lease=7", "1", as: admin)
         for line in ["DELETE /leases/7", "PUT /kv/lock/a?lease=7"] {
-            #expect(try node.ask(line, as: narrow).status == 403, "\(line)")
+            #expect(try node.ask(line, "", as: narrow).status == 403, "\(line)")
         }
     }
 }

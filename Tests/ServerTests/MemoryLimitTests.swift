@@ -125,7 +125,7 @@ private final class Root {
             let plan = MemoryPlan(memory: megabytes << 20, for: usual)
             #expect(plan.storeBytes > 0 && plan.storeBytes >= before)
             if megabytes >= 256 {
-                let copy = plan.storeBytes + plan.history.memoryBytes + plan.replyBytes
+                let copy = plan.storeBytes + plan.history.memoryBytes + plan.versionBytes + plan.replyBytes
                 #expect(2 * copy + plan.connectionBytes + plan.logCacheBytes + 32 << 20 < memory)
                 #expect((plan.history == usual.store) == (megabytes > 512))
                 #expect(plan.storeBytes > memory / 8, "\(megabytes) MiB: \(plan)")

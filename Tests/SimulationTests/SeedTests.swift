@@ -104,7 +104,10 @@ struct SeedTests {
                 #expect(report.violation == nil, "\(report.plan.command)")
                 for other in Fault.injected where other != fault && seed % 4 != 1 {
                     // Several faults include a crash, and crashes lose unsynced file names.
-                    guard ![.processKilled, .nameLost, .crashedInOperation].contains(other) else { continue }
+                    let ofCrashes: [Fault] = [
+                        .processKilled, .nameLost, .crashedInOperation, .crashedInSnapshot,
+                    ]
+                    if ofCrashes.contains(other) { continue }
                     #expect(report.faults[other.rawValue] == 0, "\(report.plan.command): \(other)")
                 }
                 seen += report.faults[fault.rawValue]

@@ -34,7 +34,7 @@ public struct AccessStatus: Sendable, Equatable {
         text.gauge("rast_tokens_required", "1 if clients of this node need a token.", requiresTokens ? 1 : 0)
         text.gauge("rast_tokens", "Number of the cluster's tokens.", UInt64(tokens))
         text.family("rast_tokens_file_info", "Hash of the tokens file that is in use, as a label.", "gauge")
-        if !fileHash.isEmpty { text.sample("sha256=\"\(String(decoding: fileHash, as: UTF8.self))\"", 1) }
+        text.sample("sha256=\"\(String(decoding: fileHash, as: UTF8.self))\"", fileHash.isEmpty ? 0 : 1)
         text.gauge(
             "rast_tokens_file_reload_failed", "1 while the tokens file is not valid.", isFileRefused ? 1 : 0)
         text.gauge(

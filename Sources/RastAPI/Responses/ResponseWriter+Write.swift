@@ -23,8 +23,7 @@ extension ResponseWriter {
         case .written(let created, let revision, let createdRevision, let version):
             appendWritten(
                 key: key, isNew: created, revision: revision, createdRevision: createdRevision,
-                version: version,
-                to: &out)
+                version: version, to: &out)
         case .deleted(let count, let revision):
             if key.isEmpty {
                 appendDeleted(count: UInt64(count), revision: revision, to: &out)

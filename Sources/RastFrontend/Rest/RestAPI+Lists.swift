@@ -6,8 +6,11 @@ internal import RastService
 internal import RastWire
 
 extension RestAPI {
-    /// Answers a list, or a read that names a revision.
+    /// Answers a list, or a read of the past.
     static func read(from store: Store, _ staleness: Staleness?, _ id: CallID, _ calls: inout CallTable) {
+        if calls[id].request.isHistory || calls[id].request.action == .revert {
+            return respondHistory(id, store, staleness, &calls)
+        }
         guard let past = calls[id].request.pastPoint else { return list(id, store, staleness, &calls) }
         defer { calls.budget.noteLargeResponse() }
         if case .revision(let revision) = past, revision >= store.oldestReadable {

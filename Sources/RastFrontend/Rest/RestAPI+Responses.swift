@@ -31,9 +31,6 @@ extension RestAPI {
             calls.respond(id) { $0.append(tokens: store.tokens?.valid ?? [], to: &$1) }
         case .store(let store, let staleness):
             if calls.scheduler.postpones(id, &calls) { return }
-            if calls[id].request.isHistory || calls[id].request.action == .revert {
-                return respondHistory(id, store, staleness, &calls)
-            }
             let isQuery = calls[id].request.action == .transaction
             if isQuery { evaluate(in: store, id, &calls) } else { read(from: store, staleness, id, &calls) }
         case .backup(let metadata, let store, let staleness): backUp(id, metadata, store, staleness, &calls)

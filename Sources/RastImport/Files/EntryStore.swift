@@ -58,6 +58,7 @@ public struct EntryStore {
     ///   - changes: of distinct keys.
     ///   - progress: receives the number of changes and bytes that are written, after each transaction.
     /// - Returns: the revision of the last transaction.
+    /// - Throws: if a transaction fails. The earlier ones stay.
     public mutating func apply(
         _ changes: [EntryChange], progress: (_ changes: Int, _ bytes: UInt64) -> Void
     ) throws -> UInt64 {

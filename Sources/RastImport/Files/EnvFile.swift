@@ -22,6 +22,8 @@ public struct EnvFile {
     /// - Parameters:
     ///   - entry: the key, for errors, and the value.
     ///   - name: the variable.
+    /// - Returns: the line.
+    /// - Throws: if the name or the value cannot be that of a variable.
     public static func assignment(of entry: FileEntry, to name: [UInt8]) throws(EntryError) -> [UInt8] {
         func refusal(_ reason: String) -> EntryError {
             EntryError("\(quotedKey(entry.key)) cannot be a variable: \(reason).")

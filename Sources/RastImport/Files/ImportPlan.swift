@@ -69,6 +69,7 @@ public struct ImportPlan {
     ///   - entries: with their final keys, which have passed ``check(_:from:)``.
     ///   - prefix: other keys with this prefix are deleted; nil deletes none.
     ///   - store: the cluster.
+    /// - Throws: if the cluster cannot be read, or the import is refused.
     public init(_ entries: [FileEntry], pruning prefix: [UInt8]?, in store: inout EntryStore) throws {
         leasedKeys = entries.filter { $0.lease != nil }.map(\.key)
         let wanted = entries.filter { $0.lease == nil }.sorted { $0.key.lexicographicallyPrecedes($1.key) }

@@ -154,6 +154,7 @@ extension JSONValue {
     /// Requires an object without repeated names.
     ///
     /// - Parameter allowed: nil allows all names.
+    /// - Throws: for any other value.
     fileprivate func requireNames(_ allowed: [String]?) throws(EntryError) {
         guard case .object(let members) = variant else {
             throw EntryError(#"an object such as {"key":"a","value":"x"} was expected"#)

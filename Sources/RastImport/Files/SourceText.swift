@@ -14,6 +14,7 @@ public struct SourceText {
     /// - Parameters:
     ///   - file: UTF-8, or UTF-16 with a byte order mark.
     ///   - name: the file's name. Errors show it, and its extension helps to find the format.
+    /// - Throws: if the file is not such a text.
     public init(_ file: [UInt8], name: String) throws(EntryError) {
         self.name = name
         let text = try Self.utf8(file, name: name)
@@ -51,6 +52,7 @@ public struct SourceText {
     ///
     /// - Parameter format: nil to find it from the name and the content.
     /// - Returns: the entries in the order of the file, and the format.
+    /// - Throws: the first error, with its line.
     public func entries(as format: TextFormat?) throws(EntryError) -> ([FileEntry], TextFormat) {
         let first = bytes.first { $0 > 0x20 }
         let isJSON =

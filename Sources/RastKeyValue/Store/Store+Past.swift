@@ -99,6 +99,12 @@ extension Store {
         guard first > oldestReadable else { return finish(.refused, .failed(.compacted, at: nil)) }
         let count = history.count
         history.compact(before: first)
+        var moment: WriteMoment?
+        history.forEach(after: .end(of: history.floor)) { event in
+            moment = event.record.moment
+            return false
+        }
+        if let moment { versions.hideStates(before: moment) }
         effort += (count - history.count) / 8
         stateHash.mix(first.rawValue)
         return finish(.compact, .none)

@@ -1,6 +1,6 @@
 // The kept versions of one key (rule 40).
 
-/// What a key was at a point in the past.
+/// The state of a key at a point in the past.
 enum PastState {
     case record(Record)
     case absent
@@ -54,6 +54,7 @@ struct VersionList: Sendable {
     ///   - point: a point before the current record.
     ///   - current: the key's record in the store.
     ///   - floor: before it, a key may have had versions of which no trace is left.
+    /// - Returns: the key's state at that point.
     func state(at point: PastPoint, current: Record?, floor: WriteMoment) -> PastState {
         let count = entries.lastIndex { point.includes($0.moment) }.map { $0 + 1 } ?? 0
         if count > 0 {

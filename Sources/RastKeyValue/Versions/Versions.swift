@@ -9,7 +9,7 @@ public struct Versions: Sendable {
         public var epoch: UInt64
         /// No later write has an earlier time.
         public var timeFloor: UInt32
-        /// Versions are kept from here on.
+        /// Past states begin here.
         public var start: WriteMoment
         /// The latest removal of a key that has lost all its versions, or else ``start``.
         public var floor: WriteMoment
@@ -120,6 +120,14 @@ extension Versions {
         slots.put(entry)
         bytes += entry.storedBytes + MemoryUse.versionListBytes
         return slot
+    }
+
+    /// After a compaction, earlier states can be neither read nor restored. Versions are still listed.
+    mutating func hideStates(before moment: WriteMoment) {
+        guard var summary, moment.revision > summary.start.revision else { return }
+        summary.start = moment
+        if moment.revision > summary.floor.revision { summary.floor = moment }
+        self.summary = summary
     }
 
     /// Drops all values of a range, and returns their number. The marks still tell what is not known.

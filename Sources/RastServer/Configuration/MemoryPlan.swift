@@ -46,10 +46,11 @@ public struct MemoryPlan: Hashable, Sendable {
             memory - memory / 16 - Self.programBytes - connectionBytes - logCacheBytes
             - Self.snapshotBufferValues * configuration.valueBytesMax
         let oneCopy = max(0, left / Self.storeTenths * 10)
-        history = Self.fit(configuration.store, into: max(oneCopy / 5 * 2, memory / 16, 1 << 20))
+        versionBytes = configuration.versionBytesMax ?? min(Versions.defaultBytesMax, memory / 32)
+        history = Self.fit(
+            configuration.store, into: max(oneCopy / 5 * 2 - versionBytes, memory / 16, 1 << 20))
         let wanted = max(Replica.Options.defaultReplyBytes, (configuration.storeBytesMax ?? oneCopy) / 4)
         replyBytes = min(wanted, IdempotencyKey.bytesMax, max(memory / 32, 1 << 20))
-        versionBytes = configuration.versionBytesMax ?? min(Versions.defaultBytesMax, memory / 32)
         storeBytes = max(oneCopy - history.memoryBytes - versionBytes - replyBytes, memory / 16, 1 << 20)
     }
 

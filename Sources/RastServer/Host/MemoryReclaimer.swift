@@ -42,7 +42,9 @@ struct MemoryReclaimer {
     mutating func check(_ replica: inout Replica, hasCopies: Bool, now: UInt64) {
         guard now >= nextCheck, MallocHeap.isOwned else { return }
         nextCheck = now + Self.second / 50
-        let (store, history) = (replica.store.memoryBytes, replica.store.history.memoryBytes)
+        let store = replica.store.memoryBytes
+        // Events and versions share records.
+        let history = max(replica.store.history.memoryBytes, replica.store.versions.bytes)
         peak = (max(peak.store, store), max(peak.history, history))
         switch phase {
         case .idle:

@@ -23,6 +23,8 @@ struct VersionModel {
     /// No state from this revision on is purged or older than the versions.
     private var keptSince = Revision.largest
     private var hadSmallBudget = false
+    /// A leader's clock was far behind the times in the log, so times may be refused.
+    private var wasClockBehind = false
     private var purges: [(revision: Revision, prefix: String)] = []
     /// The first contradiction within the committed log.
     private(set) var problem: String?
@@ -40,8 +42,14 @@ struct VersionModel {
             epoch = clock.number("epoch")
             if clock.number("keep") != UInt64(Versions.defaultBytesMax) { hadSmallBudget = true }
         }
-        if let epoch { seconds = max(seconds, (store.clusterTime.milliseconds + epoch) / 1_000) }
+        if let epoch {
+            let clock = (store.clusterTime.milliseconds + epoch) / 1_000
+            (seconds, wasClockBehind) = (max(seconds, clock), wasClockBehind || clock + 5 < seconds)
+        }
         guard store.revision > before.revision else {
+            if reply == .none, epoch != nil, let first = Self.inner(command).number("compact") {
+                keptSince = max(keptSince, Revision(first))
+            }
             if case .deleted = reply { followPurge(command, at: store.revision) }
             return
         }
@@ -57,9 +65,15 @@ struct VersionModel {
         }
     }
 
-    private mutating func followPurge(_ command: [UInt8], at revision: Revision) {
+    /// The command without its author and its leader's clock.
+    private static func inner(_ command: [UInt8]) -> JSONMembers {
         var members = JSONMembers(command)
         while members.number("at") == nil, !members["do"].elements.isEmpty { members = members["do"] }
+        return members
+    }
+
+    private mutating func followPurge(_ command: [UInt8], at revision: Revision) {
+        let members = Self.inner(command)
         guard !members["forget"].elements.isEmpty else { return }
         keptSince = max(keptSince, revision)
         if let start = members["forget"]["range"].text("start"), start.hasPrefix(Self.prefix) {
@@ -146,6 +160,7 @@ struct VersionModel {
     /// With the default budget, the last versions of keys without a TTL must be known.
     func checkRefusal(of prefix: String, at point: PastPoint, start: Revision) throws(Violation) {
         let (past, keys) = (revision(at: point, latest: start), Self.keys(in: prefix))
+        if case .time = point, wasClockBehind { return }
         guard !hadSmallBudget, past >= keptSince, !keys.contains(Self.expiringKey),
             keys.allSatisfy({ key in changes(of: key).count { $0.revision > past } < Self.versionsMax })
         else { return }

@@ -18,7 +18,7 @@ struct RevertCommand: ParsableCommand {
             reverted, or may still be.
 
             EXAMPLES:
-              rast revert config/app --to 41            `rast history config/app` shows the revisions
+              rast revert config/app --to 41
               rast revert --prefix config/ --to 10m --dry-run
               rast revert --prefix config/ --to 2027-01-04T09:30:00Z
 

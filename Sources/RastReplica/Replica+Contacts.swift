@@ -88,7 +88,10 @@ extension Replica {
         }
         contacts.all = all
         contacts.probe(addressesToProbe, in: bootstrap.cluster)
-        protection.update(of: settings.node, in: latest.roster, peers: all, isJoining: bootstrap.hasLostData)
+        // A founder that starts late has lost no data, but is as new as any other joining node.
+        let isNew = raft.log.lastIndex == .zero && !protection.report.options.contains(.tokensFile)
+        protection.update(
+            of: settings.node, in: latest.roster, peers: all, isJoining: bootstrap.hasLostData || isNew)
         contacts.version += 1
         bootstrap.setPeers(all.map(\.id))
         let isRemoved =

@@ -15,8 +15,8 @@ let common: [SwiftSetting] = [
 /// Settings of deterministic modules: unsafe constructs must be marked with `unsafe`.
 let deterministic: [SwiftSetting] = common + [.strictMemorySafety()]
 
-/// Disables exclusivity checks in release builds of the simulator, where they cost a tenth of the time. The
-/// simulated cluster is one object in one thread. Debug builds keep the checks.
+/// Disables exclusivity checks in release builds of the simulator and of HTTP/2, where they cost a tenth of
+/// the time. Each is one object in one thread. Debug builds keep the checks.
 let unchecked = SwiftSetting.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))
 
 func target(
@@ -60,6 +60,8 @@ let package = Package(
         target("RaftCore", settings: deterministic),
         target("RastJSON", settings: deterministic),
         target("RastHTTP", settings: deterministic),
+        .systemLibrary(name: "CRastNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
+        target("RastHTTP2", ["RastHTTP", "CRastNghttp2"], settings: deterministic + [unchecked]),
         target("RastIO", settings: deterministic),
         .systemLibrary(name: "CRastZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(
@@ -94,8 +96,8 @@ let package = Package(
         target(
             "RastFrontend",
             [
-                "RastService", "RastAPI", "RastAccess", "RastEtcdAPI", "RastHTTP", "RastJSON", "RastIO",
-                "RastReplica", "RastSnapshot", "RastWire", "RastKeyValue", "RaftCore",
+                "RastService", "RastAPI", "RastAccess", "RastEtcdAPI", "RastHTTP", "RastHTTP2", "RastJSON",
+                "RastIO", "RastReplica", "RastSnapshot", "RastWire", "RastKeyValue", "RaftCore",
                 .product(name: "DequeModule", package: "swift-collections"),
             ], settings: deterministic),
         target(

@@ -70,48 +70,48 @@ public struct EtcdCandidate: Sendable {
     /// the same lease shares the key, and may have won with it on another node.
     public func withdrawal(of own: Record) -> [UInt8] {
         let (key, start, end) = (key, prefix, KeyRange(prefix: prefix).end ?? [0])
-        return EtcdWriter.message { transaction in
+        return EtcdWriter.message(.json) { transaction in
             transaction.array("compare", CollectionOfOne(own.createdRevision)) { list, created in
-                list.object(nil) {
-                    $0.field("key", start.span)
-                    $0.field("range_end", end.span)
-                    $0.field("target", text: "CREATE")
-                    $0.field("result", text: "GREATER")
-                    $0.field("create_revision", created.rawValue - 1)
+                list.object(1, nil) {
+                    $0.field(3, "key", start.span)
+                    $0.field(64, "range_end", end.span)
+                    $0.field(2, "target", text: "CREATE")
+                    $0.field(1, "result", text: "GREATER")
+                    $0.field(5, "create_revision", created.rawValue - 1)
                 }
             }
             transaction.array("failure", CollectionOfOne(key)) { list, key in
-                list.object(nil) { $0.object("request_delete_range") { $0.field("key", key.span) } }
+                list.object(3, nil) { $0.object(3, "request_delete_range") { $0.field(1, "key", key.span) } }
             }
         }
     }
 
     /// The leader's answer to a node that has forwarded the request. That node waits for the client's turn.
     public var receipt: [UInt8] {
-        EtcdWriter.message {
-            $0.field("lease", lease: lease)
-            $0.field("rev", enteredAt.rawValue)
+        EtcdWriter.message(.json) {
+            $0.field(4, "lease", lease: lease)
+            $0.field(3, "rev", enteredAt.rawValue)
         }
     }
 
     /// Takes the lease and the revision from the leader's ``receipt``.
     public mutating func received(receipt: Span<UInt8>) throws(EtcdError) {
-        var reader = EtcdReader(EtcdLimits(valueBytesMax: 0))
+        var reader = EtcdReader(.json, EtcdLimits(valueBytesMax: 0))
         _ = try reader.nextMessage(receipt)
         var fields = ElectionFields()
-        try reader.read(&fields, receipt)
+        try reader.read(&fields, .leaderKey, receipt)
         (lease, enteredAt) = (UInt64(bitPattern: fields.lease), Revision(clamping: fields.created))
     }
 
     /// The response to the winner.
     public func victory(_ own: Record, _ header: EtcdResponses) -> [UInt8] {
         (value == nil ? header : header.at(enteredAt)).message { message in
-            guard value != nil else { return own.withKey { message.field("key", $0) } }
-            message.object("leader") { leader in
-                leader.field("name", name.span)
-                own.withKey { leader.field("key", $0) }
-                leader.field("rev", own.createdRevision.rawValue)
-                leader.field("lease", lease: lease)
+            guard value != nil else { return own.withKey { message.field(2, "key", $0) } }
+            message.object(2, "leader") { leader in
+                leader.field(1, "name", name.span)
+                own.withKey { leader.field(2, "key", $0) }
+                leader.field(3, "rev", own.createdRevision.rawValue)
+                leader.field(4, "lease", lease: lease)
             }
         }
     }
@@ -119,6 +119,29 @@ public struct EtcdCandidate: Sendable {
 
 /// The fields of all requests about locks and elections.
 private struct ElectionFields {
+    /// Their numbers in one kind of message; 0 for those that it lacks.
+    struct Numbers {
+        var name: UInt64 = 0
+        var key: UInt64 = 0
+        var value: UInt64 = 0
+        var lease: UInt64 = 0
+        var created: UInt64 = 0
+        var leader: UInt64 = 0
+
+        static var leaderKey: Self { Self(name: 1, key: 2, lease: 4, created: 3) }
+
+        static func of(_ call: EtcdCall) -> Self {
+            switch call {
+            case .lock: Self(name: 1, lease: 2)
+            case .unlock: Self(key: 1)
+            case .campaign: Self(name: 1, value: 3, lease: 2)
+            case .proclaim: Self(value: 2, leader: 1)
+            case .resign: Self(leader: 1)
+            default: Self(name: 1)
+            }
+        }
+    }
+
     var name: [UInt8] = []
     var key: [UInt8] = []
     var value: [UInt8] = []
@@ -130,7 +153,7 @@ private struct ElectionFields {
 extension EtcdReader {
     mutating func election(_ call: EtcdCall, _ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
         var fields = ElectionFields()
-        try read(&fields, body)
+        try read(&fields, .of(call), body)
         let candidate = EtcdCandidate(
             name: fields.name, value: call == .lock ? nil : fields.value,
             lease: UInt64(bitPattern: fields.lease))
@@ -157,21 +180,23 @@ extension EtcdReader {
         return .write(Transaction(comparisons: [isSame], then: [step]))
     }
 
-    fileprivate mutating func read(_ fields: inout ElectionFields, _ body: Span<UInt8>) throws(EtcdError) {
+    fileprivate mutating func read(
+        _ fields: inout ElectionFields, _ numbers: ElectionFields.Numbers, _ body: Span<UInt8>
+    ) throws(EtcdError) {
         try message(body) { reader throws(EtcdError) in
-            if reader.isField("name", in: body) {
+            if reader.isField(numbers.name, "name", in: body) {
                 fields.name = try reader.bytes(body)
-            } else if reader.isField("key", in: body) {
+            } else if reader.isField(numbers.key, "key", in: body) {
                 fields.key = try reader.bytes(body)
-            } else if reader.isField("value", in: body) {
+            } else if reader.isField(numbers.value, "value", in: body) {
                 fields.value = try reader.bytes(body)
-            } else if reader.isField("lease", in: body) {
+            } else if reader.isField(numbers.lease, "lease", in: body) {
                 fields.lease = try reader.integer(body)
-            } else if reader.isField("rev", in: body) {
+            } else if reader.isField(numbers.created, "rev", in: body) {
                 fields.created = try reader.integer(body)
-            } else if reader.isField("leader", in: body), !fields.hasLeader {
+            } else if reader.isField(numbers.leader, "leader", in: body), !fields.hasLeader {
                 fields.hasLeader = true
-                try reader.read(&fields, body)
+                try reader.read(&fields, .leaderKey, body)
             } else {
                 return false
             }

@@ -9,14 +9,18 @@ public struct EtcdLimits: Sendable {
 
     /// The defaults of etcd.
     private static let requestBytesMax = 3 << 19
+    /// A query's response is sent in parts, which take little memory. Its records count more than they take
+    /// in protobuf, so a message of gRPC stays below the 2 GiB that Go accepts.
+    public static let queryAnswerBytesMax = Int(Int32.max)
     static let operationsMax = 128
     static let leaseSecondsMin: Int64 = 2
     /// The log's JSON has 64 levels, and each transaction takes three.
     static let nestingMax = 16
     /// The maximum number of keepalives, or of requests about watches, in one body.
     static let messagesMax = 1_000
-    /// Bounds the time to parse a body. The largest transaction, with every field, has a third as many.
-    static let jsonTokensMax = 100_000
+    /// Tokens of JSON, or fields of protobuf. It bounds the time to parse a body. The largest transaction,
+    /// with every field, has a third as many.
+    static let tokensMax = 100_000
 
     /// etcd's clients get their usual limit, unless the node's `valueBytesMax` is below its default.
     public init(valueBytesMax: Int) {

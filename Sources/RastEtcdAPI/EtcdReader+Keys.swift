@@ -8,11 +8,13 @@ struct EtcdKeys {
     var key: [UInt8] = []
     var end: [UInt8] = []
 
-    /// Reads the current field if it is one of these.
-    mutating func read(_ reader: inout EtcdReader, _ body: Span<UInt8>) throws(EtcdError) -> Bool {
-        if reader.isField("key", in: body) {
+    /// Reads the current field if it is one of these. Most messages begin with them.
+    mutating func read(
+        _ reader: inout EtcdReader, numbers: (key: UInt64, end: UInt64) = (1, 2), _ body: Span<UInt8>
+    ) throws(EtcdError) -> Bool {
+        if reader.isField(numbers.key, "key", in: body) {
             key = try reader.bytes(body)
-        } else if reader.isField("range_end", "rangeEnd", in: body) {
+        } else if reader.isField(numbers.end, "range_end", "rangeEnd", in: body) {
             end = try reader.bytes(body)
         } else {
             return false
@@ -66,19 +68,19 @@ extension EtcdReader {
         var (limit, isCount) = (Int64(0), false)
         try message(body) { reader throws(EtcdError) in
             if try range.keys.read(&reader, body) { return true }
-            if reader.isField("serializable", in: body) {
+            if reader.isField(7, "serializable", in: body) {
                 range.isSerializable = try reader.boolean()
-            } else if reader.isField("sort_order", "sortOrder", in: body) {
+            } else if reader.isField(5, "sort_order", "sortOrder", in: body) {
                 isDescending = try reader.choice(Self.orders, body)
-            } else if reader.isField("sort_target", "sortTarget", in: body) {
+            } else if reader.isField(6, "sort_target", "sortTarget", in: body) {
                 range.options.sortField = try reader.choice(Self.sortFields, body)
-            } else if reader.isField("limit", in: body) {
+            } else if reader.isField(3, "limit", in: body) {
                 limit = try reader.integer(body)
-            } else if reader.isField("revision", in: body) {
+            } else if reader.isField(4, "revision", in: body) {
                 range.revision = try reader.integer(body)
-            } else if reader.isField("keys_only", "keysOnly", in: body) {
+            } else if reader.isField(8, "keys_only", "keysOnly", in: body) {
                 range.options.hasValues = try !reader.boolean()
-            } else if reader.isField("count_only", "countOnly", in: body) {
+            } else if reader.isField(9, "count_only", "countOnly", in: body) {
                 isCount = try reader.boolean()
             } else {
                 return try reader.filter(&range.options, body)
@@ -102,13 +104,13 @@ extension EtcdReader {
 
     private func filter(_ query: inout RangeQuery, _ body: Span<UInt8>) throws(EtcdError) -> Bool {
         func upper(_ bound: Int64) -> Revision { bound == 0 ? .largest : Revision(clamping: bound) }
-        if isField("min_mod_revision", "minModRevision", in: body) {
+        if isField(10, "min_mod_revision", "minModRevision", in: body) {
             query.modified.min = Revision(clamping: try integer(body))
-        } else if isField("max_mod_revision", "maxModRevision", in: body) {
+        } else if isField(11, "max_mod_revision", "maxModRevision", in: body) {
             query.modified.max = upper(try integer(body))
-        } else if isField("min_create_revision", "minCreateRevision", in: body) {
+        } else if isField(12, "min_create_revision", "minCreateRevision", in: body) {
             query.created.min = Revision(clamping: try integer(body))
-        } else if isField("max_create_revision", "maxCreateRevision", in: body) {
+        } else if isField(13, "max_create_revision", "maxCreateRevision", in: body) {
             query.created.max = upper(try integer(body))
         } else {
             return false
@@ -120,17 +122,17 @@ extension EtcdReader {
         var (key, value, lease): ([UInt8], [UInt8], Int64) = ([], [], 0)
         var (hasPrevious, keepsValue, keepsLease) = (false, false, false)
         try message(body) { reader throws(EtcdError) in
-            if reader.isField("key", in: body) {
+            if reader.isField(1, "key", in: body) {
                 key = try reader.bytes(body)
-            } else if reader.isField("value", in: body) {
+            } else if reader.isField(2, "value", in: body) {
                 value = try reader.bytes(body)
-            } else if reader.isField("lease", in: body) {
+            } else if reader.isField(3, "lease", in: body) {
                 lease = try reader.integer(body)
-            } else if reader.isField("prev_kv", "prevKv", in: body) {
+            } else if reader.isField(4, "prev_kv", "prevKv", in: body) {
                 hasPrevious = try reader.boolean()
-            } else if reader.isField("ignore_value", "ignoreValue", in: body) {
+            } else if reader.isField(5, "ignore_value", "ignoreValue", in: body) {
                 keepsValue = try reader.boolean()
-            } else if reader.isField("ignore_lease", "ignoreLease", in: body) {
+            } else if reader.isField(6, "ignore_lease", "ignoreLease", in: body) {
                 keepsLease = try reader.boolean()
             } else {
                 return false
@@ -152,7 +154,9 @@ extension EtcdReader {
         var keys = EtcdKeys()
         var hasPrevious = false
         try message(body) { reader throws(EtcdError) in
-            guard reader.isField("prev_kv", "prevKv", in: body) else { return try keys.read(&reader, body) }
+            guard reader.isField(3, "prev_kv", "prevKv", in: body) else {
+                return try keys.read(&reader, body)
+            }
             hasPrevious = try reader.boolean()
             return true
         }

@@ -7,17 +7,17 @@ extension EtcdReader {
         guard depth <= EtcdLimits.nestingMax else { throw .tooManyOperations }
         var transaction = Transaction()
         try message(body) { reader throws(EtcdError) in
-            if reader.isField("compare", in: body) {
-                transaction.comparisons = try reader.list(body) { reader throws(EtcdError) in
+            if reader.isField(1, "compare", in: body) {
+                try reader.elements(&transaction.comparisons, body) { reader throws(EtcdError) in
                     try reader.comparison(body)
                 }
-                return true
+            } else if reader.isField(2, "success", in: body) {
+                try reader.operations(&transaction.then, body, depth)
+            } else if reader.isField(3, "failure", in: body) {
+                try reader.operations(&transaction.otherwise, body, depth)
+            } else {
+                return false
             }
-            let isThen = reader.isField("success", in: body)
-            guard isThen || reader.isField("failure", in: body) else { return false }
-            let steps = try reader.list(body) { reader throws(EtcdError) in try reader.operation(body, depth)
-            }
-            if isThen { transaction.then = steps } else { transaction.otherwise = steps }
             return true
         }
         guard depth == 0 else { return transaction }
@@ -28,29 +28,29 @@ extension EtcdReader {
         return transaction
     }
 
-    private mutating func list<Element>(
-        _ body: Span<UInt8>, _ element: (inout EtcdReader) throws(EtcdError) -> Element
-    ) throws(EtcdError) -> [Element] {
-        var list: [Element] = []
-        try elements(body) { reader throws(EtcdError) in
-            reader.operationCount += 1
-            guard reader.operationCount <= Transaction.operationsMax else { throw .tooManyOperations }
-            list.append(try element(&reader))
-        }
-        return list
+    private mutating func countOperation() throws(EtcdError) {
+        operationCount += 1
+        guard operationCount <= Transaction.operationsMax else { throw .tooManyOperations }
+    }
+
+    private mutating func operations(
+        _ steps: inout [Transaction.Step], _ body: Span<UInt8>, _ depth: Int
+    ) throws(EtcdError) {
+        try elements(&steps, body) { reader throws(EtcdError) in try reader.operation(body, depth) }
     }
 
     private mutating func operation(_ body: Span<UInt8>, _ depth: Int) throws(EtcdError) -> Transaction.Step {
+        try countOperation()
         var step: Transaction.Step?
         try message(body) { reader throws(EtcdError) in
             let isSecond = step != nil
-            if reader.isField("request_put", "requestPut", in: body) {
+            if reader.isField(2, "request_put", "requestPut", in: body) {
                 step = try reader.put(body)
-            } else if reader.isField("request_range", "requestRange", in: body) {
+            } else if reader.isField(1, "request_range", "requestRange", in: body) {
                 step = try reader.range(body).step
-            } else if reader.isField("request_delete_range", "requestDeleteRange", in: body) {
+            } else if reader.isField(3, "request_delete_range", "requestDeleteRange", in: body) {
                 step = try reader.deleteRange(body)
-            } else if reader.isField("request_txn", "requestTxn", in: body) {
+            } else if reader.isField(4, "request_txn", "requestTxn", in: body) {
                 step = .nested(try reader.transaction(body, depth: depth + 1))
             } else {
                 return false
@@ -71,28 +71,29 @@ extension EtcdReader {
     ]
 
     private mutating func comparison(_ body: Span<UInt8>) throws(EtcdError) -> Comparison {
+        try countOperation()
         var keys = EtcdKeys()
         var relation = Comparison.Relation.eq
         var target: Comparison.Property? = .version
         var value: [UInt8] = []
         var (version, created, modified, lease): (Int64, Int64, Int64, Int64) = (0, 0, 0, 0)
         try message(body) { reader throws(EtcdError) in
-            if reader.isField("result", in: body) {
+            if reader.isField(1, "result", in: body) {
                 relation = try reader.choice(Self.relations, body)
-            } else if reader.isField("target", in: body) {
+            } else if reader.isField(2, "target", in: body) {
                 target = try reader.choice(Self.targets, body)
-            } else if reader.isField("value", in: body) {
+            } else if reader.isField(7, "value", in: body) {
                 value = try reader.bytes(body)
-            } else if reader.isField("version", in: body) {
+            } else if reader.isField(4, "version", in: body) {
                 version = try reader.integer(body)
-            } else if reader.isField("create_revision", "createRevision", in: body) {
+            } else if reader.isField(5, "create_revision", "createRevision", in: body) {
                 created = try reader.integer(body)
-            } else if reader.isField("mod_revision", "modRevision", in: body) {
+            } else if reader.isField(6, "mod_revision", "modRevision", in: body) {
                 modified = try reader.integer(body)
-            } else if reader.isField("lease", in: body) {
+            } else if reader.isField(8, "lease", in: body) {
                 lease = try reader.integer(body)
             } else {
-                return try keys.read(&reader, body)
+                return try keys.read(&reader, numbers: (3, 64), body)
             }
             return true
         }

@@ -1,159 +1,144 @@
-// Reads messages in the JSON mapping of Protocol Buffers, field by field.
+// Reads messages of either coding, field by field.
 internal import RastAPI
 internal import RastJSON
 
-/// A position in a body. Callers pass the same bytes to each call.
-///
-/// Fields have two spellings. Unknown ones are ignored, and `null` is the same as an absent one.
+/// A position in a body. Callers pass the same bytes to each call. Unknown fields are ignored.
 struct EtcdReader {
-    private var scanner = JSONScanner()
-    private var name: JSONString?
-    /// The first token of the current value.
-    private var value = JSONToken.null
+    private let coding: EtcdCoding
+    private var json = JSONMessageScanner()
+    private var field = ProtobufField()
+    /// In gRPC, the offset of the next message.
+    private var position = 0
+    private var fieldCount = 0
     /// The bytes of all keys and values so far.
     private var contentBytes = 0
-    private var tokenCount = 0
     /// The operations and comparisons so far, of all nested transactions.
     var operationCount = 0
     let limits: EtcdLimits
 
-    init(_ limits: EtcdLimits) { self.limits = limits }
+    init(_ coding: EtcdCoding, _ limits: EtcdLimits) {
+        self.coding = coding
+        self.limits = limits
+    }
 
-    /// Begins the next message of the body. Returns false if only white space is left.
+    // Structure -------------------------------------------------------------------------------------------
+
+    /// Begins the next message of the body. Returns false if there is none.
     mutating func nextMessage(_ body: Span<UInt8>) throws(EtcdError) -> Bool {
-        var offset = scanner.position
-        while offset < body.count, Self.isSpace(body[offset]) { offset += 1 }
-        guard offset < body.count else { return false }
-        scanner = JSONScanner(at: offset)
-        value = try next(body)
+        guard coding == .protobuf else { return try json.nextMessage(body) }
+        guard position < body.count else { return false }
+        guard body[position] == 0 else { throw .unsupported("send messages without compression") }
+        guard let range = ProtobufField.message(at: position, in: body) else {
+            throw invalid("the message is shorter than its prefix says")
+        }
+        (field.value, position) = (.delimited(range), range.upperBound)
         return true
     }
 
-    private static func isSpace(_ byte: UInt8) -> Bool {
-        byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09
-    }
-
-    /// Reads the current value as a message. `field` reads one field, or returns false for an unknown one.
+    /// Reads the current value as a message. `read` reads one field, or returns false for an unknown one.
     mutating func message(
-        _ body: Span<UInt8>, _ field: (inout EtcdReader) throws(EtcdError) -> Bool
+        _ body: Span<UInt8>, _ read: (inout EtcdReader) throws(EtcdError) -> Bool
     ) throws(EtcdError) {
-        if case .null = value { return }
-        guard case .objectStart = value else { throw invalid("an object was expected") }
-        while case .name(let text) = try next(body) {
-            name = text
-            value = try next(body)
-            if case .null = value { continue }
-            if try !field(&self) { try skipValue(body) }
+        guard coding == .protobuf else {
+            guard try json.beginMessage() else { return }
+            while try json.nextField(body) { if try !read(&self) { try json.skipValue(body) } }
+            return
+        }
+        var rest = try delimited()
+        while !rest.isEmpty {
+            guard let next = ProtobufField.read(from: &rest, body) else {
+                throw invalid("the field at byte \(rest.lowerBound) is malformed")
+            }
+            try begin(next)
+            _ = try read(&self)
         }
     }
 
-    /// Reads the current value as a repeated field.
-    mutating func elements(
-        _ body: Span<UInt8>, _ element: (inout EtcdReader) throws(EtcdError) -> Void
+    private mutating func begin(_ next: ProtobufField) throws(EtcdError) {
+        (field, fieldCount) = (next, fieldCount + 1)
+        guard fieldCount <= EtcdLimits.tokensMax else { throw .tooLarge }
+    }
+
+    /// Reads the current value of a repeated field into `list`. In protobuf, the field occurs again for
+    /// further elements, or has several numbers if it `mayBePacked`.
+    mutating func elements<Element>(
+        _ list: inout [Element], mayBePacked: Bool = false, _ body: Span<UInt8>,
+        _ read: (inout EtcdReader) throws(EtcdError) -> Element
     ) throws(EtcdError) {
-        guard case .arrayStart = value else { throw invalid("an array was expected") }
-        while true {
-            value = try next(body)
-            if case .arrayEnd = value { return }
-            try element(&self)
+        guard coding == .protobuf else {
+            try json.beginArray()
+            list = []
+            while try json.nextElement(body) { list.append(try read(&self)) }
+            return
+        }
+        guard mayBePacked, case .delimited(var rest) = field.value else {
+            return list.append(try read(&self))
+        }
+        while !rest.isEmpty {
+            guard let number = ProtobufField.varint(from: &rest, body) else { throw mismatch("numbers") }
+            try begin(ProtobufField(number: field.number, value: .varint(number)))
+            list.append(try read(&self))
         }
     }
 
+    /// Whether the current field has this number, or one of these names. No field has the number 0.
     @inline(__always)
-    func isField(_ original: StaticString, _ camelCase: StaticString? = nil, in body: Span<UInt8>) -> Bool {
-        guard let name else { return false }
-        if name.equals(original, in: body) { return true }
-        guard let camelCase else { return false }
-        return name.equals(camelCase, in: body)
+    func isField(
+        _ number: UInt64, _ original: StaticString, _ camelCase: StaticString? = nil, in body: Span<UInt8>
+    ) -> Bool {
+        coding == .protobuf ? field.number == number : json.isField(original, camelCase, in: body)
     }
+
+    // Values ----------------------------------------------------------------------------------------------
 
     mutating func bytes(_ body: Span<UInt8>) throws(EtcdError) -> [UInt8] {
-        var bytes: [UInt8] = []
-        guard case .string(let text) = value,
-            text.appendBase64Decoded(from: body, to: &bytes) || Self.decodeLeniently(text, body, &bytes)
-        else {
-            throw invalid("a string of Base64 with padding was expected")
-        }
+        let bytes = coding == .protobuf ? try text(body) : try json.bytes(body)
         contentBytes += bytes.count
         guard contentBytes <= limits.contentBytesMax else { throw .tooLarge }
         return bytes
     }
 
-    /// etcd also accepts line breaks, which the `base64` command writes, and unused bits that are set.
-    private static func decodeLeniently(
-        _ text: JSONString, _ body: Span<UInt8>, _ bytes: inout [UInt8]
-    ) -> Bool {
-        var digits = text.unescaped(in: body)
-        digits.removeAll { $0 == 0x0A || $0 == 0x0D }
-        let padding = digits.suffix(2).reversed().prefix { $0 == UInt8(ascii: "=") }.count
-        for index in digits.indices.suffix(padding) { digits[index] = UInt8(ascii: "A") }
-        guard bytes.append(base64Decoding: digits.span) else { return false }
-        bytes.removeLast(padding)
-        return true
-    }
-
     func text(_ body: Span<UInt8>) throws(EtcdError) -> [UInt8] {
-        guard case .string(let text) = value else { throw invalid("a string was expected") }
-        return text.unescaped(in: body)
+        guard coding == .protobuf else { return try json.text(body) }
+        let range = try delimited()
+        return unsafe body.withUnsafeBufferPointer { unsafe Array(UnsafeBufferPointer(rebasing: $0[range])) }
     }
 
-    func boolean() throws(EtcdError) -> Bool {
-        guard case .boolean(let flag) = value else { throw invalid("true or false was expected") }
-        return flag
-    }
+    func boolean() throws(EtcdError) -> Bool { coding == .protobuf ? try varint() != 0 : try json.boolean() }
 
-    /// A signed integer of 64 bits, as a number or as a string.
     func integer(_ body: Span<UInt8>) throws(EtcdError) -> Int64 {
-        var digits = 0..<0
-        if case .number(let range) = value { digits = range }
-        if case .string(let text) = value { digits = text.range }
-        let isNegative = !digits.isEmpty && body[digits.lowerBound] == UInt8(ascii: "-")
-        if isNegative { digits.removeFirst() }
-        var isValid = digits.count == 1 || (2...19).contains(digits.count) && body[digits.lowerBound] != 0x30
-        var magnitude: UInt64 = 0
-        for offset in digits.prefix(19) {
-            let digit = body[offset] &- 0x30
-            if digit > 9 { isValid = false }
-            magnitude = magnitude &* 10 &+ UInt64(digit)
-        }
-        guard isValid, magnitude <= (isNegative ? Int64.min : .max).magnitude else {
-            throw invalid("an integer of 64 bits was expected")
-        }
-        return Int64(bitPattern: isNegative ? 0 &- magnitude : magnitude)
+        coding == .protobuf ? Int64(bitPattern: try varint()) : try json.integer(body)
     }
 
-    /// A case of an enumeration, by its name or by its position.
+    /// A case of an enumeration, by its position or in JSON by its name.
     func choice<Value>(
         _ cases: [(name: StaticString, value: Value)], _ body: Span<UInt8>
     ) throws(EtcdError) -> Value {
-        if case .string(let text) = value {
-            for known in cases where text.equals(known.name, in: body) { return known.value }
+        if coding == .json, json.isString {
+            for known in cases where json.isText(known.name, in: body) { return known.value }
         } else if let number = try? integer(body), cases.indices.contains(Int(number)) {
             return cases[Int(number)].value
         }
         throw invalid("one of \(cases.map { "\($0.name)" }.joined(separator: ", ")) was expected")
     }
 
+    private func varint() throws(EtcdError) -> UInt64 {
+        guard case .varint(let number) = field.value else { throw mismatch("a number") }
+        return number
+    }
+
+    private func delimited() throws(EtcdError) -> Range<Int> {
+        guard case .delimited(let range) = field.value else { throw mismatch("bytes or a message") }
+        return range
+    }
+
+    // Errors ----------------------------------------------------------------------------------------------
+
     func invalid(_ problem: String) -> EtcdError {
-        EtcdError(.invalidArgument, "before byte \(scanner.position): \(problem)")
+        coding == .protobuf ? EtcdError(.invalidArgument, problem) : json.invalid(problem)
     }
 
-    private mutating func skipValue(_ body: Span<UInt8>) throws(EtcdError) {
-        var depth = value == .objectStart || value == .arrayStart ? 1 : 0
-        while depth > 0 {
-            let token = try next(body)
-            if token == .objectStart || token == .arrayStart { depth += 1 }
-            if token == .objectEnd || token == .arrayEnd { depth -= 1 }
-        }
-    }
-
-    private mutating func next(_ body: Span<UInt8>) throws(EtcdError) -> JSONToken {
-        tokenCount += 1
-        guard tokenCount <= EtcdLimits.jsonTokensMax else { throw .tooLarge }
-        do {
-            return try scanner.next(in: body)
-        } catch {
-            throw EtcdError(.invalidArgument, "at byte \(error.offset): \(error.problem.message)")
-        }
+    private func mismatch(_ expected: String) -> EtcdError {
+        invalid("field \(field.number) must have \(expected)")
     }
 }

@@ -6,8 +6,8 @@ extension EtcdRequest {
     /// An operation, comparison or watch with its small allocations, or the response to a keepalive.
     private static let itemBytes = 256
 
-    /// An estimate of its memory, if its body has this many bytes. Keys and values are Base64 there.
-    public func memoryBytes(bodyBytes: Int) -> Int {
+    /// An estimate of its memory, if its body has this many bytes. In JSON, keys and values are Base64.
+    public func memoryBytes(bodyBytes: Int, coding: EtcdCoding = .json) -> Int {
         let items =
             switch self {
             case .query(let transaction, _), .write(let transaction): transaction.itemCount
@@ -17,7 +17,7 @@ extension EtcdRequest {
                 .leases, .hash:
                 1
             }
-        return bodyBytes / 4 * 3 + items * Self.itemBytes
+        return (coding == .json ? bodyBytes / 4 * 3 : bodyBytes) + items * Self.itemBytes
     }
 
     /// Whether it may wait for changes without a time limit.

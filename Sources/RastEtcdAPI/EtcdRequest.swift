@@ -23,10 +23,12 @@ public enum EtcdRequest: Sendable {
     case leases, hash
 
     /// Parses a complete body.
-    public init(_ call: EtcdCall, body: Span<UInt8>, limits: EtcdLimits) throws(EtcdError) {
-        var reader = EtcdReader(limits)
+    public init(
+        _ call: EtcdCall, body: Span<UInt8>, coding: EtcdCoding = .json, limits: EtcdLimits
+    ) throws(EtcdError) {
+        var reader = EtcdReader(coding, limits)
         // An empty body is an empty message, except in a stream of messages.
-        if call != .watch, call != .keepAlive { _ = try reader.nextMessage(body) }
+        if !call.isDuplex { _ = try reader.nextMessage(body) }
         self = try reader.request(call, body)
         guard try !reader.nextMessage(body) else { throw reader.invalid("text follows the message") }
     }
@@ -82,7 +84,7 @@ extension EtcdReader {
         case .compaction: return try compaction(body)
         case .grant, .revoke, .timeToLive: return try lease(call, body)
         case .keepAlive:
-            let ids = try messages(body) { reader throws(EtcdError) in try reader.integer("ID", body) }
+            let ids = try messages(body) { reader throws(EtcdError) in try reader.integer(1, "ID", body) }
             return .keepAlive(leases: ids.map(UInt64.init(bitPattern:)))
         case .watch: return .watch(try messages(body) { reader throws(EtcdError) in try reader.watch(body) })
         case .members, .status, .leases, .hash:
@@ -113,25 +115,25 @@ extension EtcdReader {
 
     /// Reads a message of which one field counts.
     mutating func integer(
-        _ field: StaticString, or camelCase: StaticString? = nil, _ body: Span<UInt8>
+        _ number: UInt64, _ name: StaticString, or camelCase: StaticString? = nil, _ body: Span<UInt8>
     ) throws(EtcdError) -> Int64 {
-        var number: Int64 = 0
+        var value: Int64 = 0
         try message(body) { reader throws(EtcdError) in
-            guard reader.isField(field, camelCase, in: body) else { return false }
-            number = try reader.integer(body)
+            guard reader.isField(number, name, camelCase, in: body) else { return false }
+            value = try reader.integer(body)
             return true
         }
-        return number
+        return value
     }
 
     private mutating func lease(_ call: EtcdCall, _ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
         var (id, seconds, listsKeys) = (UInt64(0), Int64(0), false)
         try message(body) { reader throws(EtcdError) in
-            if reader.isField("ID", in: body) {
+            if reader.isField(call == .grant ? 2 : 1, "ID", in: body) {
                 id = UInt64(bitPattern: try reader.integer(body))
-            } else if call == .grant, reader.isField("TTL", in: body) {
+            } else if call == .grant, reader.isField(1, "TTL", in: body) {
                 seconds = try reader.integer(body)
-            } else if call == .timeToLive, reader.isField("keys", in: body) {
+            } else if call == .timeToLive, reader.isField(2, "keys", in: body) {
                 listsKeys = try reader.boolean()
             } else {
                 return false
@@ -158,8 +160,8 @@ extension EtcdReader {
         var revision: Int64 = 0
         try message(body) { reader throws(EtcdError) in
             // Every compaction is complete before its response.
-            if reader.isField("physical", in: body) { _ = try reader.boolean() }
-            guard reader.isField("revision", in: body) else { return false }
+            if reader.isField(2, "physical", in: body) { _ = try reader.boolean() }
+            guard reader.isField(1, "revision", in: body) else { return false }
             revision = try reader.integer(body)
             return true
         }
@@ -168,10 +170,10 @@ extension EtcdReader {
 
     private mutating func alarm(_ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
         try message(body) { reader throws(EtcdError) in
-            if reader.isField("alarm", in: body) {
+            if reader.isField(3, "alarm", in: body) {
                 _ = try reader.choice([("NONE", 0), ("NOSPACE", 1), ("CORRUPT", 2)], body)
             }
-            guard reader.isField("action", in: body) else { return false }
+            guard reader.isField(1, "action", in: body) else { return false }
             guard try reader.choice([("GET", true), ("ACTIVATE", false), ("DEACTIVATE", true)], body) else {
                 throw .unsupported("alarms begin and end with their causes; see GET /status")
             }
@@ -183,9 +185,9 @@ extension EtcdReader {
     private mutating func credentials(_ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
         var (name, password): ([UInt8], [UInt8]) = ([], [])
         try message(body) { reader throws(EtcdError) in
-            if reader.isField("name", in: body) {
+            if reader.isField(1, "name", in: body) {
                 name = try reader.text(body)
-            } else if reader.isField("password", in: body) {
+            } else if reader.isField(2, "password", in: body) {
                 password = try reader.text(body)
             } else {
                 return false

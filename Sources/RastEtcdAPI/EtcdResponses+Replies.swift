@@ -7,8 +7,8 @@ extension EtcdResponses {
     public func range(_ record: Record?) -> [UInt8] {
         message(capacity: (record?.byteCount ?? 0) / 3 * 4) {
             guard let record else { return }
-            $0.array("kvs", CollectionOfOne(record)) { $0.field(nil, $1) }
-            $0.field("count", 1)
+            $0.array("kvs", CollectionOfOne(record)) { $0.field(2, nil, $1) }
+            $0.field(4, "count", 1)
         }
     }
 
@@ -23,8 +23,8 @@ extension EtcdResponses {
         case .transacted(let transaction): return try parts(to: call, transaction)
         case .granted(let lease, let milliseconds):
             return parts {
-                $0.field("ID", lease: lease)
-                $0.field("TTL", milliseconds / 1_000)
+                $0.field(2, "ID", lease: lease)
+                $0.field(3, "TTL", milliseconds / 1_000)
             }
         case .revoked, .none: return parts { _ in }
         case .failed(.keyAndLeaseNotFound, _) where call == .put: throw .leaseNotFound
@@ -40,7 +40,7 @@ extension EtcdResponses {
             else {
                 throw EtcdError(.unknown, "election: no leader")
             }
-            return parts { $0.field("kv", leader) }
+            return parts { $0.field(2, "kv", leader) }
         }
         let after = reply.revision.rawValue
         var shown = reply.results.contains(where: \.isChange) ? after - 1 : after
@@ -56,16 +56,16 @@ extension EtcdWriter {
     fileprivate mutating func branch(
         _ succeeded: Bool, _ results: [TransactionReply.Result], _ shown: inout UInt64, _ after: UInt64
     ) {
-        field("succeeded", succeeded)
+        field(2, "succeeded", succeeded)
         array("responses", results) { list, result in
-            list.object(nil) { operation in
-                operation.object(result.name) { response in
+            list.object(3, nil) { operation in
+                operation.object(result.field.number, result.field.name) { response in
                     if case .nested(let succeeded, let results) = result {
-                        response.object("header") { _ in }
+                        response.object(1, "header") { _ in }
                         return response.branch(succeeded, results, &shown, after)
                     }
                     if result.isChange { shown = after }
-                    response.object("header") { $0.field("revision", shown) }
+                    response.object(1, "header") { $0.field(3, "revision", shown) }
                     response.fields(of: result)
                 }
             }
@@ -75,27 +75,27 @@ extension EtcdWriter {
     fileprivate mutating func fields(of result: TransactionReply.Result) {
         switch result {
         case .selected(let selection):
-            array("kvs", records: selection.records, hasValues: selection.hasValues)
-            field("more", selection.isMore)
-            field("count", UInt64(selection.count))
-        case .deleted(let count): field("deleted", UInt64(count))
+            array(2, "kvs", records: selection.records, hasValues: selection.hasValues)
+            field(3, "more", selection.isMore)
+            field(4, "count", UInt64(selection.count))
+        case .deleted(let count): field(2, "deleted", UInt64(count))
         case .withPrevious(.deleted(let count), let records):
-            field("deleted", UInt64(count))
-            array("prev_kvs", records: records)
-        case .withPrevious(_, let records): for record in records { field("prev_kv", later: record) }
+            field(2, "deleted", UInt64(count))
+            array(3, "prev_kvs", records: records)
+        case .withPrevious(_, let records): for record in records { field(2, "prev_kv", later: record) }
         case .put, .nested, .got, .listed, .added, .counted: return
         }
     }
 }
 
 extension TransactionReply.Result {
-    fileprivate var name: StaticString {
+    fileprivate var field: (number: UInt8, name: StaticString) {
         switch self {
-        case .put, .added: "response_put"
-        case .selected, .got, .listed, .counted: "response_range"
-        case .deleted: "response_delete_range"
-        case .nested: "response_txn"
-        case .withPrevious(let result, _): result.name
+        case .put, .added: (2, "response_put")
+        case .selected, .got, .listed, .counted: (1, "response_range")
+        case .deleted: (3, "response_delete_range")
+        case .nested: (4, "response_txn")
+        case .withPrevious(let result, _): result.field
         }
     }
 

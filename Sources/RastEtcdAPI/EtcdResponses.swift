@@ -4,13 +4,17 @@ public import RastKeyValue
 
 /// Encodes complete bodies. Its properties are the fields of their `header`.
 public struct EtcdResponses: Sendable {
+    let coding: EtcdCoding
     let cluster: UInt64
     let member: UInt64
     let term: UInt64
     /// 0 omits it.
     private(set) var revision: Revision
 
-    public init(cluster: UInt64, member: UInt64, term: UInt64, revision: Revision) {
+    public init(
+        _ coding: EtcdCoding = .json, cluster: UInt64, member: UInt64, term: UInt64, revision: Revision
+    ) {
+        self.coding = coding
         self.cluster = cluster
         self.member = member
         self.term = term
@@ -24,11 +28,11 @@ public struct EtcdResponses: Sendable {
     }
 
     private func write(to writer: inout EtcdWriter) {
-        writer.object("header") {
-            $0.field("cluster_id", cluster)
-            $0.field("member_id", member)
-            $0.field("revision", revision.rawValue)
-            $0.field("raft_term", term)
+        writer.object(1, "header") {
+            $0.field(1, "cluster_id", cluster)
+            $0.field(2, "member_id", member)
+            $0.field(3, "revision", revision.rawValue)
+            $0.field(4, "raft_term", term)
         }
     }
 
@@ -37,16 +41,17 @@ public struct EtcdResponses: Sendable {
     }
 
     func parts(capacity: Int = 0, _ fields: (inout EtcdWriter) -> Void) -> PartedText {
-        EtcdWriter.parts(capacity: 512 + capacity) {
+        EtcdWriter.parts(coding, capacity: 512 + capacity) {
             write(to: &$0)
             fields(&$0)
         }
     }
 
-    /// One message of a stream, as a line.
+    /// One message of a stream, which in JSON is a line.
     private func line(_ fields: (inout EtcdWriter) -> Void) -> PartedText {
-        var line = EtcdWriter.parts {
-            $0.object("result") { result in
+        if coding == .protobuf { return parts(fields) }
+        var line = EtcdWriter.parts(coding) {
+            $0.object(0, "result") { result in
                 write(to: &result)
                 fields(&result)
             }
@@ -59,21 +64,22 @@ public struct EtcdResponses: Sendable {
         EtcdMessage(bytes: 256 + bytes / 3 * 4, revision: revision) { line(fields) }
     }
 
-    /// The release of etcd whose answers are matched. Clients choose their paths by it.
-    private static let serverVersion = "3.4.23"
+    /// The release of etcd whose answers are matched. Clients choose their paths by it. From 3.5.13 on,
+    /// Kubernetes relies on requests for progress.
+    private static let serverVersion = "3.5.16"
 
     public static var version: [UInt8] {
-        EtcdWriter.message {
-            $0.field("etcdserver", text: serverVersion)
-            $0.field("etcdcluster", text: "3.4.0")
+        EtcdWriter.message(.json) {
+            $0.field(1, "etcdserver", text: serverVersion)
+            $0.field(2, "etcdcluster", text: "3.5.0")
         }
     }
 
     /// Without a TTL, the lease is gone.
     public func keptAlive(_ id: UInt64, _ lease: Lease?) -> [UInt8] {
         line {
-            $0.field("ID", lease: id)
-            $0.field("TTL", (lease?.ttlMilliseconds ?? 0) / 1_000)
+            $0.field(2, "ID", lease: id)
+            $0.field(3, "TTL", (lease?.ttlMilliseconds ?? 0) / 1_000)
         }.joined
     }
 
@@ -81,16 +87,13 @@ public struct EtcdResponses: Sendable {
         _ id: UInt64, _ lease: Lease?, remainingMilliseconds: UInt64, keys: [[UInt8]]
     ) -> PartedText {
         parts {
-            $0.field("ID", lease: id)
-            guard let lease else { return $0.field("TTL", signed: -1) }
-            $0.field("TTL", remainingMilliseconds / 1_000)
-            $0.field("grantedTTL", lease.ttlMilliseconds / 1_000)
-            if keys.isEmpty { return }
-            $0.longArray("keys") { text in
-                text.append(keys: keys) { key, bytes in
-                    EtcdWriter.appendElement(to: &bytes) { $0.field(nil, key.span) }
-                }
-            }
+            $0.field(2, "ID", lease: id)
+            guard let lease else { return $0.field(3, "TTL", signed: -1) }
+            $0.field(3, "TTL", remainingMilliseconds / 1_000)
+            $0.field(4, "grantedTTL", lease.ttlMilliseconds / 1_000)
+            // An array's allocation has a header.
+            let ownBytes = keys.reduce(0) { $0 + 48 + $1.capacity }
+            $0.longArray("keys", keys, ownBytes: ownBytes) { $0.field(5, nil, $1.span) }
         }
     }
 
@@ -101,32 +104,27 @@ public struct EtcdResponses: Sendable {
             return true
         }
         return parts {
-            if ids.isEmpty { return }
-            $0.longArray("leases") { text in
-                text.append(ids) { id, bytes in
-                    EtcdWriter.appendElement(to: &bytes) { $0.object(nil) { $0.field("ID", lease: id) } }
-                }
-            }
+            $0.longArray("leases", ids) { list, id in list.object(2, nil) { $0.field(1, "ID", lease: id) } }
         }
     }
 
     public func hash(of store: Store) -> [UInt8] {
-        message { $0.field("hash", short: UInt32(truncatingIfNeeded: store.hash)) }
+        message { $0.field(2, "hash", short: UInt32(truncatingIfNeeded: store.hash)) }
     }
 
     public func token(_ secret: [UInt8]) -> [UInt8] {
-        message { $0.field("token", text: String(decoding: secret, as: UTF8.self)) }
+        message { $0.field(2, "token", text: String(decoding: secret, as: UTF8.self)) }
     }
 
     public func members(_ members: [Status.Member]) -> [UInt8] {
         at(Revision(0)).message {
             $0.array("members", members) { list, member in
-                list.object(nil) {
-                    $0.field("ID", member.id)
-                    $0.field("name", text: "rast-\(member.id)")
-                    $0.array("peerURLs", [member.peerURL]) { $0.field(nil, text: $1) }
-                    $0.array("clientURLs", [member.url]) { $0.field(nil, text: $1) }
-                    $0.field("isLearner", !member.isVoter)
+                list.object(2, nil) {
+                    $0.field(1, "ID", member.id)
+                    $0.field(2, "name", text: "rast-\(member.id)")
+                    $0.array("peerURLs", [member.peerURL]) { $0.field(3, nil, text: $1) }
+                    $0.array("clientURLs", [member.url]) { $0.field(4, nil, text: $1) }
+                    $0.field(5, "isLearner", !member.isVoter)
                 }
             }
         }
@@ -136,30 +134,32 @@ public struct EtcdResponses: Sendable {
         // An empty database of etcd has a size too, and clients expect the fields.
         let bytes = max(status.memoryBytes ?? 0, 1)
         return message {
-            $0.field("version", text: Self.serverVersion)
-            $0.field("dbSize", bytes)
-            $0.field("leader", status.leader?.id ?? 0)
-            $0.field("raftIndex", status.commitIndex)
-            $0.field("raftTerm", status.term)
-            $0.field("raftAppliedIndex", status.appliedIndex)
+            $0.field(2, "version", text: Self.serverVersion)
+            $0.field(3, "dbSize", bytes)
+            $0.field(4, "leader", status.leader?.id ?? 0)
+            $0.field(5, "raftIndex", status.commitIndex)
+            $0.field(6, "raftTerm", status.term)
+            $0.field(7, "raftAppliedIndex", status.appliedIndex)
             $0.array("errors", status.leader == nil ? ["etcdserver: no leader"] : []) {
-                $0.field(nil, text: $1)
+                $0.field(8, nil, text: $1)
             }
-            $0.field("dbSizeInUse", bytes)
-            $0.field("isLearner", status.role == "learner")
+            $0.field(9, "dbSizeInUse", bytes)
+            $0.field(10, "isLearner", status.role == "learner")
         }
     }
 
     /// The alarms of this node. etcd sends them without a header.
     public func alarms(_ status: Status) -> [UInt8] {
-        var alarms: [String] = []
-        if status.isStoreFull == true || status.condition == .diskFull { alarms.append("NOSPACE") }
-        if status.condition == .divergedState || status.condition == .corrupted { alarms.append("CORRUPT") }
-        return EtcdWriter.message {
+        var alarms: [(name: String, number: UInt64)] = []
+        if status.isStoreFull == true || status.condition == .diskFull { alarms.append(("NOSPACE", 1)) }
+        if status.condition == .divergedState || status.condition == .corrupted {
+            alarms.append(("CORRUPT", 2))
+        }
+        return EtcdWriter.message(coding) {
             $0.array("alarms", alarms) { list, alarm in
-                list.object(nil) {
-                    $0.field("memberID", member)
-                    $0.field("alarm", text: alarm)
+                list.object(2, nil) {
+                    $0.field(1, "memberID", member)
+                    $0.field(2, "alarm", choice: alarm)
                 }
             }
         }

@@ -9,6 +9,15 @@ public enum EtcdWatchCommand: Sendable {
     case cancel(id: Int64)
     case progress
 
+    /// Whether its response tells the client that the store is at a certain revision now.
+    public var asksForPresent: Bool {
+        switch self {
+        case .create(let watch): watch.start == 0
+        case .cancel: false
+        case .progress: true
+        }
+    }
+
     var permission: Permission? { if case .create(let watch) = self { watch.permission } else { nil } }
 }
 
@@ -25,23 +34,41 @@ public struct EtcdWatch: Sendable {
     var mayFragment = false
     /// The client has all events through this revision.
     var cursor = Revision.empty
+    /// The store's revision when it was created.
+    var createdAt = Revision.empty
+    /// Its next event has lost the previous record that it wants.
+    var lacksPrevious = false
 
     /// The maximum bytes of keys and values in a fragment, unless it has one event.
     private static let fragmentBytesMax = 2 << 20
 
     var permission: Permission { .range(keys.range, .read) }
 
+    var memoryBytes: Int {
+        switch keys {
+        case .key(let key), .prefix(let key): 256 + key.count
+        case .range(let range): 256 + range.start.count + (range.end?.count ?? 0)
+        }
+    }
+
     /// Reads whole revisions from the history, until `effort` is spent. Returns the events of each.
     mutating func nextEvents(in store: Store, effort: inout Int) -> [[Event]] {
         var revisions: [[Event]] = []
         store.history.forEach(after: .end(of: cursor)) { event in
             if event.revision > cursor, effort <= 0 { return false }
+            let complete = Revision(event.revision.rawValue - 1)
             cursor = event.revision
             effort -= 1
             guard keys.contains(event.record), event.kind == .put ? !omitsPuts : !omitsDeletes else {
                 return true
             }
-            if revisions.last?.last?.revision != event.revision { revisions.append([]) }
+            let isFirst = revisions.last?.last?.revision != event.revision
+            if hasPrevious, event.previous == nil, event.kind != .put || event.record.version > 1 {
+                if !isFirst { revisions.removeLast() }
+                (cursor, lacksPrevious) = (complete, true)
+                return false
+            }
+            if isFirst { revisions.append([]) }
             revisions[revisions.count - 1].append(event)
             effort -= 32 + bytes(of: event) / 4
             return true
@@ -49,11 +76,17 @@ public struct EtcdWatch: Sendable {
         return revisions
     }
 
+    /// Joins the revisions before its creation, as etcd does.
+    func joiningPast(_ revisions: [[Event]]) -> [[Event]] {
+        let past = revisions.prefix { $0[0].revision <= createdAt }
+        return past.count < 2 ? revisions : [Array(past.joined())] + revisions[past.count...]
+    }
+
     private func bytes(of event: Event) -> Int {
         event.record.byteCount + (hasPrevious ? event.previous?.byteCount ?? 0 : 0)
     }
 
-    /// The events of one revision, as one message or as its fragments.
+    /// Events as one message or as its fragments.
     func messages(_ events: [Event], _ header: EtcdResponses) -> [EtcdMessage] {
         var messages: [EtcdMessage] = []
         var rest = events[...]
@@ -67,32 +100,30 @@ public struct EtcdWatch: Sendable {
             rest.removeFirst(part.count)
             messages.append(
                 header.streamed(bytes: part.reduce(0) { $0 + 128 + bytes(of: $1) }) { [rest] in
-                    $0.field("watch_id", signed: id)
-                    $0.field("fragment", !rest.isEmpty)
-                    $0.longArray("events") { append(Array(part), to: &$0) }
+                    $0.field(2, "watch_id", signed: id)
+                    $0.field(7, "fragment", !rest.isEmpty)
+                    let shared = part.reduce(0) {
+                        $0 + $1.record.storedBytes + ($1.previous?.storedBytes ?? 0)
+                    }
+                    $0.longArray("events", Array(part), sharedBytes: shared) { list, event in
+                        list.object(11, nil) { write(event, to: &$0) }
+                    }
                 })
         }
         return messages
     }
 
-    private func append(_ events: [Event], to text: inout PartedText) {
-        let shared = events.reduce(0) { $0 + $1.record.storedBytes + ($1.previous?.storedBytes ?? 0) }
-        text.append(events, sharedBytes: shared) { event, bytes in
-            EtcdWriter.appendElement(to: &bytes) { $0.object(nil) { write(event, to: &$0) } }
-        }
-    }
-
     private func write(_ event: Event, to writer: inout EtcdWriter) {
         if event.kind == .put {
-            writer.field("kv", event.record)
+            writer.field(2, "kv", event.record)
         } else {
-            writer.field("type", text: "DELETE")
-            writer.object("kv") { pair in
-                event.record.withKey { pair.field("key", $0) }
-                pair.field("mod_revision", event.revision.rawValue)
+            writer.field(1, "type", choice: ("DELETE", 1))
+            writer.object(2, "kv") { pair in
+                event.record.withKey { pair.field(1, "key", $0) }
+                pair.field(3, "mod_revision", event.revision.rawValue)
             }
         }
-        if hasPrevious, let previous = event.previous { writer.field("prev_kv", previous) }
+        if hasPrevious, let previous = event.previous { writer.field(3, "prev_kv", previous) }
     }
 }
 
@@ -101,11 +132,11 @@ extension EtcdReader {
     mutating func watch(_ body: Span<UInt8>) throws(EtcdError) -> EtcdWatchCommand? {
         var command: EtcdWatchCommand?
         try message(body) { reader throws(EtcdError) in
-            if reader.isField("create_request", "createRequest", in: body) {
+            if reader.isField(1, "create_request", "createRequest", in: body) {
                 command = .create(try reader.newWatch(body))
-            } else if reader.isField("cancel_request", "cancelRequest", in: body) {
-                command = .cancel(id: try reader.integer("watch_id", or: "watchId", body))
-            } else if reader.isField("progress_request", "progressRequest", in: body) {
+            } else if reader.isField(2, "cancel_request", "cancelRequest", in: body) {
+                command = .cancel(id: try reader.integer(1, "watch_id", or: "watchId", body))
+            } else if reader.isField(3, "progress_request", "progressRequest", in: body) {
                 try reader.message(body) { _ in false }
                 command = .progress
             } else {
@@ -120,21 +151,23 @@ extension EtcdReader {
         var watch = EtcdWatch()
         var keys = EtcdKeys()
         try message(body) { reader throws(EtcdError) in
-            if reader.isField("start_revision", "startRevision", in: body) {
+            if reader.isField(3, "start_revision", "startRevision", in: body) {
                 watch.start = try reader.integer(body)
-            } else if reader.isField("watch_id", "watchId", in: body) {
+            } else if reader.isField(7, "watch_id", "watchId", in: body) {
                 watch.id = try reader.integer(body)
-            } else if reader.isField("prev_kv", "prevKv", in: body) {
+            } else if reader.isField(6, "prev_kv", "prevKv", in: body) {
                 watch.hasPrevious = try reader.boolean()
-            } else if reader.isField("progress_notify", "progressNotify", in: body) {
+            } else if reader.isField(4, "progress_notify", "progressNotify", in: body) {
                 watch.wantsProgress = try reader.boolean()
-            } else if reader.isField("fragment", in: body) {
+            } else if reader.isField(8, "fragment", in: body) {
                 watch.mayFragment = try reader.boolean()
-            } else if reader.isField("filters", in: body) {
-                try reader.elements(body) { reader throws(EtcdError) in
-                    let isPut = try reader.choice([("NOPUT", true), ("NODELETE", false)], body)
-                    if isPut { watch.omitsPuts = true } else { watch.omitsDeletes = true }
+            } else if reader.isField(5, "filters", in: body) {
+                var omitted: [Event.Kind] = []
+                try reader.elements(&omitted, mayBePacked: true, body) { reader throws(EtcdError) in
+                    try reader.choice([("NOPUT", .put), ("NODELETE", .delete)], body)
                 }
+                if omitted.contains(.put) { watch.omitsPuts = true }
+                if omitted.contains(.delete) { watch.omitsDeletes = true }
             } else {
                 return try keys.read(&reader, body)
             }

@@ -1,61 +1,45 @@
-// Writes messages in the JSON mapping of Protocol Buffers.
+// Writes messages in either coding.
 internal import RastAPI
 internal import RastHTTP
 internal import RastJSON
 internal import RastKeyValue
 
-/// Integers are strings, and bytes are Base64. A field that is zero, false or empty is omitted: clients take
-/// the presence of some fields for their value.
+/// Each field has its number, which in protobuf must be below 16, and its name. An element of an array has no
+/// name.
+///
+/// A field that is zero, false or empty is omitted: clients of JSON take the presence of some fields for
+/// their value. In JSON, integers are strings, and bytes are Base64.
 struct EtcdWriter {
+    private let coding: EtcdCoding
     private var out = PartedText()
     /// Whether the next field or element is the first one.
     private var isFirst = true
 
-    static func message(capacity: Int = 512, _ fields: (inout EtcdWriter) -> Void) -> [UInt8] {
-        parts(capacity: capacity, fields).joined
+    static func message(
+        _ coding: EtcdCoding, capacity: Int = 512, _ fields: (inout EtcdWriter) -> Void
+    ) -> [UInt8] {
+        parts(coding, capacity: capacity, fields).joined
     }
 
-    static func parts(capacity: Int = 512, _ fields: (inout EtcdWriter) -> Void) -> PartedText {
-        var writer = EtcdWriter()
+    static func parts(
+        _ coding: EtcdCoding, capacity: Int = 512, _ fields: (inout EtcdWriter) -> Void
+    ) -> PartedText {
+        var writer = EtcdWriter(coding: coding)
         writer.out.bytes.reserveCapacity(capacity)
-        writer.object(nil, fields)
+        guard coding == .protobuf else {
+            writer.object(0, nil, fields)
+            return writer.out
+        }
+        writer.out.bytes.append(literal: "\0\0\0\0\0")
+        fields(&writer)
+        let length = writer.out.count - Request.grpcPrefixBytes
+        for index in 1...4 { writer.out.bytes[index] = UInt8(truncatingIfNeeded: length >> (32 - 8 * index)) }
         return writer.out
     }
 
-    /// Appends one element of an array to other bytes.
-    static func appendElement(to bytes: inout [UInt8], _ write: (inout EtcdWriter) -> Void) {
-        var writer = EtcdWriter()
-        swap(&writer.out.bytes, &bytes)
-        write(&writer)
-        swap(&writer.out.bytes, &bytes)
-    }
+    // Structure -------------------------------------------------------------------------------------------
 
-    /// An array that `write` appends as a list of a ``PartedText``. It must not be empty.
-    mutating func longArray(_ name: StaticString, _ write: (inout PartedText) -> Void) {
-        begin(name, "[")
-        write(&out)
-        out.bytes.append(UInt8(ascii: "]"))
-    }
-
-    /// An array of records that are encoded later.
-    mutating func array(_ name: StaticString, records: [Record], hasValues: Bool = true) {
-        if records.isEmpty { return }
-        longArray(name) { Self.append(records, hasValues: hasValues, to: &$0) }
-    }
-
-    /// A record that is encoded later.
-    mutating func field(_ name: StaticString, later record: Record) {
-        begin(name, "")
-        Self.append([record], hasValues: true, to: &out)
-    }
-
-    private static func append(_ records: [Record], hasValues: Bool, to text: inout PartedText) {
-        text.append(records: records) { record, bytes in
-            appendElement(to: &bytes) { $0.field(nil, record, hasValue: hasValues) }
-        }
-    }
-
-    /// Begins a field, or without a name an element of an array.
+    /// Begins a field of JSON, or an element.
     private mutating func begin(_ name: StaticString?, _ opening: StaticString, number: UInt64? = nil) {
         let needsComma = !isFirst
         isFirst = false
@@ -73,65 +57,166 @@ struct EtcdWriter {
         }
     }
 
-    mutating func object(_ name: StaticString?, _ fields: (inout EtcdWriter) -> Void) {
-        begin(name, "{")
+    private mutating func enclose(
+        _ name: StaticString?, _ opening: StaticString, _ closing: StaticString,
+        _ content: (inout EtcdWriter) -> Void
+    ) {
+        begin(name, opening)
         isFirst = true
-        fields(&self)
+        content(&self)
         isFirst = false
-        out.bytes.append(UInt8(ascii: "}"))
+        out.bytes.append(literal: closing)
+    }
+
+    mutating func object(_ number: UInt8, _ name: StaticString?, _ fields: (inout EtcdWriter) -> Void) {
+        guard coding == .protobuf else { return enclose(name, "{", "}", fields) }
+        // Most messages are short, so the length gets one byte at first.
+        out.bytes.append(capacity: 2) { $0.write(field: number, length: 0) }
+        let (offset, start) = (out.bytes.count - 1, out.count)
+        fields(&self)
+        let length = out.count - start
+        guard length >= 0x80 else {
+            out.bytes[offset] = UInt8(length)
+            return
+        }
+        var digits: [UInt8] = []
+        digits.append(capacity: 10) { $0.write(varint: UInt64(length)) }
+        out.bytes[offset] = digits.removeLast()
+        out.insert(digits, at: offset)
     }
 
     mutating func array<Elements: Collection>(
         _ name: StaticString, _ elements: Elements, _ write: (inout EtcdWriter, Elements.Element) -> Void
     ) {
+        guard coding == .json else { return elements.forEach { write(&self, $0) } }
         if elements.isEmpty { return }
-        begin(name, "[")
-        isFirst = true
-        for element in elements { write(&self, element) }
-        isFirst = false
-        out.bytes.append(UInt8(ascii: "]"))
+        enclose(name, "[", "]") { for element in elements { write(&$0, element) } }
     }
 
-    mutating func field(_ name: StaticString, _ number: UInt64) {
-        if number != 0 { begin(name, "\"", number: number) }
+    // Large values ----------------------------------------------------------------------------------------
+
+    /// An array whose elements are encoded only while it is sent, unless it is short.
+    ///
+    /// `ownBytes` and `sharedBytes` are the memory that they refer to, as for a ``PartedText``.
+    mutating func longArray<Item: Sendable>(
+        _ name: StaticString, _ items: [Item], ownBytes: Int = 0, sharedBytes: Int = 0,
+        _ write: @escaping @Sendable (inout EtcdWriter, Item) -> Void
+    ) {
+        let bytes = out.bytes.count + 32 * items.count + ownBytes + sharedBytes
+        if items.isEmpty || bytes < Self.shortBytesMax { return array(name, items, write) }
+        guard coding == .json else { return appendLater(items, ownBytes, sharedBytes, write) }
+        enclose(name, "[", "]") { $0.appendLater(items, ownBytes, sharedBytes, write) }
+    }
+    private static let shortBytesMax = 16 << 10
+
+    mutating func array(_ number: UInt8, _ name: StaticString, records: [Record], hasValues: Bool = true) {
+        longArray(name, records, sharedBytes: records.reduce(0) { $0 + $1.storedBytes }) {
+            $0.field(number, nil, $1, hasValue: hasValues)
+        }
     }
 
-    mutating func field(_ name: StaticString, signed number: Int64) {
-        if number != 0 { begin(name, number < 0 ? "\"-" : "\"", number: number.magnitude) }
+    mutating func field(_ number: UInt8, _ name: StaticString, later record: Record) {
+        if out.bytes.count + record.storedBytes < Self.shortBytesMax { return field(number, name, record) }
+        if coding == .json { begin(name, "") }
+        appendLater([record], 0, record.storedBytes) { $0.field(number, nil, $1) }
     }
 
-    mutating func field(_ name: StaticString, lease: UInt64) { field(name, signed: Int64(bitPattern: lease)) }
+    private mutating func appendLater<Item: Sendable>(
+        _ items: [Item], _ ownBytes: Int, _ sharedBytes: Int,
+        _ write: @escaping @Sendable (inout EtcdWriter, Item) -> Void
+    ) {
+        var list = PartedText()
+        list.append(items, ownBytes: ownBytes, sharedBytes: sharedBytes, hasCommas: coding == .json) {
+            [coding] item, bytes in
+            var writer = EtcdWriter(coding: coding)
+            swap(&writer.out.bytes, &bytes)
+            write(&writer, item)
+            swap(&writer.out.bytes, &bytes)
+        }
+        // The enclosing messages need its length.
+        if coding == .protobuf { _ = list.measure(keepingParts: true) }
+        out.append(list)
+    }
 
-    /// Integers of 32 bits are numbers.
-    mutating func field(_ name: StaticString, short number: UInt32) {
-        if number == 0 { return }
+    // Values ----------------------------------------------------------------------------------------------
+
+    mutating func field(_ number: UInt8, _ name: StaticString, _ value: UInt64) {
+        if value == 0 { return }
+        guard coding == .protobuf else { return begin(name, "\"", number: value) }
+        out.bytes.append(capacity: 11) { $0.write(field: number, varint: value) }
+    }
+
+    mutating func field(_ number: UInt8, _ name: StaticString, signed value: Int64) {
+        guard coding == .json, value < 0 else { return field(number, name, UInt64(bitPattern: value)) }
+        begin(name, "\"-", number: value.magnitude)
+    }
+
+    mutating func field(_ number: UInt8, _ name: StaticString, lease: UInt64) {
+        field(number, name, signed: Int64(bitPattern: lease))
+    }
+
+    /// In JSON, integers of 32 bits are numbers.
+    mutating func field(_ number: UInt8, _ name: StaticString, short value: UInt32) {
+        guard coding == .json, value != 0 else { return field(number, name, UInt64(value)) }
         begin(name, "")
-        out.bytes.append(decimal: UInt64(number))
+        out.bytes.append(decimal: UInt64(value))
     }
 
-    mutating func field(_ name: StaticString, _ flag: Bool) { if flag { begin(name, "true") } }
+    mutating func field(_ number: UInt8, _ name: StaticString, _ flag: Bool) {
+        guard flag else { return }
+        if coding == .json { begin(name, "true") } else { field(number, name, 1) }
+    }
 
-    mutating func field(_ name: StaticString?, _ bytes: Span<UInt8>) {
+    /// A case of an enumeration.
+    mutating func field(_ number: UInt8, _ name: StaticString, choice: (name: String, number: UInt64)) {
+        if coding == .json {
+            field(number, name, text: choice.name)
+        } else {
+            field(number, name, choice.number)
+        }
+    }
+
+    mutating func field(_ number: UInt8, _ name: StaticString?, _ bytes: Span<UInt8>) {
         if bytes.isEmpty { return }
+        guard coding == .json else {
+            return out.bytes.append(capacity: 11 + bytes.count) {
+                $0.write(field: number, length: bytes.count)
+                $0.write(bytes: bytes)
+            }
+        }
         begin(name, "\"")
         out.bytes.append(base64: bytes)
         out.bytes.append(UInt8(ascii: "\""))
     }
 
-    mutating func field(_ name: StaticString?, text: String) {
+    mutating func field(_ number: UInt8, _ name: StaticString?, text: String) {
         if text.isEmpty { return }
+        guard coding == .json else {
+            let bytes = Array(text.utf8)
+            return field(number, name, bytes.span)
+        }
         begin(name, "")
         out.bytes.append(jsonText: text)
     }
 
-    mutating func field(_ name: StaticString?, _ record: Record, hasValue: Bool = true) {
-        object(name) { pair in
-            record.withKey { pair.field("key", $0) }
-            pair.field("create_revision", record.createdRevision.rawValue)
-            pair.field("mod_revision", record.revision.rawValue)
-            pair.field("version", record.version)
-            if hasValue { record.withValue { pair.field("value", $0) } }
-            pair.field("lease", lease: record.lease)
+    mutating func field(_ number: UInt8, _ name: StaticString?, _ record: Record, hasValue: Bool = true) {
+        func fields(_ pair: inout EtcdWriter) {
+            record.withKey { pair.field(1, "key", $0) }
+            pair.field(2, "create_revision", record.createdRevision.rawValue)
+            pair.field(3, "mod_revision", record.revision.rawValue)
+            pair.field(4, "version", record.version)
+            if hasValue { record.withValue { pair.field(5, "value", $0) } }
+            pair.field(6, "lease", lease: record.lease)
         }
+        guard coding == .protobuf else { return object(number, name, fields) }
+        // With the length in advance, no value is moved for it.
+        func size(_ value: UInt64) -> Int { value == 0 ? 0 : 1 + varintBytes(value) }
+        let valueCount = hasValue ? record.valueCount : 0
+        let length =
+            size(UInt64(record.keyCount)) + record.keyCount + size(record.createdRevision.rawValue)
+            + size(record.revision.rawValue) + size(record.version) + size(UInt64(valueCount)) + valueCount
+            + size(record.lease)
+        out.bytes.append(capacity: 11) { $0.write(field: number, length: length) }
+        fields(&self)
     }
 }

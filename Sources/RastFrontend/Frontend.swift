@@ -30,6 +30,8 @@ public struct Frontend: ~Copyable {
     var departing: [CallID] = []
     /// Peers' connections that are not registered with the urgent poller yet.
     var newPeers: [SlotToken] = []
+    /// The phase of the shutdown that connections of HTTP/2 were told about.
+    var announcedPhase: (isLeaving: Bool, isStopping: Bool) = (false, false)
 
     public init(
         _ settings: FrontendSettings, _ identity: FrontendIdentity, _ credentials: AccessCredentials,
@@ -65,7 +67,8 @@ public struct Frontend: ~Copyable {
 
     /// When the next iteration is due though nothing happens.
     public var wakeAt: UInt64 {
-        let owners = min(calls.forwarder.wakeAt, calls.scheduler.wakeAt, calls.watches.wakeAt)
+        let owners = min(
+            calls.forwarder.wakeAt, calls.scheduler.wakeAt, calls.watches.wakeAt, calls.leaderless.wakeAt)
         return min(owners, calls.schedule.timers.next ?? .max, calls.memory.wakeAt(now))
     }
 
@@ -96,6 +99,7 @@ public struct Frontend: ~Copyable {
     /// Sends the written events to the live watchers.
     public mutating func serveWatchers() {
         calls.watches.serve(&calls)
+        flushFrames()
         removeClosed()
     }
 
@@ -158,6 +162,7 @@ public struct Frontend: ~Copyable {
 
     public var isBusy: Bool {
         !calls.schedule.unflushed.isEmpty || !calls.schedule.sending.isEmpty || needsHistory
+            || !calls.schedule.frames.connections.isEmpty
             || calls.ids.contains { calls[$0].isStreaming || calls[$0].isInFlight }
     }
 

@@ -5,6 +5,16 @@ internal import RastAccess
 internal import RastHTTP
 internal import RastKeyValue
 
+/// Whether the clients' port takes HTTP/2.
+public enum HTTP2Mode: String, Sendable {
+    /// With TLS, only from clients that do not offer HTTP/1.1. So no client changes its protocol by an
+    /// upgrade.
+    case yes
+    /// With TLS, from all clients that offer it.
+    case prefer
+    case no
+}
+
 /// The part of a node's flags that concerns its clients. The defaults are those of `rast serve`.
 public struct FrontendSettings: Sendable {
     public var node: NodeID
@@ -23,6 +33,7 @@ public struct FrontendSettings: Sendable {
     public var slowRequest = Interval.milliseconds(1_000)
     /// Whether clients are redirected to the leader. Otherwise this node forwards their requests.
     public var mayRedirect = true
+    public var http2 = HTTP2Mode.yes
     public var originPolicy: OriginPolicy?
     /// Whether every port serves etcd's API. Otherwise only ``etcdPort`` does.
     public var servesEtcdEverywhere = true

@@ -35,6 +35,9 @@
         }
     }
 
+    @inlinable @inline(__always)
+    public mutating func write(byte: UInt8) { unsafe take(1).pointee = byte }
+
     /// Writes the number in decimal digits, at most 20.
     @inlinable
     public mutating func write(decimal: UInt64) {

@@ -1,8 +1,14 @@
 // Protocol negotiation (RFC 7301), which also separates peers from clients on one port.
 internal import CRastOpenSSL
 
+/// The protocols that a server can select, by their names in ALPN.
+public enum ApplicationProtocol: String, Sendable {
+    case http1 = "http/1.1"
+    case http2 = "h2"
+}
+
 enum ALPN {
-    private static let http = "http/1.1"
+    private static let http = ApplicationProtocol.http1.rawValue
     /// A peer offers it to get the peers' certificate. It is never selected, and proves nothing.
     private static let peer = "rast-peer"
 
@@ -16,9 +22,10 @@ enum ALPN {
         SSL_CTX_set_client_hello_cb(context, { ssl, _, _ in ALPN.selectContext(ssl) }, nil)
         SSL_CTX_set_alpn_select_cb(
             context,
-            { _, selected, length, list, count, _ in
+            { ssl, selected, length, list, count, _ in
                 let list = UnsafeBufferPointer(start: list, count: Int(count))[...]
-                guard let name = ALPN.find(ALPN.http, in: list) else {
+                let protocols = TLSSession.owner(of: ssl)?.protocols ?? []
+                guard let name = protocols.compactMap({ ALPN.find($0.rawValue, in: list) }).first else {
                     return ALPN.find("http/1.0", in: list) == nil
                         ? SSL_TLSEXT_ERR_ALERT_FATAL : SSL_TLSEXT_ERR_NOACK
                 }

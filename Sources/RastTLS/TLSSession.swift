@@ -36,6 +36,8 @@ public final class TLSSession: @unchecked Sendable {
     /// The limit for the next write. A blocked one must be repeated with the same length (SSL_write(3)).
     private var writeBytesMax = Int(SSL3_RT_MAX_PLAIN_LENGTH)
 
+    /// A server selects the first of these that its client offers. Set it before the handshake.
+    public var protocols = [ApplicationProtocol.http1]
     /// Why the connection broke.
     public private(set) var failure: String?
     /// Whether TLS failed, and not the network. Another attempt with the same settings would fail too.

@@ -3,12 +3,13 @@ internal import RastHTTP
 internal import RastJSON
 public import RastKeyValue
 
-/// An error of etcd's JSON API. Clients compare its text, so the texts of etcd are exact.
+/// An error of etcd's API. Clients compare its text, so the texts of etcd are exact.
 public struct EtcdError: Error, Equatable, Sendable {
     /// The status codes of gRPC.
     public enum RPCCode: UInt64, Sendable {
         case unknown = 2
         case invalidArgument = 3
+        case deadlineExceeded = 4
         case notFound = 5
         case permissionDenied = 7
         case resourceExhausted = 8
@@ -22,6 +23,7 @@ public struct EtcdError: Error, Equatable, Sendable {
             switch self {
             case .unknown: 500
             case .invalidArgument, .outOfRange: 400
+            case .deadlineExceeded: 504
             case .notFound: 404
             case .permissionDenied: 403
             case .resourceExhausted: 429
@@ -43,6 +45,7 @@ public struct EtcdError: Error, Equatable, Sendable {
 
     public static let tooLarge = EtcdError(.invalidArgument, "etcdserver: request is too large")
     public static let permissionDenied = EtcdError(.permissionDenied, "etcdserver: permission denied")
+    public static let noLeader = EtcdError(.unavailable, "etcdserver: no leader")
 
     public init(_ refusal: Refusal) {
         switch refusal.status {
@@ -63,26 +66,43 @@ public struct EtcdError: Error, Equatable, Sendable {
 extension ResponseWriter {
     /// `200` with a message of etcd's API. A write names its revision for the node that has forwarded it.
     public func append(etcd message: [UInt8], written: Revision? = nil, to out: inout [UInt8]) {
-        begin(Self.object, to: &out)
-        if let written { field("Rast-Revision: ", written.rawValue, to: &out) }
-        end(message.span, to: &out)
+        out.append(capacity: 160 + beginBytesMax + message.count) { out in
+            begin(etcdHead, to: &out)
+            if let written { field("Rast-Revision: ", written.rawValue, to: &out) }
+            end(bodyBytes: message.count, to: &out)
+            if !options.isHead { out.write(bytes: message.span) }
+        }
     }
+
+    /// The same response for a long message.
+    public func parts(etcd message: PartedText, written: Revision? = nil) -> PartedText {
+        var head: [UInt8] = []
+        begin(etcdHead, to: &head)
+        if let written { field("Rast-Revision: ", written.rawValue, to: &head) }
+        return parts(head: head, body: message)
+    }
+
+    /// The framer of gRPC sends the same fields for every success.
+    private var etcdHead: StaticString { options.isForGRPC ? "HTTP/1.1 200 OK\r\n" : Self.object }
 
     /// `200` and the head of a stream of messages.
     public func appendEtcdStreamHead(to out: inout [UInt8]) {
-        beginStream(Self.object, to: &out)
+        beginStream(etcdHead, to: &out)
         out.append(literal: "X-Accel-Buffering: no\r\n")
         endStreamHead(to: &out)
     }
 
     /// The response to `/health`.
     public func appendEtcdHealth(_ isHealthy: Bool, to out: inout [UInt8]) {
+        // A message of two bytes, whose field 1 is SERVING or NOT_SERVING.
+        if options.isForGRPC { return append(etcd: [0, 0, 0, 0, 2, 0x08, isHealthy ? 1 : 2], to: &out) }
         beginEtcd(isHealthy ? 200 : 503, to: &out)
         end(Array("{\"health\":\"\(isHealthy)\"}".utf8).span, to: &out)
     }
 
     /// `cause` is rast's own code. It tells a write that was not applied from one with an unknown outcome.
     public func append(etcd error: EtcdError, cause: ErrorCode? = nil, to out: inout [UInt8]) {
+        if options.isForGRPC { return append(grpc: error, cause: cause, to: &out) }
         beginEtcd(error.code.status, to: &out)
         if let cause { out.append(text: "Rast-Error: \(cause.rawValue)\r\n") }
         if error.code == .unauthenticated {
@@ -98,6 +118,7 @@ extension ResponseWriter {
 
     /// Unknown paths and methods get plain text, as from etcd.
     func append(forEtcd refusal: Refusal, to out: inout [UInt8]) {
+        if options.isForGRPC { return append(grpc: EtcdError(grpc: refusal), cause: refusal.code, to: &out) }
         guard refusal.code == .noRoute || refusal.allowing != nil else {
             return append(etcd: EtcdError(refusal), cause: refusal.code, to: &out)
         }

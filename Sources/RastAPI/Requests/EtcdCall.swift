@@ -1,4 +1,4 @@
-// The paths of etcd's JSON API.
+// The paths of etcd's API, in JSON and in gRPC.
 
 /// A procedure of etcd's API.
 public enum EtcdCall: UInt8, CaseIterable, Sendable {
@@ -42,6 +42,54 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
         case .users: "auth/"
         }
     }
+
+    /// The path of its method in gRPC.
+    public var method: StaticString {
+        switch self {
+        case .range: "/etcdserverpb.KV/Range"
+        case .transaction: "/etcdserverpb.KV/Txn"
+        case .put: "/etcdserverpb.KV/Put"
+        case .deleteRange: "/etcdserverpb.KV/DeleteRange"
+        case .compaction: "/etcdserverpb.KV/Compact"
+        case .keepAlive: "/etcdserverpb.Lease/LeaseKeepAlive"
+        case .grant: "/etcdserverpb.Lease/LeaseGrant"
+        case .revoke: "/etcdserverpb.Lease/LeaseRevoke"
+        case .timeToLive: "/etcdserverpb.Lease/LeaseTimeToLive"
+        case .leases: "/etcdserverpb.Lease/LeaseLeases"
+        case .watch: "/etcdserverpb.Watch/Watch"
+        case .members: "/etcdserverpb.Cluster/MemberList"
+        case .status: "/etcdserverpb.Maintenance/Status"
+        case .alarm: "/etcdserverpb.Maintenance/Alarm"
+        case .hash: "/etcdserverpb.Maintenance/Hash"
+        case .authenticate: "/etcdserverpb.Auth/Authenticate"
+        case .lock: "/v3lockpb.Lock/Lock"
+        case .unlock: "/v3lockpb.Lock/Unlock"
+        case .campaign: "/v3electionpb.Election/Campaign"
+        case .proclaim: "/v3electionpb.Election/Proclaim"
+        case .leader: "/v3electionpb.Election/Leader"
+        case .observe: "/v3electionpb.Election/Observe"
+        case .resign: "/v3electionpb.Election/Resign"
+        case .snapshot: "/etcdserverpb.Maintenance/Snapshot"
+        case .defragment: "/etcdserverpb.Maintenance/Defragment"
+        case .transfer: "/etcdserverpb.Maintenance/MoveLeader"
+        case .memberChange: "/etcdserverpb.Cluster/Member"
+        case .users: "/etcdserverpb.Auth/"
+        }
+    }
+
+    /// The procedure of a method's path; nil if there is none.
+    static func find(method path: Span<UInt8>) -> EtcdCall? {
+        var number: UInt8 = 0
+        while let call = EtcdCall(rawValue: number) {
+            let isFolder = call == .memberChange || call == .users
+            if isFolder ? path.begins(with: call.method) : path.equals(call.method) { return call }
+            number += 1
+        }
+        return nil
+    }
+
+    /// Whether a client of gRPC sends any number of messages, and gets responses meanwhile.
+    public var isDuplex: Bool { self == .watch || self == .keepAlive }
 
     /// The procedure at a complete path; nil if there is none.
     static func find(_ path: Span<UInt8>) -> EtcdCall? {

@@ -38,6 +38,8 @@ public struct ResponseOptions: Sendable, Equatable {
     public var isForEventSource = false
     /// Errors have the form of etcd's.
     public var isForEtcd = false
+    /// Messages and errors of etcd's API have the form of gRPC.
+    public var isForGRPC = false
 
     public init(isHead: Bool = false, isVersion10: Bool = false, keepAlive: Bool = true) {
         self.isHead = isHead

@@ -11,6 +11,7 @@ public struct PartedText: Sendable {
         /// Its offset in ``bytes``.
         var offset: Int
         let count: Int
+        let hasCommas: Bool
         let write: @Sendable (Int, inout [UInt8]) -> Void
     }
 
@@ -22,6 +23,7 @@ public struct PartedText: Sendable {
     private var listBytes = 0
     /// The encoded size of the lists that were measured.
     private var measuredBytes = 0
+    private var isMeasured = true
     /// The memory of the records that it shares with the store.
     public private(set) var sharedBytes = 0
     /// The size of the largest part when it was measured.
@@ -43,19 +45,22 @@ public struct PartedText: Sendable {
 
     // Writing ---------------------------------------------------------------------------------------------
 
-    /// Appends a list whose items are separated by commas.
+    /// Appends a list.
     ///
     /// - Parameters:
     ///   - items: the items.
     ///   - ownBytes: the memory that only these items refer to.
     ///   - sharedBytes: the memory of the records that they refer to.
+    ///   - hasCommas: whether commas separate the items.
     ///   - write: appends one item.
     public mutating func append<Item: Sendable>(
-        _ items: [Item], ownBytes: Int = 0, sharedBytes: Int = 0,
+        _ items: [Item], ownBytes: Int = 0, sharedBytes: Int = 0, hasCommas: Bool = true,
         _ write: @escaping @Sendable (Item, inout [UInt8]) -> Void
     ) {
         if items.isEmpty { return }
-        lists.append(ItemList(offset: bytes.count, count: items.count) { write(items[$0], &$1) })
+        lists.append(
+            ItemList(offset: bytes.count, count: items.count, hasCommas: hasCommas) { write(items[$0], &$1) })
+        isMeasured = false
         listBytes += Self.listOverhead + items.capacity * MemoryLayout<Item>.stride + ownBytes
         self.sharedBytes += sharedBytes
     }
@@ -83,27 +88,38 @@ public struct PartedText: Sendable {
         bytes += other.bytes
         listBytes += other.listBytes
         measuredBytes += other.measuredBytes
+        isMeasured = isMeasured && other.isMeasured
         sharedBytes += other.sharedBytes
         partBytesMax = max(partBytesMax, other.partBytesMax)
     }
 
+    /// Inserts bytes before those at `offset`, and before a list that begins there.
+    public mutating func insert(_ inserted: some Collection<UInt8>, at offset: Int) {
+        bytes.insert(contentsOf: inserted, at: offset)
+        for index in lists.indices.reversed() {
+            guard lists[index].offset >= offset else { return }
+            lists[index].offset += inserted.count
+        }
+    }
+
     // Reading ---------------------------------------------------------------------------------------------
 
-    /// Finds the length by encoding all parts. A text of one part stays encoded.
-    public mutating func measure() -> Int {
-        if lists.isEmpty { return bytes.count }
+    /// Finds the length by encoding all parts. A text of one part stays encoded, unless it is to be
+    /// `keepingParts`, as one of many.
+    public mutating func measure(keepingParts: Bool = false) -> Int {
+        if isMeasured { return count }
         var (rest, part, total) = (self, [UInt8](), 0)
         while !rest.isOver {
             part.removeAll(keepingCapacity: true)
             rest.appendPart(to: &part)
-            if total == 0, rest.isOver {
+            if total == 0, rest.isOver, !keepingParts {
                 self = PartedText(part)
                 return part.count
             }
             total += part.count
             partBytesMax = max(partBytesMax, part.count)
         }
-        measuredBytes = total - bytes.count
+        (measuredBytes, isMeasured) = (total - bytes.count, true)
         return total
     }
 
@@ -115,7 +131,7 @@ public struct PartedText: Sendable {
             appendBytes(upTo: min(list.offset, next.offset + max(0, end - out.count)), to: &out)
             while next.item < list.count {
                 if out.count >= end { return }
-                if next.item > 0 { out.append(UInt8(ascii: ",")) }
+                if next.item > 0, list.hasCommas { out.append(UInt8(ascii: ",")) }
                 list.write(next.item, &out)
                 next.item += 1
             }

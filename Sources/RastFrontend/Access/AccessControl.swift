@@ -117,7 +117,8 @@ struct AccessControl {
         }
         var hash = caller.token.flatMap { $0.certificate == nil ? $0.hash : nil }
         if message.hasHead {
-            let field = message.head[.authorization].map(message.slice)
+            var field = message.head[.authorization].map(message.slice)
+            if message.isGRPC, let token = message.field(named: "token") { field = ByteSlice(token) }
             hash = field?.withSpan { presentedSecret(in: $0, mayBeBare: isEtcd) }.map(host.sha256)
         }
         guard let token = hash.map(token(withHash:)) ?? caller.certificateName.flatMap(token(forCertificate:))

@@ -146,9 +146,10 @@ extension CallTable {
                 calls[id].request.action.traits.contains(.read) || calls[id].etcd?.needsLeader == false
             let isUnchecked = calls[id].tokenCheck.generation == nil
             switch calls[id].phase {
-            case .watching, .following, .streaming, .encoding: if lapse(id) != nil { close(id) }
+            case .watching, .following, .streaming, .encoding, .listening:
+                if let refusal = lapse(id) { cutOff(id, EtcdError(grpc: refusal)) }
             // A write is judged at its place in the log. Any other reply is checked when it comes.
-            case .waiting where !isRead, .idle, .submitting, .forwarded:
+            case .waiting where !isRead, .idle, .submitting, .forwarded, .multiplexing:
                 continue
             // It has asked for the tokens, or waits for a leader that it can ask.
             case .waiting where isUnchecked, .receiving where isUnchecked: continue

@@ -55,6 +55,15 @@ public final class Caller {
         self.isAtPeerPort = isAtPeerPort
     }
 
+    /// The same proofs, for a stream that has a token of its own.
+    func forStream() -> Caller {
+        let copy = Caller(address: address, isLoopback: isLoopback, isAtPeerPort: isAtPeerPort)
+        (copy.usesTLS, copy.clientCertificate, copy.certificateName) = (
+            usesTLS, clientCertificate, certificateName
+        )
+        return copy
+    }
+
     /// The name and grants that a forwarded request was checked with where it arrived.
     static func forwarded(in message: RequestMessage) throws(Refusal) -> Caller? {
         guard let field = message.field(named: "rast-token") else { return nil }

@@ -1,6 +1,7 @@
 // One request and its response, independent of the connection that carries them (decision 27).
 internal import RaftCore
 internal import RastAPI
+internal import RastEtcdAPI
 internal import RastHTTP
 internal import RastIO
 internal import RastJSON
@@ -13,7 +14,8 @@ typealias CallID = SlotToken
 
 /// A request in progress, from its head to the last byte of its response.
 ///
-/// An HTTP/1.1 connection uses one call for all its requests. A forwarded request has a call of its own.
+/// An HTTP/1.1 connection uses one call for all its requests. A forwarded request has a call of its own, and
+/// so has each open stream of HTTP/2.
 struct Call: ~Copyable {
     enum CallPhase {
         /// There is no request. Earlier responses may still be unsent.
@@ -36,6 +38,10 @@ struct Call: ~Copyable {
         case streaming(ListStream)
         /// Another thread makes the response.
         case encoding(BackgroundResponse)
+        /// A call of gRPC waits for its client's next message.
+        case listening
+        /// The connection speaks HTTP/2. Its requests are those of other calls.
+        case multiplexing(HTTP2Connection)
     }
 
     /// The state of the other end, which outlasts a request.
@@ -48,8 +54,9 @@ struct Call: ~Copyable {
         var isEnding = false
     }
 
-    /// Nil for a request that a peer has forwarded.
+    /// Nil for a request that a peer has forwarded, and for a stream.
     var connection: SlotToken?
+    var stream: HTTP2Stream?
     /// The peer's request that has forwarded this one, and gets its response.
     var origin: PeerRequestID?
     var sender = Sender()
@@ -60,6 +67,8 @@ struct Call: ~Copyable {
     var memory = CallMemory()
     /// When it times out, and the soonest moment for which a timer is set.
     var timer = (deadline: UInt64.max, firesAt: UInt64.max)
+    /// The deadline that a client of gRPC has set. No timer is later.
+    var expiresAt = UInt64.max
     /// It is in ``Schedule/runnable``, or ``ResponseScheduler`` has paused it.
     var isRunnable = false
 
@@ -86,7 +95,8 @@ struct Call: ~Copyable {
     mutating func clear() {
         phase = .idle
         message.clear()
-        (hasRequest, heldAt, hasPolled) = (false, 0, false)
+        stream?.clear()
+        (hasRequest, heldAt, hasPolled, expiresAt) = (false, 0, false, .max)
         (memory.inputBytes, memory.parsedBytes) = (0, 0)
         newToken = nil
         etcd = nil
@@ -102,6 +112,11 @@ struct Call: ~Copyable {
     var isWaiting: Bool { if case .waiting = phase { true } else { false } }
     var isForwarded: Bool { if case .forwarded = phase { true } else { false } }
     var isPolling: Bool { if case .polling = phase { true } else { false } }
+    var isListening: Bool { if case .listening = phase { true } else { false } }
+    /// Whether its client sends messages while it gets responses.
+    var isDuplex: Bool { stream != nil && message.isGRPC && request.etcdCall?.isDuplex == true }
+    var coding: EtcdCoding { message.isGRPC ? .protobuf : .json }
+    var http2: HTTP2Connection? { if case .multiplexing(let http2) = phase { http2 } else { nil } }
     var background: BackgroundResponse? { if case .encoding(let response) = phase { response } else { nil } }
 
     /// Whether chunks of a response are still to be made.
@@ -113,15 +128,17 @@ struct Call: ~Copyable {
         case .waiting, .submitting, .forwarded, .following: true
         // The kernel does not take everything, or there are further requests. Peers always have further ones,
         // and repeat them.
-        case .idle, .receiving, .polling, .watching, .streaming, .encoding:
+        case .idle, .receiving, .polling, .watching, .streaming, .encoding, .listening, .multiplexing:
             sink.blockedSince != nil || sink.isSending || isRunnable && !sender.isPeer
+                || http2?.awaitsFarewell == true
         }
     }
 
     /// The memory that it holds: a large request, and responses that the client does not read.
     var bytesHeld: Int {
         let unsent = sink.buffer.bytesHeld
-        return memory.requestBytes + sink.peerRequests.bytesHeld + BufferPool.excess(unsent)
+        return memory.requestBytes + sink.peerRequests.bytesHeld
+            + (stream == nil ? BufferPool.excess(unsent) : HTTP2Stream.excess(unsent))
             + (background?.bytesHeld(besideUnsent: unsent) ?? 0)
     }
 
@@ -151,8 +168,10 @@ struct Call: ~Copyable {
         return max(timeout - min(timeout, waited), 1)
     }
 
-    /// The timeout of a transaction does not cover its response, whether it writes or not.
+    /// The timeout of a transaction does not cover its response, whether it writes or not. A client of gRPC
+    /// has a deadline of its own.
     func isTimedOut(at now: UInt64) -> Bool {
-        request.action != .transaction && startedAt + request.timeoutMilliseconds * 1_000_000 <= now
+        request.action != .transaction && !message.isGRPC
+            && startedAt + request.timeoutMilliseconds * 1_000_000 <= now
     }
 }

@@ -28,7 +28,9 @@ struct ResponseContext {
 extension CallTable {
     /// Answers that there is no result: where else to ask, or what is known of the outcome.
     mutating func fail(_ id: CallID, _ failure: ServiceFailure) {
-        if calls[id].etcd?.isStreaming == true { return stopReading(id) }
+        if let exchange = calls[id].etcd, exchange.isStreaming {
+            return EtcdAPI.interrupt(exchange, by: failure, id, &self)
+        }
         guard calls[id].hasRequest, !forwarder.holds(id, failure, &self) else { return }
         let (message, request) = (calls[id].message, calls[id].request)
         let mayRedirect = request.mayRedirect && !calls[id].isFromPeer
@@ -54,7 +56,7 @@ extension CallTable {
     mutating func refuse(_ id: CallID, _ refusal: Refusal, closing: Bool = false) {
         if refusal.deniesAccess { calls[id].caller?.audit { $0.isDenied = true } }
         // A stream that has begun can only be cut off.
-        if calls[id].etcd?.isStreaming == true { return stopReading(id) }
+        if calls[id].etcd?.isStreaming == true { return endMessages(id, EtcdError(grpc: refusal)) }
         // A peer would take the refusal for the response to an earlier request, which may be applied.
         guard calls[id].sink.peerRequests.isEmpty else {
             count(id, status: refusal.status)
@@ -92,8 +94,14 @@ extension CallTable {
         if isLast { stopReading(id) } else { finish(id) }
     }
 
-    /// Drops the request, and ends the connection after the responses that are written.
-    private mutating func stopReading(_ id: CallID) {
+    /// Ends a stream of etcd's API after the messages that are written. Only gRPC can name the reason.
+    mutating func endMessages(_ id: CallID, _ status: EtcdError) {
+        calls[id].stream?.endStatus = status
+        stopReading(id)
+    }
+
+    /// Drops the request, and ends the connection or the stream after the responses that are written.
+    mutating func stopReading(_ id: CallID) {
         endRequest(id)
         calls[id].sink.closesWhenSent = true
         flushLater(id)

@@ -117,10 +117,12 @@ extension CallTable {
             updateMemory(id)
         }
         let held = calls[id].memory.requestBytes
-        guard isLasting, held > 0, calls[id].memory.lastingBytes == 0 else { return true }
-        guard memory.lastingBytes + held <= shares.lastingBytesMax else { return false }
+        // A stream of gRPC is counted again with each batch of its messages.
+        let more = held - calls[id].memory.lastingBytes
+        guard isLasting, more != 0 else { return true }
+        guard more < 0 || memory.lastingBytes + more <= shares.lastingBytesMax else { return false }
         calls[id].memory.lastingBytes = held
-        memory.add(lasting: held)
+        memory.add(lasting: more)
         return true
     }
 

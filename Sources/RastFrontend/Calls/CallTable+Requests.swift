@@ -21,9 +21,14 @@ extension CallTable {
             let isChecked = calls[id].caller != nil || isFromPeer || access.isClosedByCluster
             if isChecked { unknownToken = try authenticate(id) }
             let (bytes, range) = (calls[id].message.bytes.bytes, calls[id].message.bytes.range)
-            calls[id].request = try Request(
-                calls[id].message.head, in: bytes.span.extracting(range),
-                limits: isFromPeer ? limits.forwardedRequests : limits.requests, scratch: &scratch)
+            if calls[id].message.isGRPC {
+                calls[id].request = try Request(
+                    grpc: calls[id].message.head, in: bytes.span.extracting(range), limits: limits.requests)
+            } else {
+                calls[id].request = try Request(
+                    calls[id].message.head, in: bytes.span.extracting(range),
+                    limits: isFromPeer ? limits.forwardedRequests : limits.requests, scratch: &scratch)
+            }
             (isParsed, calls[id].hasRequest) = (true, true)
             if isChecked, unknownToken == nil { try authorize(id) }
             if isChecked, calls[id].message.head.framing == .chunked { limitChunks(id) }

@@ -15,8 +15,11 @@ extension CallTable {
         let route = calls[id].route
         var options = ResponseOptions(isHead: calls[id].message.isHead)
         options.isForEtcd = route?.isEtcd == true
+        if calls[id].message.isGRPC { (options.isForEtcd, options.isForGRPC) = (true, true) }
         // The node that the client has asked adds the rest.
-        if calls[id].isFromPeer { return ResponseWriter(.bare, options, now: service.clusterTime) }
+        if calls[id].isFromPeer || options.isForGRPC {
+            return ResponseWriter(.bare, options, now: service.clusterTime)
+        }
         // After a response that announces the end of the connection, no request that has arrived may be
         // carried out (RFC 9112 §9.6).
         let isLast = closing || phase.isStopping || phase.isLeaving && calls[id].message.surplus <= 0

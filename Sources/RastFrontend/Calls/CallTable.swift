@@ -30,6 +30,7 @@ struct CallTable: ~Copyable {
     var access: AccessControl
     var auditTime: (milliseconds: UInt64, text: String) = (0, "")
     var schedule = Schedule()
+    var leaderless = LeaderlessTimer()
     var budget: TimeBudget
     var memory: ConnectionMemory
     var responses: ResponseContext
@@ -85,13 +86,20 @@ struct CallTable: ~Copyable {
     mutating func remove(_ id: CallID) -> Call? {
         guard var call = calls.remove(id) else { return nil }
         memory.remove(&call.memory)
-        if !call.isFromPeer { identity.share.connections.subtract(1, ordering: .relaxed) }
+        if call.stream != nil {
+            identity.group.streams.subtract(1, ordering: .relaxed)
+        } else if !call.isFromPeer {
+            identity.share.connections.subtract(1, ordering: .relaxed)
+        }
         (call.isRunnable, call.sink.isUnflushed, call.sink.isSending) = (false, false, false)
         return call
     }
 
-    /// Ends a call without a further response, and has its connection closed. Later replies are ignored.
+    /// Ends a call without a further response, and has its connection or its stream closed. Later replies are
+    /// ignored.
     mutating func close(_ id: CallID) {
+        calls[id].http2?.closeStreams(&self)
+        calls[id].stream?.cutOff(isBetweenMessages: calls[id].sink.isEmpty && calls[id].background == nil)
         if calls[id].caller?.unaudited != nil { audit(id, status: nil) }
         if let exchange = calls[id].etcd { EtcdAPI.withdraw(exchange, id, &self) }
         calls[id].background?.end(id, &self)
@@ -99,6 +107,14 @@ struct CallTable: ~Copyable {
         watches.leave(&calls[id])
         if let connection = calls[id].connection { schedule.closed.append(connection) }
         _ = remove(id)
+    }
+
+    /// Closes a call whose response has begun. A client of gRPC learns the reason.
+    mutating func cutOff(_ id: CallID, _ status: EtcdError) {
+        calls[id].stream?.endStatus = status
+        // A short rest, such as the head, does not take the place of the status.
+        if calls[id].stream != nil { _ = calls[id].sink.send() }
+        close(id)
     }
 
     // Waiting ---------------------------------------------------------------------------------------------
@@ -149,11 +165,18 @@ struct CallTable: ~Copyable {
         isReserved ? min(settings.headTime, .milliseconds(1_000)) : settings.headTime
     }
 
+    /// A body has the time of a head, and another second for each 16 KiB that have arrived.
+    mutating func awaitBody(_ id: CallID, after count: Int) {
+        let earned = UInt64(count) * (1_000_000_000 / (16 << 10))
+        setDeadline(id, at: calls[id].startedAt + settings.headTime.nanoseconds + earned)
+    }
+
     mutating func setDeadline(_ id: CallID, after interval: Interval) {
         setDeadline(id, at: now + interval.nanoseconds)
     }
 
     mutating func setDeadline(_ id: CallID, at deadline: UInt64) {
+        let deadline = min(deadline, calls[id].expiresAt)
         calls[id].timer.deadline = deadline
         // A timer that fires earlier checks the deadline then. The service ends a forwarded request in time.
         guard deadline < calls[id].timer.firesAt, !calls[id].isFromPeer else { return }

@@ -10,13 +10,13 @@ extension Frontend {
     /// Runs the next step of a call that needs no input. Returns whether another step may follow.
     mutating func advance(_ id: CallID) -> Bool {
         switch calls[id].phase {
-        case .idle, .waiting, .submitting, .forwarded: break
+        case .idle, .waiting, .submitting, .forwarded, .listening: break
+        case .multiplexing(let http2): read(http2)
         case .receiving: if let body = calls[id].message.body { return dispatch(id, body) }
         case .polling, .watching: calls.watches.resume(id, &calls)
         case .following:
             guard calls[id].sink.isEmpty, calls.hasStreamMemory(for: ListStream.chunkBytes, id) else { break }
-            calls[id].restartTimeout(at: now)
-            calls.ask(.read(.store, .confirmed(isLocal: false)), for: id)
+            if calls.contains(id) { EtcdAPI.follow(id, &calls) }
         case .streaming(let list): return list.sendChunk(id, &calls)
         case .encoding(let response): response.requestChunk(id, &calls)
         }
@@ -25,6 +25,7 @@ extension Frontend {
 
     private mutating func dispatch(_ id: CallID, _ body: ByteSlice) -> Bool {
         switch calls[id].request.action {
+        case .peer where calls[id].stream != nil: calls.refuse(id, .forbidden("Peers use HTTP/1.1."))
         case .peer(let call):
             submit(call, body, id)
             return false
@@ -41,9 +42,10 @@ extension Frontend {
     }
 
     private func servesEtcd(_ id: CallID) -> Bool {
-        guard !calls.settings.servesEtcdEverywhere, let token = calls[id].connection else { return true }
-        return calls.settings.etcdPort != nil
-            && connections[token].transport.localPort == calls.settings.etcdPort
+        guard !calls.settings.servesEtcdEverywhere, let transport = calls[id].sink.transport else {
+            return true
+        }
+        return calls.settings.etcdPort != nil && transport.localPort == calls.settings.etcdPort
     }
 
     // Replies ---------------------------------------------------------------------------------------------
@@ -74,7 +76,11 @@ extension Frontend {
         case .failed(let failure) where calls[id].isForwarded: calls.fail(id, failure)
         default: if calls[id].isWaiting { deliver(reply.result, to: id) }
         }
-        guard calls.contains(id), let token = calls[id].connection else { return }
+        guard calls.contains(id) else { return }
+        guard let token = calls[id].connection else {
+            if calls[id].stream != nil, calls[id].isReceiving { answered.append(id) }
+            return
+        }
         if calls[id].isIdle ? connections[token].hasUnread : calls[id].isReceiving {
             answered.append(id)
         } else if calls[id].isPolling {

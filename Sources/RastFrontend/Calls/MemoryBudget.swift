@@ -12,6 +12,9 @@ struct MemoryBudget {
     /// The most that requests hold together while they wait for changes.
     var lastingBytesMax: Int { bytesMax / 4 }
 
+    /// The most streams of HTTP/2 on all connections together.
+    var streamsMax: Int { bytesMax / HTTP2Stream.overheadBytes }
+
     /// The free memory that a response or a part waits for. One that is larger exceeds the limit alone.
     func required(for bytes: Int) -> Int { min(bytes, bytesMax / 2) }
 

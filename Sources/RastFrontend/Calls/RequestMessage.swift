@@ -16,6 +16,8 @@ struct RequestMessage {
     var surplus = 0
     /// The client waits for `100 Continue`. One that has begun to send its body does not.
     var awaitsContinue = false
+    /// Whether it is a call of gRPC: on a stream of HTTP/2, or forwarded from one.
+    var isGRPC = false
 
     /// The surplus while chunks are missing.
     static let unknownLength = Int.min
@@ -39,12 +41,18 @@ struct RequestMessage {
         if let shared = body, shared.count < shared.bytes.count { body = ByteSlice(shared.copied) }
     }
 
+    /// Whether a peer has forwarded it from a client of gRPC. No route of HTTP has such a path.
+    var isForwardedGRPC: Bool {
+        head.method == .post && head.form == .origin
+            && slice(head.path).withSpan { Route.find(method: $0) != nil }
+    }
+
     var isHead: Bool { hasHead && head.method == .head }
 
     /// The route of a request that may not have been checked.
     var route: Route? {
         guard hasHead, head.form == .origin || head.form == .absolute else { return nil }
-        return slice(head.path).withSpan { Route.find($0) }
+        return slice(head.path).withSpan { isGRPC ? Route.find(method: $0) : Route.find($0) }
     }
 
     /// Whether the rest of the body cannot be discarded, so that a refusal must end the connection.

@@ -15,6 +15,7 @@ struct Schedule {
     var forwardedResponses: [CallID] = []
     /// The connections of closed calls.
     var closed: [SlotToken] = []
+    let frames = UnflushedFrames()
     var timers = Timers()
 
     /// The most calls that an iteration continues, and the most whose time is over: as many as the poller
@@ -23,6 +24,7 @@ struct Schedule {
 
     var isEmpty: Bool {
         unflushed.isEmpty && sending.isEmpty && runnable.isEmpty && forwardedResponses.isEmpty
+            && frames.connections.isEmpty
     }
 }
 

@@ -1,6 +1,7 @@
 // Drives connections and their calls: events, deferred work, flushing and timeouts (http-api.md §10).
 internal import DequeModule
 internal import RaftCore
+internal import RastAPI
 public import RastIO
 internal import RastService
 
@@ -92,6 +93,7 @@ extension Frontend {
         answered.removeAll(keepingCapacity: true)
         calls.releaseMemoryForOthers()
         calls.abandonRevoked()
+        EtcdAPI.endLeaderless(&calls)
         deliverForwardedResponses()
         calls.shareCounts()
         for id in calls.schedule.unflushed where calls.contains(id) {
@@ -103,6 +105,7 @@ extension Frontend {
         if !calls.schedule.sending.isEmpty { continueSending() }
         calls.releaseLargeEvents()
         calls.resumeStarved()
+        flushFrames()
         removeClosed()
     }
 
@@ -117,7 +120,13 @@ extension Frontend {
     }
 
     private mutating func flush(_ id: CallID) {
-        guard calls.flush(id), calls[id].watcher == nil, let token = calls[id].connection else { return }
+        if let http2 = calls[id].http2 { return http2.flushLater() }
+        guard calls.flush(id), calls[id].watcher == nil else { return }
+        guard let token = calls[id].connection else {
+            if calls[id].sink.closesWhenSent { return calls.close(id) }
+            if !calls[id].isIdle { calls.makeRunnable(id) }
+            return
+        }
         if calls[id].sink.closesWhenSent {
             connections[token].endSending(&calls)
         } else if !calls[id].isIdle || connections[token].hasInput {
@@ -140,8 +149,16 @@ extension Frontend {
     }
 
     private mutating func expire(_ id: CallID) {
+        if now >= calls[id].expiresAt { return calls.cutOff(id, .deadlineExceeded) }
         switch calls[id].phase {
+        case .idle where calls[id].stream != nil: calls.close(id)
+        case .receiving where calls[id].stream != nil:
+            if calls[id].message.body == nil { calls.refuse(id, .requestTimeout, closing: true) }
         case .idle, .receiving: if let token = calls[id].connection { connections[token].expire(&calls) }
+        case .multiplexing(let http2): http2.expire(&calls)
+        // The connection notices a client that is gone. One that only does not read a stream keeps it.
+        case .listening: return
+        case .following where calls[id].message.isGRPC: return
         // The service has a deadline of its own for it.
         case .waiting, .submitting: return
         // The leader should have answered by now. The service knows whether it has the request.

@@ -106,6 +106,7 @@ extension Frontend {
             if try parser.advance(bytes.span, limits: calls.limits.forwardedMessages) {
                 calls[id].message.begin(parser.head, ByteSlice(bytes, 0..<parser.head.count))
                 calls[id].message.body = parser.head.completeBody(in: bytes.span).map { ByteSlice(bytes, $0) }
+                calls[id].message.isGRPC = calls[id].message.isForwardedGRPC
                 calls.begin(id)
                 process(id)
             }

@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
+internal import RastHTTP2
 internal import RastIO
 internal import RastWire
 
@@ -38,6 +39,8 @@ struct HTTP1Connection: ~Copyable {
     private var mayRead = true
     /// How often it may still be read from in this iteration.
     private var readsLeft = 0
+    /// Only a connection without an earlier request can be one of HTTP/2.
+    private var isNew = true
     /// Everything is read, so the connection ends when the peer's requests are answered.
     private(set) var hasEnded = false
 
@@ -45,7 +48,6 @@ struct HTTP1Connection: ~Copyable {
     private static let readsMax = 16
     private static let headBytesMax = 49 << 10
     private static let chunkBytes = 64 << 10
-    private static let bodyBytesPerSecond: UInt64 = 16 << 10
 
     init(_ transport: any Transport) { self.transport = transport }
 
@@ -135,6 +137,7 @@ struct HTTP1Connection: ~Copyable {
                 return beginRequest(&calls)
             }
         } catch {
+            if isNew, calls.settings.http2 != .no, hasPreface { return switchToHTTP2(&calls) }
             return refuse(Refusal(error, limits: calls.limits.messages), &calls)
         }
         if inbound.count == inbound.bytes.count {
@@ -149,7 +152,22 @@ struct HTTP1Connection: ~Copyable {
         return .read
     }
 
+    private var hasPreface: Bool { inbound.bytes[inbound.unread].starts(with: HTTP2Session.prefaceLine.utf8) }
+
+    /// Leaves the bytes to HTTP/2. This type is needed again only to end the connection.
+    private mutating func switchToHTTP2(_ calls: inout CallTable) -> NextStep {
+        let bytes = exchange(&inbound, with: ReceiveBuffer())
+        guard let http2 = HTTP2Connection(id, transport, bytes, calls.schedule.frames) else {
+            calls.close(id)
+            return .wait
+        }
+        (calls[id].phase, mayRead) = (.multiplexing(http2), true)
+        noteMemory(&calls)
+        return .next
+    }
+
     private mutating func beginRequest(_ calls: inout CallTable) -> NextStep {
+        isNew = false
         let framing = parser.head.framing
         let length = if case .length(let length) = framing { length } else { 0 }
         calls[id].message.surplus =
@@ -216,10 +234,8 @@ struct HTTP1Connection: ~Copyable {
         inbound.consume(offset)
     }
 
-    /// A body has the time of a head, and another second for each 16 KiB that have arrived.
     private func awaitBody(after count: Int, _ calls: inout CallTable) -> NextStep {
-        let earned = UInt64(count) * (1_000_000_000 / Self.bodyBytesPerSecond)
-        calls.setDeadline(id, at: calls[id].startedAt + calls.settings.headTime.nanoseconds + earned)
+        calls.awaitBody(id, after: count)
         return .read
     }
 

@@ -54,7 +54,7 @@ extension EtcdAPI {
         if exchange.isStreaming, calls.budget.isSpent { return calls.follow(id) }
         guard var stream = openStream(exchange, id, &calls) else { return }
         exchange.progress = .streaming(stream)
-        let messages = stream.advance(to: store, Self.header(store.revision, calls), token: caller?.token)
+        let messages = stream.advance(to: store, Self.header(store.revision, id, calls), token: caller?.token)
         calls.budget.noteLargeResponse()
         let bytes = messages.reduce(0) { $0 + $1.bytes }
         let isLarge = bytes >= 4 * TimeBudget.largeBytes
@@ -63,8 +63,21 @@ extension EtcdAPI {
         exchange.progress = .streaming(stream)
         if isLarge { return encodeLater(messages, bytes: bytes, id, &calls) }
         calls.send(chunks: messages.map { $0.encoded() }, id)
-        guard let keys = stream.awaitedKeys else { return calls.follow(id) }
+        guard let keys = stream.awaitedKeys, !hasMessages(id, calls) else { return calls.follow(id) }
         awaitChange(of: keys, after: store.revision, id, &calls)
+    }
+
+    /// A step of a stream has failed.
+    static func interrupt(
+        _ exchange: EtcdExchange, by failure: ServiceFailure, _ id: CallID, _ calls: inout CallTable
+    ) {
+        if exchange.awaitsLeader, calls[id].isWaiting { return calls.follow(id) }
+        if exchange.needsLeader, calls.forwarder.holds(id, failure, &calls) { return }
+        switch failure {
+        case .noLeader, .notLeader: calls.endMessages(id, .noLeader)
+        case .refused(let refusal): calls.endMessages(id, EtcdError(grpc: refusal))
+        case .timedOut, .storeFull: calls.endMessages(id, .interrupted)
+        }
     }
 
     private static func encodeLater(
@@ -164,7 +177,7 @@ extension EtcdAPI {
             return awaitChange(of: .key(before.key), after: store.revision, id, &calls)
         }
         guard case .queued = exchange.progress else {
-            return respond(id, etcd: candidate.victory(own, Self.header(store.revision, calls)), &calls)
+            return respond(id, etcd: candidate.victory(own, Self.header(store.revision, id, calls)), &calls)
         }
         // This node may be behind, and the key may have expired meanwhile.
         exchange.progress = .entered

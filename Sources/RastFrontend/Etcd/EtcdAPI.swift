@@ -20,17 +20,17 @@ enum EtcdAPI {
         }
         do throws(EtcdError) {
             guard let exchange = try etcdExchange(call, body, id, &calls) else { return }
+            if calls[id].isDuplex, !exchange.isOpen { return open(exchange, id, &calls) }
             guard exchange.needsLeader else { return try submit(exchange, id, &calls) }
             // A leader of an older format may not know this API.
-            if calls.service.format < .pastRevisions {
-                return calls.ask(.requireFormat(.pastRevisions), for: id)
-            }
+            let format: FormatVersion = calls[id].message.isGRPC ? .tokens : .pastRevisions
+            if calls.service.format < format { return calls.ask(.requireFormat(format), for: id) }
             if let leader = calls.forwarder.target(id, calls) {
                 return calls.forwarder.forward(id, to: leader, body, &calls)
             }
             try submit(exchange, id, &calls)
         } catch {
-            calls.respond(id) { $0.append(etcd: error.reported(by: call), to: &$1) }
+            respond(id, error.reported(by: call), &calls)
         }
     }
 
@@ -40,16 +40,17 @@ enum EtcdAPI {
         _ call: EtcdCall, _ body: ByteSlice, _ id: CallID, _ calls: inout CallTable
     ) throws(EtcdError) -> EtcdExchange? {
         if let exchange = calls[id].etcd { return exchange }
-        let bytes = body.bytes
+        if calls[id].stream?.requiresLeader == true, !calls.service.hasLeader { throw .noLeader }
+        let (bytes, coding) = (body.bytes, calls[id].coding)
         let request = try EtcdRequest(
-            call, body: bytes.span.extracting(body.range),
+            call, body: bytes.span.extracting(body.range), coding: coding,
             limits: EtcdLimits(valueBytesMax: calls.settings.valueBytesMax))
         do throws(Refusal) {
             if !calls[id].isFromPeer, let caller = calls[id].caller {
                 caller.unaudited?.lease = request.lease.map { "\(Int64(bitPattern: $0))" }
                 try calls.authorize(request, call, caller)
             }
-            let parsedBytes = request.memoryBytes(bodyBytes: body.count)
+            let parsedBytes = request.memoryBytes(bodyBytes: body.count, coding: coding)
             guard calls.holdRequest(parsedBytes: parsedBytes, isLasting: request.isLasting, id) else {
                 throw .bodyMemoryFull
             }
@@ -88,7 +89,9 @@ enum EtcdAPI {
         case .timeToLive(let lease, _): calls.readFromLeader(.lease(lease), id)
         case .keepAlive(let leases):
             let (count, lines) = exchange.keptAlive
-            guard count < leases.count else { return respond(id, etcd: lines, &calls) }
+            guard count < leases.count else {
+                return exchange.isOpen ? send(keptAlive: lines, id, &calls) : respond(id, etcd: lines, &calls)
+            }
             calls.readFromLeader(.keepAlive(lease: leases[count], since: calls.arrival(id)), id)
         case .enqueue(let candidate): submit(candidate, exchange, id, &calls)
         case .authenticate(let name, let password):
@@ -100,20 +103,26 @@ enum EtcdAPI {
             }
             calls[id].caller?.token = token
             // The secret itself is the token, so that every node knows it.
-            respond(id, etcd: Self.header(calls.service.revision, calls).token(password), &calls)
+            respond(id, etcd: Self.header(calls.service.revision, id, calls).token(password), &calls)
         }
     }
 
     // Replies ---------------------------------------------------------------------------------------------
 
-    static func header(_ revision: Revision, _ calls: borrowing CallTable) -> EtcdResponses {
+    static func header(_ revision: Revision, _ id: CallID, _ calls: borrowing CallTable) -> EtcdResponses {
         EtcdResponses(
-            cluster: calls.service.cluster, member: calls.settings.node.rawValue, term: calls.service.term,
+            calls[id].coding, cluster: calls.service.cluster, member: calls.settings.node.rawValue,
+            term: calls.service.term,
             revision: revision)
     }
 
     static func respond(_ id: CallID, etcd message: [UInt8], _ calls: inout CallTable) {
         calls.respond(id) { $0.append(etcd: message, to: &$1) }
+    }
+
+    private static func respond(_ id: CallID, _ error: EtcdError, _ calls: inout CallTable) {
+        if calls[id].etcd?.isStreaming == true { return calls.endMessages(id, error) }
+        calls.respond(id) { $0.append(etcd: error, to: &$1) }
     }
 
     /// Takes the result that a request of this API waits for.
@@ -123,7 +132,7 @@ enum EtcdAPI {
         do throws(EtcdError) {
             switch result {
             case .record(let record, let revision, _):
-                let header = Self.header(revision, calls)
+                let header = Self.header(revision, id, calls)
                 let bytes = record?.valueCount ?? 0
                 guard bytes >= TimeBudget.largeBytes else {
                     return respond(id, etcd: header.range(record), &calls)
@@ -139,7 +148,7 @@ enum EtcdAPI {
             case .leaseNotFound(let revision): try receive(nil, nil, revision, exchange, id, &calls)
             case .leaderResponse(let response): try receive(receipt: response, exchange, id, &calls)
             case .status(let status):
-                let header = Self.header(Revision(status.revision), calls)
+                let header = Self.header(Revision(status.revision), id, calls)
                 guard exchange.call == .members else {
                     return respond(
                         id, etcd: exchange.call == .alarm ? header.alarms(status) : header.status(status),
@@ -150,7 +159,7 @@ enum EtcdAPI {
             default: return
             }
         } catch {
-            calls.respond(id) { $0.append(etcd: error.reported(by: exchange.call), to: &$1) }
+            respond(id, error.reported(by: exchange.call), &calls)
         }
     }
 
@@ -161,7 +170,7 @@ enum EtcdAPI {
         if case .enqueue(let candidate) = exchange.request {
             return try receive(reply, of: candidate, exchange, id, &calls)
         }
-        let (header, call) = (Self.header(revision, calls), exchange.call)
+        let (header, call) = (Self.header(revision, id, calls), exchange.call)
         if case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes {
             if case .write(let written) = exchange.request {
                 calls[id].pin?.pastRevision = written.pastRevision
@@ -176,7 +185,7 @@ enum EtcdAPI {
     private static func receive(
         _ store: Store, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
     ) throws(EtcdError) {
-        let header = Self.header(store.revision, calls)
+        let header = Self.header(store.revision, id, calls)
         switch exchange.request {
         case .query(let transaction, _): evaluate(transaction, exchange.call, in: store, id, &calls)
         case .observe(let prefix) where !exchange.isStreaming:
@@ -189,7 +198,7 @@ enum EtcdAPI {
         case .leases:
             if calls.scheduler.awaitsOthers(id, &calls) { return }
             calls.respondInParts(id, .read, bytes: 0) {
-                $0.parts(object: header.leases(of: store), revision: nil)
+                $0.parts(etcd: header.leases(of: store))
             }
         case .get, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .authenticate: return
         }
@@ -199,13 +208,11 @@ enum EtcdAPI {
         _ query: Transaction, _ call: EtcdCall, in store: Store, _ id: CallID, _ calls: inout CallTable
     ) {
         if calls.scheduler.postpones(id, &calls) { return }
-        let (header, past) = (Self.header(store.revision, calls), query.pastRevision)
+        let (header, past) = (Self.header(store.revision, id, calls), query.pastRevision)
         calls[id].pin?.pastRevision = past
-        // Parts take little memory, but finding the length occupies a thread that others wait for.
-        let bytesMax = max(
-            calls.settings.connectionBytesMax, FrontendSettings(node: calls.settings.node).connectionBytesMax)
         calls.evaluate(
-            query, in: past == nil ? store.forNewCluster() : store, answerBytesMax: bytesMax,
+            query, in: past == nil ? store.forNewCluster() : store,
+            answerBytesMax: EtcdLimits.queryAnswerBytesMax,
             scansMax: 50_000_000, id
         ) { $0.parts(of: $1, to: call, header) }
     }
@@ -215,7 +222,7 @@ enum EtcdAPI {
         _ store: Store?, _ times: LeaseTimes?, _ revision: Revision, _ exchange: EtcdExchange, _ id: CallID,
         _ calls: inout CallTable
     ) throws(EtcdError) {
-        let header = Self.header(revision, calls)
+        let header = Self.header(revision, id, calls)
         if case .keepAlive(let leases) = exchange.request {
             var (count, lines) = exchange.keptAlive
             exchange.progress = .none
@@ -231,7 +238,7 @@ enum EtcdAPI {
         calls.respond(id, withKeys: listsKeys ? lease?.keyCount ?? 0 : 0, isRead: true) { writer in
             let keys = listsKeys ? state.keys(of: number).filter { token?.maySee($0) ?? true } : []
             let body = header.timeToLive(number, lease, remainingMilliseconds: left, keys: keys)
-            return writer.parts(object: body, revision: nil)
+            return writer.parts(etcd: body)
         }
     }
 }
@@ -247,7 +254,7 @@ extension ResponseWriter {
         of reply: Reply, to call: EtcdCall, _ header: EtcdResponses, written: Revision? = nil
     ) -> PartedText {
         do throws(EtcdError) {
-            return parts(object: try header.parts(to: call, reply), revision: written)
+            return parts(etcd: try header.parts(to: call, reply), written: written)
         } catch {
             var response = PartedText()
             append(etcd: error.reported(by: call), to: &response.bytes)

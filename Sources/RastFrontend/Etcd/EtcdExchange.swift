@@ -22,13 +22,17 @@ final class EtcdExchange {
     var progress = ExchangeProgress.none
     /// When a stream last reported its progress, or began.
     var notifiedAt: UInt64 = 0
+    /// The head of a duplex call is sent, and its client may send further messages.
+    var isOpen = false
+    /// Its watches wait for the leader's revision, which they can do without.
+    var awaitsLeader = false
 
     init(_ call: EtcdCall, _ request: EtcdRequest) {
         self.call = call
         self.request = request
     }
 
-    var isStreaming: Bool { if case .streaming = progress { true } else { false } }
+    var isStreaming: Bool { if case .streaming = progress { true } else { isOpen } }
 
     var standing: EtcdCandidate.QueuePosition? {
         if case .queued(let standing) = progress { standing } else { nil }

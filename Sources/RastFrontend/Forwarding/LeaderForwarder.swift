@@ -92,10 +92,17 @@ final class LeaderForwarder {
         if calls[id].caller?.unaudited != nil,
             calls[id].request.action == .grant || calls[id].etcd?.call == .grant
         {
-            calls[id].caller?.unaudited?.lease = response.grantedLease
+            calls[id].caller?.unaudited?.lease =
+                calls[id].message.isGRPC
+                ? response.body.withSpan { EtcdCoding.protobuf.grantedLease(in: $0) }?.description
+                : response.grantedLease
         }
         if let exchange = calls[id].etcd, case .enqueue = exchange.request, response.status == 200 {
             return EtcdAPI.receive(.leaderResponse(response), exchange, id, &calls)
+        }
+        if calls[id].etcd?.isOpen == true {
+            guard response.status == 200 else { return calls.endMessages(id, .interrupted) }
+            return EtcdAPI.send(keptAlive: response.body.copied, id, &calls)
         }
         let count = response.bytes.count
         if count > TimeBudget.largeBytes, !calls.hasMemory(for: calls.shares.required(for: count), id) {
@@ -120,6 +127,7 @@ final class LeaderForwarder {
             reason: .notLeading, reachable: noLeader.reachable, missing: noLeader.missing,
             lastLeader: noLeader.lastLeader)
         if noLeader.reason == .unreachable, holds(id, .noLeader(isChanging), &calls) { return }
+        if calls[id].etcd?.isOpen == true { return calls.endMessages(id, .noLeader) }
         calls.respond(id) { $0.append(noLeader, to: &$1) }
     }
 
@@ -159,11 +167,10 @@ final class LeaderForwarder {
     /// Tries the held requests again once there is a leader.
     func resumeHeld(_ calls: inout CallTable) {
         if held.isEmpty { return }
-        let hasLeader = calls.service.isLeader || calls.service.otherLeader != nil
         for call in exchange(&held, with: []) where calls.contains(call.id) && calls[call.id].isWaiting {
             if calls.now < call.retryAt {
                 held.append(call)
-            } else if hasLeader || calls.service.isRemoved {
+            } else if calls.service.hasLeader || calls.service.isRemoved {
                 calls.redispatch(call.id)
             } else {
                 // Waits on, or fails if its time is over.

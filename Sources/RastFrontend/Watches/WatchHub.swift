@@ -356,7 +356,18 @@ final class WatchHub {
     /// Ends all watches, and all long polls with this failure.
     func endAll(_ failure: ServiceFailure, _ calls: inout CallTable) {
         if count == 0 { return }
-        for watcher in calls.ids.compactMap({ calls[$0].watcher }) { end(watcher, failure, &calls) }
+        var lacksOnlyLeader = false
+        if case .noLeader(let noLeader) = failure {
+            lacksOnlyLeader = [.noQuorum, .election, .unreachable, .notLeading].contains(noLeader.reason)
+        }
+        for watcher in calls.ids.compactMap({ calls[$0].watcher }) {
+            // A client of gRPC says itself whether it needs a leader (rule 41).
+            if lacksOnlyLeader, calls[watcher.id].message.isGRPC, calls[watcher.id].etcd?.isStreaming == true
+            {
+                continue
+            }
+            end(watcher, failure, &calls)
+        }
     }
 
     /// Ends the streams and waits that have everything through their last revision (``ServicePhase``).

@@ -40,7 +40,7 @@ extension NodeConfiguration {
         (settings.valueBytesMax, settings.storeBytesMax) = (valueBytesMax, storeBytesMax ?? .max)
         (settings.connectionsMax, settings.connectionBytesMax) = (connectionsMax, connectionBytesMax)
         (settings.headTime, settings.idleTime) = (headTime, idleTime)
-        (settings.mayRedirect, settings.originPolicy) = (mayRedirect, acceptedPlaces)
+        (settings.mayRedirect, settings.originPolicy, settings.http2) = (mayRedirect, acceptedPlaces, http2)
         (settings.servesEtcdEverywhere, settings.etcdPort) = (etcd.isOnNormalPort, etcd.listen?.port)
         settings.access.requiresTLS = security.requiresTLS
         settings.access.verifiesClients = security.clientTLS.authority != nil

@@ -62,6 +62,7 @@ public struct NodeConfiguration: Sendable {
     public var allowedHosts: [String] = []
     /// Whether clients are redirected to the leader. Otherwise this node forwards their requests.
     public var mayRedirect = true
+    var http2 = HTTP2Mode.yes
     public var etcd = EtcdSettings()
     /// Requests that take at least this long are logged.
     public var slowRequest = Defaults.slowRequest
@@ -237,3 +238,13 @@ public func interval(_ text: String) -> Interval? {
 
 /// The version of this program.
 public let version = "0.1.0"
+
+extension NodeConfiguration {
+    /// Takes the value of `--http2`.
+    public mutating func setHTTP2(_ text: String) throws(UsageError) {
+        guard let mode = HTTP2Mode(rawValue: text) else {
+            throw UsageError("--http2 expects yes, prefer or no, not \"\(text)\".")
+        }
+        http2 = mode
+    }
+}

@@ -70,6 +70,7 @@ extension NodeConfiguration {
         Flag("--io-threads", \.process.ioThreads),
         Flag("--id", \.node),
         Flag("--listen", \.listen),
+        Flag("--http2", \.http2),
         Flag("--etcd-api", \.etcd.isOnNormalPort),
         Flag("--etcd-listen", \.etcd.listen),
         Flag("--advertise", \.advertise),

@@ -190,6 +190,11 @@ private final class HandshakeLoop: @unchecked Sendable {
         connection.tls = context.flatMap {
             TLSSession(accepting: connection.socket.raw, context: $0, peerContext: peers)
         }
+        switch configuration.http2 {
+        case .yes: connection.tls?.protocols = [.http1, .http2]
+        case .prefer: connection.tls?.protocols = [.http2, .http1]
+        case .no: break
+        }
         return connection.tls?.handshake() ?? .failed("there is no memory for TLS")
     }
 }

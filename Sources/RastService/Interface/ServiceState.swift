@@ -36,5 +36,7 @@ public struct ServiceState: Sendable {
     /// The number of log batches that this node has synced. Lists are throttled while it rises.
     public internal(set) var logBatches: UInt64 = 0
 
+    public var hasLeader: Bool { isLeader || otherLeader != nil }
+
     public init() {}
 }

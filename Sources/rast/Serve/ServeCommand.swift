@@ -110,6 +110,10 @@ struct ServeCommand: ParsableCommand {
             "yes|no",
             "Whether a follower redirects clients to the leader (yes), or forwards their requests (no)."))
     var redirect = "yes"
+    @Option(
+        help: .value(
+            "yes|prefer|no", "Whether clients may use HTTP/2. With prefer, TLS selects it if it is offered."))
+    var http2 = "yes"
     @Option(help: .time("Log requests that take at least this long."))
     var slowRequest = Self.text(NodeConfiguration.Defaults.slowRequest)
     @Option(
@@ -222,6 +226,7 @@ struct ServeCommand: ParsableCommand {
         if Int(ioThreads) == nil, ioThreads != "auto" {
             throw UsageError("--io-threads expects auto or a number, not \"\(ioThreads)\".")
         }
+        try configuration.setHTTP2(http2)
         try etcd.apply(to: &configuration.etcd)
         try members.apply(to: &configuration, hasID: id != nil)
         try configuration.check()

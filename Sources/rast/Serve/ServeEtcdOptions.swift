@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import RastServer
 
 struct ServeEtcdOptions: ParsableArguments {
-    @Option(help: .value("yes|no", "Whether --listen serves etcd's v3 JSON API."))
+    @Option(help: .value("yes|no", "Whether --listen serves etcd's v3 API, in JSON and gRPC."))
     var etcdApi = "yes"
     @Option(help: .value("address", "A further address that serves it, such as :2379."))
     var etcdListen: String?

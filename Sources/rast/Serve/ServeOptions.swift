@@ -12,7 +12,7 @@ enum ServeOptions {
         "max-connection-memory", "head-time", "idle-time", "allow-origin", "allow-host", "redirect",
         "slow-request", "log-level", "log-format", "drain-time", "tls-cert", "tls-key", "tls-client-ca",
         "tokens", "audit-log", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-secret-file",
-        "peer-listen", "join", "role", "advertise-peer", "hold-format", "etcd-api", "etcd-listen",
+        "peer-listen", "join", "role", "advertise-peer", "hold-format", "etcd-api", "etcd-listen", "http2",
         "scrub-interval", "peer-allow-name",
     ]
     static let flags = ["insecure-peers", "allow-plain-http", "open-metrics"]

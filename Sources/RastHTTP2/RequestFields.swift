@@ -1,0 +1,208 @@
+// Checks the fields of a request, and writes them as a head of HTTP/1.1 (RFC 9113 §8.1.1, §8.2, §8.3).
+internal import RastHTTP
+
+/// One block of fields while it arrives.
+///
+/// These checks replace the library's, which refuse the `:authority` of some of etcd's clients. They leave no
+/// way to end a line, so the parser of HTTP/1.1 sees exactly these fields, and checks the rest.
+struct RequestFields {
+    /// The values of the pseudo-fields, and then the lines of the others.
+    private var bytes: [UInt8] = []
+    private var method: Range<Int>?
+    private var scheme: Range<Int>?
+    private var authority: Range<Int>?
+    private var path: Range<Int>?
+    /// The offset of the first line.
+    private var linesStart: Int?
+    private var hasFlaw = false
+    private var isGRPC = false
+    private var metadata = GRPCMetadata()
+    private(set) var contentLength: Int?
+
+    /// Further fields are dropped, because the parser refuses the head anyway.
+    private static let bytesMax = HeadLimits().requestLineBytesMax + HeadLimits().fieldBytesMax
+    private static let keptBytesMax = 2 << 10
+
+    var grpc: GRPCMetadata? { isGRPC ? metadata : nil }
+    var bytesHeld: Int { bytes.capacity }
+    var isValidTrailer: Bool { !hasFlaw && method == nil && scheme == nil && authority == nil && path == nil }
+
+    /// Prepares for the next block.
+    mutating func clear() {
+        bytes.removeAll(keepingCapacity: bytes.capacity <= Self.keptBytesMax)
+        (method, scheme, authority, path, linesStart, contentLength) = (nil, nil, nil, nil, nil, nil)
+        (hasFlaw, isGRPC, metadata) = (false, false, GRPCMetadata())
+    }
+
+    // Reading ---------------------------------------------------------------------------------------------
+
+    mutating func add(_ name: Span<UInt8>, _ value: Span<UInt8>) {
+        if hasFlaw || bytes.count > Self.bytesMax { return }
+        guard !name.isEmpty, Self.isValid(value: value) else {
+            hasFlaw = true
+            return
+        }
+        if name[0] == UInt8(ascii: ":") { return addPseudoField(name, value) }
+        if linesStart == nil { linesStart = bytes.count }
+        guard Self.isValid(name: name) else {
+            hasFlaw = true
+            return
+        }
+        guard interpret(name, value) else { return }
+        bytes.append(capacity: name.count + value.count + 4) {
+            $0.write(bytes: name)
+            $0.write(": ")
+            $0.write(bytes: value)
+            $0.write("\r\n")
+        }
+    }
+
+    private mutating func addPseudoField(_ name: Span<UInt8>, _ value: Span<UInt8>) {
+        let range = bytes.count..<bytes.count + value.count
+        let earlier: Range<Int>? =
+            if name.isEqual(to: ":method") {
+                exchange(&method, with: range)
+            } else if name.isEqual(to: ":path") {
+                exchange(&path, with: range)
+            } else if name.isEqual(to: ":scheme") {
+                exchange(&scheme, with: range)
+            } else if name.isEqual(to: ":authority") {
+                exchange(&authority, with: range)
+            } else {
+                range
+            }
+        guard earlier == nil, linesStart == nil else {
+            hasFlaw = true
+            return
+        }
+        bytes.append(capacity: value.count) { $0.write(bytes: value) }
+    }
+
+    /// Returns whether the field belongs in the head.
+    private mutating func interpret(_ name: Span<UInt8>, _ value: Span<UInt8>) -> Bool {
+        if name.isEqual(to: "content-type") {
+            isGRPC = isGRPCContentType(value)
+        } else if name.isEqual(to: "content-length") {
+            hasFlaw = contentLength != nil
+            contentLength = Self.number(value, digitsMax: 18)
+            if contentLength == nil { hasFlaw = true }
+        } else if name.isEqual(to: "te") {
+            hasFlaw = !matches("trailers", value.indices, in: value)
+            return false
+        } else if name.isEqual(to: "grpc-timeout") {
+            metadata.timeoutNanoseconds = Self.nanoseconds(value)
+            return false
+        } else if name.isEqual(to: "hasleader") {
+            metadata.requiresLeader = value.isEqual(to: "true")
+            return false
+        } else if name.isEqual(to: "host") {
+            return authority == nil
+        } else if name.isConnectionSpecific {
+            hasFlaw = true
+        }
+        return true
+    }
+
+    private static func isValid(name: Span<UInt8>) -> Bool {
+        for index in name.indices where name[index] &- UInt8(ascii: "A") < 26 { return false }
+        return tokenEnd(name, from: 0) == name.count
+    }
+
+    private static func isValid(value: Span<UInt8>) -> Bool {
+        for index in value.indices where value[index] <= 0x20 {
+            let byte = value[index]
+            if byte == 0 || byte == 0x0A || byte == 0x0D { return false }
+            if byte == 0x20 || byte == 0x09, index == 0 || index == value.count - 1 { return false }
+        }
+        return true
+    }
+
+    private static func number(_ digits: Span<UInt8>, digitsMax: Int) -> Int? {
+        guard (1...digitsMax).contains(digits.count) else { return nil }
+        var number = 0
+        for index in digits.indices {
+            guard digits[index] &- 0x30 < 10 else { return nil }
+            number = number * 10 + Int(digits[index] - 0x30)
+        }
+        return number
+    }
+
+    /// A timeout of gRPC; nil if it is malformed, or longer than a century.
+    private static func nanoseconds(_ value: Span<UInt8>) -> UInt64? {
+        guard let count = number(value.extracting(droppingLast: 1), digitsMax: 8) else { return nil }
+        let unit: UInt64? =
+            switch Unicode.Scalar(value[value.count - 1]) {
+            case "H": 3_600_000_000_000
+            case "M": 60_000_000_000
+            case "S": 1_000_000_000
+            case "m": 1_000_000
+            case "u": 1_000
+            case "n": 1
+            default: nil
+            }
+        guard let unit, UInt64(count) <= (1 << 62) / unit else { return nil }
+        return UInt64(count) * unit
+    }
+
+    // Writing ---------------------------------------------------------------------------------------------
+
+    /// Appends the head. Returns false if the request is malformed.
+    ///
+    /// A body of unknown length is announced as chunked, though it arrives without that framing.
+    func appendHead(hasBody: Bool, to out: inout [UInt8]) -> Bool {
+        guard !hasFlaw, let method, let target = target(of: method), hasBody || contentLength ?? 0 == 0 else {
+            return false
+        }
+        let all = bytes.span
+        out.append(capacity: 2 * bytes.count + 64) { out in
+            out.write(bytes: all.extracting(method))
+            out.write(" ")
+            out.write(bytes: all.extracting(target))
+            out.write(" HTTP/1.1\r\n")
+            if let authority {
+                // That of a gRPC client need not be a host.
+                out.write("host: ")
+                if !isGRPC { out.write(bytes: all.extracting(authority)) }
+                out.write("\r\n")
+            }
+            out.write(bytes: all.extracting(droppingFirst: linesStart ?? all.count))
+            out.write(hasBody && contentLength == nil ? "transfer-encoding: chunked\r\n\r\n" : "\r\n")
+        }
+        return true
+    }
+
+    private func target(of method: Range<Int>) -> Range<Int>? {
+        if bytes.span.extracting(method).isEqual(to: "CONNECT") {
+            return scheme == nil && path == nil ? authority : nil
+        }
+        guard scheme?.isEmpty == false, let path, let first = bytes[path].first else { return nil }
+        return first == UInt8(ascii: "/") || first == UInt8(ascii: "*") ? path : nil
+    }
+}
+
+/// Whether a content type is that of gRPC with Protocol Buffers.
+private func isGRPCContentType(_ value: Span<UInt8>) -> Bool {
+    value.isEqual(to: "application/grpc") || value.isEqual(to: "application/grpc+proto")
+        || value.extracting(first: 17).isEqual(to: "application/grpc;")
+}
+
+extension Span<UInt8> {
+    /// Ignores the case of ASCII letters.
+    @inline(__always)
+    fileprivate func isNamed(_ literal: StaticString) -> Bool {
+        count == literal.utf8CodeUnitCount && matches(literal, indices, in: self)
+    }
+
+    @inline(__always)
+    fileprivate func isEqual(to literal: StaticString) -> Bool {
+        guard count == literal.utf8CodeUnitCount else { return false }
+        for index in indices where unsafe self[index] != literal.utf8Start[index] { return false }
+        return true
+    }
+
+    /// Whether a field of this name exists only in HTTP/1.1 (RFC 9113 §8.2.2).
+    var isConnectionSpecific: Bool {
+        isNamed("connection") || isNamed("transfer-encoding") || isNamed("keep-alive") || isNamed("upgrade")
+            || isNamed("proxy-connection")
+    }
+}

@@ -105,6 +105,7 @@ let package = Package(
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
                 "RastKeyValue", "RastJSON", "RastService", "RastIO", "RastFrontend", "RastAccess",
+                "CRastNghttp2",
                 .product(name: "HeapModule", package: "swift-collections"),
             ],
             settings: deterministic + [unchecked]),

@@ -22,6 +22,8 @@ let package = Package(
         target("RaftCore"),
         target("RastJSON"),
         target("RastHTTP"),
+        .systemLibrary(name: "CRastNghttp2", path: "Modules/CRastNghttp2", pkgConfig: "libnghttp2"),
+        target("RastHTTP2", ["RastHTTP", "CRastNghttp2"]),
         .systemLibrary(name: "CRastZlib", path: "Modules/CRastZlib", pkgConfig: "zlib"),
         .systemLibrary(name: "CRastDeflate", path: "Modules/CRastDeflate", pkgConfig: "libdeflate"),
         target("RastWire", ["RaftCore", "RastJSON", "CRastDeflate", "CRastZlib"]),
@@ -50,7 +52,8 @@ let package = Package(
         target(
             "RastFrontend",
             [
-                "RastService", "RastAPI", "RastAccess", "RastEtcdAPI", "RastHTTP", "RastJSON", "RastIO",
+                "RastService", "RastAPI", "RastAccess", "RastEtcdAPI", "RastHTTP", "RastHTTP2", "RastJSON",
+                "RastIO",
                 "RastReplica", "RastSnapshot", "RastWire", "RastKeyValue", "RaftCore",
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
@@ -59,6 +62,7 @@ let package = Package(
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
                 "RastKeyValue", "RastJSON", "RastService", "RastIO", "RastFrontend", "RastAccess",
+                "CRastNghttp2",
                 .product(name: "HeapModule", package: "swift-collections"),
             ]),
         .target(

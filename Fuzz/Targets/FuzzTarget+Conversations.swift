@@ -14,10 +14,18 @@ extension FuzzTarget {
         {
             try expect(node.send(part, on: pipes[number % 2]), "the node stays busy")
         }
-        for pipe in pipes {
+        // The settings of HTTP/2 begin with their length.
+        for pipe in pipes where !pipe.written.starts(with: [0, 0]) {
             try expect(
                 pipe.written.isEmpty || pipe.written.starts(with: "HTTP/1.1 ".utf8),
                 "a response has no status line")
+        }
+        try checkRelease(of: pipes, by: node)
+    }
+
+    /// After its clients have left, a node holds nothing of theirs.
+    func checkRelease(of pipes: [MemoryPipe], by node: LocalNode) throws(Contradiction) {
+        for pipe in pipes {
             (pipe.hasClientEnded, pipe.capacity) = (true, 0)
             node.notify(of: pipe)
         }

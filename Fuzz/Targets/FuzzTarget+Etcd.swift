@@ -15,7 +15,7 @@ extension FuzzTarget {
                 let request = try? EtcdRequest(
                     call, body: body.span, limits: EtcdLimits(valueBytesMax: 1_024))
             else { continue }
-            for message in try execute(request, call, &store) {
+            for message in try execute(request, call, .json, &store) {
                 var scanner = JSONScanner()
                 let isValid = (try? scanner.skipValue(in: message.span)) != nil
                 try expect(isValid, "not JSON: \(String(decoding: message, as: UTF8.self))")
@@ -24,10 +24,10 @@ extension FuzzTarget {
         store.history.checkInvariants()
     }
 
-    private func execute(
-        _ request: EtcdRequest, _ call: EtcdCall, _ store: inout Store
+    func execute(
+        _ request: EtcdRequest, _ call: EtcdCall, _ coding: EtcdCoding, _ store: inout Store
     ) throws(Contradiction) -> [[UInt8]] {
-        let header = EtcdResponses(cluster: 1, member: 1, term: 1, revision: store.revision)
+        let header = EtcdResponses(coding, cluster: 1, member: 1, term: 1, revision: store.revision)
         var command: [UInt8] = []
         var expected: Reply?
         switch request {

@@ -31,6 +31,10 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case etcd
     /// A whole node that receives arbitrary bytes from clients.
     case conversations
+    /// Requests of etcd's API in protobuf.
+    case protobuf
+    /// A whole node that receives arbitrary frames of HTTP/2.
+    case frames
 
     public func feed(_ bytes: [UInt8]) throws(Contradiction) {
         switch self {
@@ -47,6 +51,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
         case .access: try feedAccess(bytes)
         case .etcd: try feedEtcd(bytes)
         case .conversations: try feedConversations(bytes)
+        case .protobuf: try feedProtobuf(bytes)
+        case .frames: try feedFrames(bytes)
         }
     }
 }

@@ -27,8 +27,10 @@ public enum EtcdRequest: Sendable {
         _ call: EtcdCall, body: Span<UInt8>, coding: EtcdCoding = .json, limits: EtcdLimits
     ) throws(EtcdError) {
         var reader = EtcdReader(coding, limits)
-        // An empty body is an empty message, except in a stream of messages.
-        if !call.isDuplex { _ = try reader.nextMessage(body) }
+        // In JSON, an empty body is an empty message, except in a stream of messages.
+        if !call.isDuplex, try !reader.nextMessage(body), coding == .protobuf {
+            throw reader.invalid("the call has no message")
+        }
         self = try reader.request(call, body)
         guard try !reader.nextMessage(body) else { throw reader.invalid("text follows the message") }
     }

@@ -36,6 +36,8 @@ public struct EtcdWatch: Sendable {
     var cursor = Revision.empty
     /// The store's revision when it was created.
     var createdAt = Revision.empty
+    /// An event without its previous record ends it. Before format 3, no event has one.
+    var needsPrevious = false
     /// Its next event has lost the previous record that it wants.
     var lacksPrevious = false
 
@@ -63,7 +65,7 @@ public struct EtcdWatch: Sendable {
                 return true
             }
             let isFirst = revisions.last?.last?.revision != event.revision
-            if hasPrevious, event.previous == nil, event.kind != .put || event.record.version > 1 {
+            if needsPrevious, event.previous == nil, event.kind != .put || event.record.version > 1 {
                 if !isFirst { revisions.removeLast() }
                 (cursor, lacksPrevious) = (complete, true)
                 return false

@@ -12,6 +12,7 @@ public struct EtcdWatchStream: EtcdStream {
     private var isFull = false
     private var watches: [EtcdWatch] = []
     private var nextID: Int64 = 0
+    private var highestID = Int64.min
     /// The watch that is served next.
     private var next = 0
     private var checkedToken: AccessToken?
@@ -108,7 +109,7 @@ public struct EtcdWatchStream: EtcdStream {
                 return [header.streamed { $0.cancel(-1, isNew: true, reason: reason) }]
             }
             if watch.id == 0 {
-                while watches.contains(where: { $0.id == nextID }) { nextID += 1 }
+                while isTaken(nextID) { nextID += 1 }
                 watch.id = nextID
                 nextID += 1
             }
@@ -118,6 +119,8 @@ public struct EtcdWatchStream: EtcdStream {
             // A watch may always start at the present revision. In a restored store, that has no events.
             if watch.start == header.revision.rawValue { watch.cursor = max(watch.cursor, history.floor) }
             watch.createdAt = header.revision
+            watch.needsPrevious = watch.hasPrevious && (isOpen || history.previousFloor != nil)
+            highestID = max(highestID, watch.id)
             watches.append(watch)
             let message = header.streamed { [id = watch.id] in
                 $0.field(2, "watch_id", signed: id)
@@ -126,6 +129,9 @@ public struct EtcdWatchStream: EtcdStream {
             return [message]
         }
     }
+
+    /// Rising ids need no search, so a stream can have many watches.
+    private func isTaken(_ id: Int64) -> Bool { id <= highestID && watches.contains { $0.id == id } }
 
     private static let denial = "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
 
@@ -136,7 +142,7 @@ public struct EtcdWatchStream: EtcdStream {
         if let end = range.end, !range.start.lexicographicallyPrecedes(end) {
             return "mvcc: watcher range is empty"
         }
-        guard watch.id != 0, watches.contains(where: { $0.id == watch.id }) else { return nil }
+        guard watch.id != 0, isTaken(watch.id) else { return nil }
         return "mvcc: duplicate watch ID provided on the WatchStream"
     }
 

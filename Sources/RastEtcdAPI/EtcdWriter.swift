@@ -88,9 +88,12 @@ struct EtcdWriter {
     mutating func array<Elements: Collection>(
         _ name: StaticString, _ elements: Elements, _ write: (inout EtcdWriter, Elements.Element) -> Void
     ) {
-        guard coding == .json else { return elements.forEach { write(&self, $0) } }
-        if elements.isEmpty { return }
-        enclose(name, "[", "]") { for element in elements { write(&$0, element) } }
+        func writeAll(_ list: inout EtcdWriter) { for element in elements { write(&list, element) } }
+        if coding == .protobuf || elements.isEmpty {
+            writeAll(&self)
+        } else {
+            enclose(name, "[", "]", writeAll)
+        }
     }
 
     // Large values ----------------------------------------------------------------------------------------

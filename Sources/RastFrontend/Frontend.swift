@@ -151,10 +151,14 @@ public struct Frontend: ~Copyable {
 
     // Stopping --------------------------------------------------------------------------------------------
 
-    /// Whether a long poll or a lock still needs the service: to read its result, or to withdraw its key.
+    /// Whether a long poll or a lock still needs the service: to read its result, or to withdraw its key. So
+    /// do the streams of HTTP/2 that were on their way at the GOAWAY, since gRPC repeats no write.
     public var hasWaits: Bool {
+        for id in calls.ids where calls[id].http2?.awaitsFarewell == true { return true }
         for id in calls.ids where calls[id].hasRequest {
-            if calls[id].request.wait != nil { return true }
+            if calls[id].request.wait != nil || calls[id].stream != nil && calls[id].isReceiving {
+                return true
+            }
             if case .enqueue = calls[id].etcd?.request { return true }
         }
         return !calls.requests.isEmpty
@@ -163,7 +167,9 @@ public struct Frontend: ~Copyable {
     public var isBusy: Bool {
         !calls.schedule.unflushed.isEmpty || !calls.schedule.sending.isEmpty || needsHistory
             || !calls.schedule.frames.connections.isEmpty
-            || calls.ids.contains { calls[$0].isStreaming || calls[$0].isInFlight }
+            || calls.ids.contains {
+                calls[$0].isStreaming || calls[$0].isInFlight || calls[$0].hasUnacknowledgedFrames
+            }
     }
 
     /// Whether a client is still to get a response, or the rest of one.

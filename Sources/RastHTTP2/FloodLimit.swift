@@ -8,8 +8,9 @@ struct FloodLimit {
     private var refilledAt: UInt64 = 0
     private(set) var isExceeded = false
 
-    /// A gRPC client resets every call that it cancels, and may cancel all of them at once.
-    static var resets: Self { Self(burst: 50_000, perSecond: 10_000) }
+    /// A gRPC client resets every call that it cancels, and may cancel all of them at once. Each sent head
+    /// earns one more.
+    static var resets: Self { Self(burst: 50_000, perSecond: 5_000) }
     /// Pings, settings, priorities and empty parts of bodies. Go sends a ping for nearly every response, so
     /// each sent part of a body earns one more.
     static var controlFrames: Self { Self(burst: 5_000, perSecond: 1_000) }
@@ -20,7 +21,7 @@ struct FloodLimit {
         left = burst
     }
 
-    mutating func spend() { if left == 0 { isExceeded = true } else { left -= 1 } }
+    mutating func spend(_ count: UInt64 = 1) { if left < count { isExceeded = true } else { left -= count } }
 
     mutating func earn(_ count: UInt64 = 1) { left = min(left + count, burst) }
 

@@ -14,6 +14,12 @@ extension HTTP2Session {
             if let header = unsafe header?.pointee { unsafe HTTP2Session.owner(owner).begin(header) }
             return 0
         }
+        unsafe nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks) { _, _, owner in
+            let session = unsafe HTTP2Session.owner(owner)
+            session.fields.clear()
+            session.isWithinFields = true
+            return 0
+        }
         unsafe nghttp2_session_callbacks_set_on_header_callback(callbacks) {
             _, _, name, nameCount, value, valueCount, _, owner in
             let name = unsafe UnsafeBufferPointer(start: name, count: nameCount)
@@ -66,12 +72,9 @@ extension HTTP2Session {
     // Frames ----------------------------------------------------------------------------------------------
 
     private func begin(_ header: nghttp2_frame_hd) {
-        let type = UInt32(header.type)
-        isWithinFields = type == NGHTTP2_HEADERS.rawValue || type == NGHTTP2_CONTINUATION.rawValue
-        switch type {
-        case NGHTTP2_HEADERS.rawValue: fields.clear()
+        switch UInt32(header.type) {
         case NGHTTP2_RST_STREAM.rawValue: resets.spend()
-        case NGHTTP2_CONTINUATION.rawValue, NGHTTP2_WINDOW_UPDATE.rawValue: return
+        case NGHTTP2_HEADERS.rawValue, NGHTTP2_CONTINUATION.rawValue, NGHTTP2_WINDOW_UPDATE.rawValue: return
         case NGHTTP2_DATA.rawValue where header.length > 0 || header.endsStream: return
         default: controlFrames.spend()
         }
@@ -98,9 +101,10 @@ extension HTTP2Session {
             let (entries, count) = unsafe (frame.pointee.settings.iv, frame.pointee.settings.niv)
             let window = Int32(NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE.rawValue)
             let settings = unsafe UnsafeBufferPointer(start: entries, count: count)
-            if unsafe settings.contains(where: { $0.settings_id == window }) {
-                events.append(.window(slot: nil))
-            }
+            let changes = unsafe settings.count { $0.settings_id == window }
+            // Each one visits all streams.
+            controlFrames.spend(UInt64(changes * missingBytes.count / 16))
+            if changes > 0 { events.append(.window(slot: nil)) }
         case NGHTTP2_PING.rawValue where UInt32(header.flags) & NGHTTP2_FLAG_ACK.rawValue != 0:
             let payload = unsafe frame.pointee.ping.opaque_data
             if unsafe withUnsafeBytes(of: payload, { unsafe $0.elementsEqual(Self.farewell) }) {

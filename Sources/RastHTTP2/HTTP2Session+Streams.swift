@@ -29,6 +29,7 @@ extension HTTP2Session {
     /// Sends a head, or without a status a trailer. `lines` are fields of HTTP/1.1, each with its line end.
     func send(status: Int?, _ lines: Span<UInt8>, on id: Int32, isLast: Bool) {
         guard isUsable else { return }
+        if status != nil { resets.earn() }
         let code = status ?? 0
         let digits = (UInt8(0x30 + code / 100), UInt8(0x30 + code / 10 % 10), UInt8(0x30 + code % 10))
         unsafe responseFields.removeAll(keepingCapacity: true)

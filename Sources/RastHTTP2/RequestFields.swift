@@ -19,7 +19,7 @@ struct RequestFields {
     private var metadata = GRPCMetadata()
     private(set) var contentLength: Int?
 
-    /// Further fields are dropped, because the parser refuses the head anyway.
+    /// Further fields are dropped, and the head is refused.
     private static let bytesMax = HeadLimits().requestLineBytesMax + HeadLimits().fieldBytesMax
     private static let keptBytesMax = 2 << 10
 
@@ -96,7 +96,11 @@ struct RequestFields {
             metadata.requiresLeader = value.isEqual(to: "true")
             return false
         } else if name.isEqual(to: "host") {
-            return authority == nil
+            guard let authority else { return true }
+            hasFlaw =
+                authority.count != value.count
+                || value.indices.contains { value[$0] | 0x20 != bytes[authority.lowerBound + $0] | 0x20 }
+            return false
         } else if name.isConnectionSpecific {
             hasFlaw = true
         }
@@ -166,6 +170,8 @@ struct RequestFields {
                 out.write("\r\n")
             }
             out.write(bytes: all.extracting(droppingFirst: linesStart ?? all.count))
+            // Without its end, the head counts as too large.
+            if bytes.count > Self.bytesMax { return }
             out.write(hasBody && contentLength == nil ? "transfer-encoding: chunked\r\n\r\n" : "\r\n")
         }
         return true

@@ -52,6 +52,7 @@ struct Call: ~Copyable {
         var isReserved = false
         /// It sends no more; its earlier bytes may still be unread.
         var isEnding = false
+        var usesHTTP2 = false
     }
 
     /// Nil for a request that a peer has forwarded, and for a stream.
@@ -122,6 +123,9 @@ struct Call: ~Copyable {
     /// Whether chunks of a response are still to be made.
     var isStreaming: Bool { if case .streaming = phase { true } else { background != nil } }
 
+    /// A client of HTTP/2 answers frames. If they met a closed socket, the kernel would drop the unsent rest.
+    var hasUnacknowledgedFrames: Bool { sender.usesHTTP2 && sink.transport?.unacknowledgedBytes ?? 0 > 0 }
+
     /// Whether a response is owed, or not sent completely. Incomplete requests do not count.
     var isInFlight: Bool {
         switch phase {
@@ -132,6 +136,13 @@ struct Call: ~Copyable {
             sink.blockedSince != nil || sink.isSending || isRunnable && !sender.isPeer
                 || http2?.awaitsFarewell == true
         }
+    }
+
+    /// Since when its client does not read, or a body or a message is incomplete; nil if neither holds.
+    var stalledSince: UInt64? {
+        if let since = sink.blockedSince { return since }
+        if isReceiving, !isFromPeer { return startedAt }
+        return isDuplex && stream?.body.isEmpty == false ? stream?.pendingSince : nil
     }
 
     /// The memory that it holds: a large request, and responses that the client does not read.

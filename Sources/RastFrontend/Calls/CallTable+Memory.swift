@@ -32,6 +32,7 @@ struct ConnectionMemory {
     private var revocations = 0
     /// When slow connections were last looked for.
     fileprivate var checkedAt: UInt64 = 0
+    fileprivate var streamsCheckedAt: UInt64 = 0
     /// When this frontend may next wait for others to release memory.
     private var waitsAgainAt: UInt64 = 0
 
@@ -256,16 +257,31 @@ extension CallTable {
             expected: bytesMax, desired: .max, ordering: .releasing)
     }
 
+    /// Whether a further stream may begin. At the limit, those end that only wait for their clients.
+    mutating func admitsStream() -> Bool {
+        var isFull: Bool { identity.group.streams.load(ordering: .relaxed) >= shares.streamsMax }
+        guard isFull, now >= memory.streamsCheckedAt + ConnectionMemory.slowWatcherNanoseconds else {
+            return !isFull
+        }
+        memory.streamsCheckedAt = now
+        for id in ids where calls[id].stream != nil {
+            let isKept = calls[id].isIdle && calls[id].sink.isEmpty
+            let isOwed = calls[id].isIdle || calls[id].isReceiving
+            let since = calls[id].stalledSince ?? now
+            if isKept || isOwed && since + ConnectionMemory.slowNanoseconds <= now { close(id) }
+        }
+        return !isFull
+    }
+
     /// Closes slow calls, the slowest first, until all together hold at most `bytesMax`.
     private mutating func closeSlow(except one: CallID?, downTo bytesMax: Int) {
         var slow: [(isWatcher: Bool, since: UInt64, id: CallID)] = []
-        for id in ids
-        where id != one && (calls[id].memory.bytesCounted > 0 || !calls[id].sink.largeEvents.isEmpty) {
-            // A call makes no progress while its client does not read, or its body does not arrive.
-            let isUploading = calls[id].isReceiving && !calls[id].isFromPeer
-            guard let since = calls[id].sink.blockedSince ?? (isUploading ? calls[id].startedAt : nil) else {
-                continue
-            }
+        // A stream would end with its connection.
+        let own = one.flatMap { calls[$0].stream?.connection.id }
+        for id in ids where id != one && id != own {
+            guard calls[id].memory.bytesCounted > 0 || !calls[id].sink.largeEvents.isEmpty,
+                let since = calls[id].stalledSince
+            else { continue }
             let lastProgress = calls[id].sink.progress.at
             if calls[id].watcher?.form != nil, lastProgress + ConnectionMemory.slowWatcherNanoseconds <= now {
                 slow.append((true, lastProgress, id))

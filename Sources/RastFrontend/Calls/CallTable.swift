@@ -1,6 +1,7 @@
 // All calls of a frontend: their storage, their requests to the service, and their deadlines (decision 27).
 internal import RaftCore
 internal import RastAPI
+internal import RastEtcdAPI
 internal import RastIO
 internal import RastKeyValue
 internal import RastService
@@ -107,6 +108,18 @@ struct CallTable: ~Copyable {
         watches.leave(&calls[id])
         if let connection = calls[id].connection { schedule.closed.append(connection) }
         _ = remove(id)
+    }
+
+    /// Closes a stream whose client has left. A candidate for a lock goes on without it, until it knows its
+    /// key and can withdraw it.
+    mutating func dismiss(_ id: CallID) {
+        guard let stream = calls[id].stream, let exchange = calls[id].etcd, case .enqueue = exchange.request,
+            exchange.standing == nil
+        else { return close(id) }
+        stream.cutOff(isBetweenMessages: true)
+        if stream.slot < stream.connection.streams.count { stream.connection.streams[stream.slot] = nil }
+        (calls[id].sender.isEnding, calls[id].expiresAt) = (true, .max)
+        setDeadline(id, after: settings.headTime)
     }
 
     /// Closes a call whose response has begun. A client of gRPC learns the reason.

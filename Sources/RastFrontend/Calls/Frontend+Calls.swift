@@ -15,8 +15,11 @@ extension Frontend {
         case .receiving: if let body = calls[id].message.body { return dispatch(id, body) }
         case .polling, .watching: calls.watches.resume(id, &calls)
         case .following:
-            guard calls[id].sink.isEmpty, calls.hasStreamMemory(for: ListStream.chunkBytes, id) else { break }
-            if calls.contains(id) { EtcdAPI.follow(id, &calls) }
+            // Leases must not expire for lack of memory.
+            guard calls[id].sink.isEmpty,
+                calls[id].etcd?.call == .keepAlive || calls.hasStreamMemory(for: ListStream.chunkBytes, id)
+            else { break }
+            EtcdAPI.follow(id, &calls)
         case .streaming(let list): return list.sendChunk(id, &calls)
         case .encoding(let response): response.requestChunk(id, &calls)
         }

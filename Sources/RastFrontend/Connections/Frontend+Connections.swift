@@ -149,7 +149,10 @@ extension Frontend {
     }
 
     private mutating func expire(_ id: CallID) {
-        if now >= calls[id].expiresAt { return calls.cutOff(id, .deadlineExceeded) }
+        if now >= calls[id].expiresAt {
+            calls[id].stream?.endStatus = .deadlineExceeded
+            return calls.dismiss(id)
+        }
         switch calls[id].phase {
         case .idle where calls[id].stream != nil: calls.close(id)
         case .receiving where calls[id].stream != nil:

@@ -96,9 +96,9 @@ extension Frontend {
 
     /// Nil if the node has too many streams.
     private mutating func addCall(to connection: HTTP2Connection, in slot: Int) -> CallID? {
-        guard identity.group.streams.load(ordering: .relaxed) < calls.shares.streamsMax else { return nil }
+        guard calls.admitsStream() else { return nil }
         identity.group.streams.add(1, ordering: .relaxed)
-        let stream = HTTP2Stream(of: connection)
+        let stream = HTTP2Stream(of: connection, slot: slot)
         var call = Call(
             stream: stream, caller: calls[connection.id].caller?.forStream(), sink: ResponseSink(stream))
         let deadline = now + calls.settings.headTime.nanoseconds
@@ -150,8 +150,12 @@ extension Frontend {
         guard stream.body.count + data.count <= (calls[id].isDuplex ? 4 * bytesMax : bytesMax) else {
             return refuseBody(id, calls[id].isDuplex ? .bodyMemoryFull : .tooLarge(bytesMax: bytesMax))
         }
+        if stream.body.isEmpty { stream.pendingSince = now }
         stream.body.append(capacity: data.count) { $0.write(bytes: data) }
         guard holdsInput(of: stream, id), calls[id].isDuplex else { return }
+        if stream.body.count > bytesMax, !EtcdAPI.hasMessages(id, calls) {
+            return refuseBody(id, .tooLarge(bytesMax: bytesMax))
+        }
         EtcdAPI.messagesArrived(id, &calls)
     }
 
@@ -164,8 +168,8 @@ extension Frontend {
         guard Swift.exchange(&calls[id].memory.inputBytes, with: held) != held else { return true }
         calls.updateMemory(id)
         // Probes must get through, and their heads are small.
-        if held <= 2 * HTTP2Stream.smallBytesMax || calls.hasMemory(for: 0, id) { return calls.contains(id) }
-        if calls.contains(id) { refuseBody(id, .bodyMemoryFull) }
+        if held <= 2 * HTTP2Stream.smallBytesMax || calls.hasMemory(for: 0, id) { return true }
+        refuseBody(id, .bodyMemoryFull)
         return false
     }
 
@@ -196,7 +200,7 @@ extension Frontend {
     private mutating func closeStream(_ id: CallID, in slot: Int) {
         guard calls[id].isIdle, calls[id].stream?.framer.isComplete == true, calls[id].sink.isEmpty,
             !calls[id].sink.closesWhenSent, slot < HTTP2Connection.keptCallsMax
-        else { return calls.close(id) }
+        else { return calls.dismiss(id) }
         calls.setDeadline(id, after: calls.settings.headTime)
     }
 }

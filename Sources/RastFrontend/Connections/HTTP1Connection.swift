@@ -161,7 +161,7 @@ struct HTTP1Connection: ~Copyable {
             calls.close(id)
             return .wait
         }
-        (calls[id].phase, mayRead) = (.multiplexing(http2), true)
+        (calls[id].phase, calls[id].sender.usesHTTP2, mayRead) = (.multiplexing(http2), true, true)
         noteMemory(&calls)
         return .next
     }

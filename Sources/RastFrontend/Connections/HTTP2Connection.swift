@@ -134,7 +134,7 @@ final class HTTP2Connection {
     func closeStreams(_ calls: inout CallTable) {
         inbound.discard(to: &calls.memory.pool)
         for case let stream? in exchange(&streams, with: []) where calls.contains(stream) {
-            calls.close(stream)
+            calls.dismiss(stream)
         }
     }
 }

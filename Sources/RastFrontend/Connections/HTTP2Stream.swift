@@ -7,12 +7,15 @@ internal import RastIO
 /// Collects the request's body, and frames the response. Its call uses it again for a later stream.
 final class HTTP2Stream: Transport {
     let connection: HTTP2Connection
+    let slot: Int
     var call = CallID(rawValue: 0)
     var framer = ResponseFramer(0)
     /// The head, in the syntax of HTTP/1.1.
     var head: [UInt8] = []
     /// The part of the body that has arrived, and that the call has not taken.
     var body: [UInt8] = []
+    /// When the oldest part of a duplex call's ``body`` arrived, or when the call last took one.
+    var pendingSince: UInt64 = 0
     /// Whether the request is complete.
     var hasEnded = false
     var requiresLeader = false
@@ -27,7 +30,10 @@ final class HTTP2Stream: Transport {
     /// Large responses take turns after this many bytes.
     private static let turnBytes = 64 << 10
 
-    init(of connection: HTTP2Connection) { self.connection = connection }
+    init(of connection: HTTP2Connection, slot: Int) {
+        self.connection = connection
+        self.slot = slot
+    }
 
     /// The memory of the request beyond the overhead.
     var bytesHeld: Int { Self.excess(head.capacity) + Self.excess(body.capacity) }

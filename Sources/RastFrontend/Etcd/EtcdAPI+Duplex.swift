@@ -28,7 +28,7 @@ struct LeaderlessTimer {
 
 extension EtcdAPI {
     /// The messages of a call are parsed in batches of about this size.
-    private static let batchBytes = 32 << 10
+    private static let batchBytesMax = 32 << 10
 
     static func endLeaderless(_ calls: inout CallTable) {
         guard calls.leaderless.fires(hasLeader: calls.service.hasLeader, at: calls.now) else { return }
@@ -53,8 +53,14 @@ extension EtcdAPI {
     }
 
     static func hasMessages(_ id: CallID, _ calls: borrowing CallTable) -> Bool {
-        guard calls[id].isDuplex, let body = calls[id].stream?.body else { return false }
-        return EtcdCoding.completeMessages(in: body.span, batchBytes: 1) > 0
+        calls[id].isDuplex && calls[id].stream.map { batchBytes(of: $0, bytesMax: 1) > 0 } == true
+    }
+
+    /// At the end of the request, an incomplete message is a batch too, which the reader refuses.
+    private static func batchBytes(of stream: HTTP2Stream, bytesMax: Int) -> Int {
+        let body = stream.body
+        let count = EtcdCoding.completeMessages(in: body.span, batchBytes: bytesMax)
+        return count == 0 && stream.hasEnded ? body.count : count
     }
 
     /// The client has all responses so far. The call takes its next messages, or reads the store again.
@@ -79,11 +85,10 @@ extension EtcdAPI {
         _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
     ) throws(EtcdError) -> (request: EtcdRequest, body: [UInt8])? {
         guard let stream = calls[id].stream else { return nil }
-        let count = ByteSlice(stream.body).withSpan {
-            EtcdCoding.completeMessages(in: $0, batchBytes: batchBytes)
-        }
+        let count = batchBytes(of: stream, bytesMax: batchBytesMax)
         guard count > 0 else { return nil }
         let body = stream.take(count)
+        stream.pendingSince = calls.now
         if Swift.exchange(&calls[id].memory.inputBytes, with: stream.bytesHeld) > 0 { calls.updateMemory(id) }
         let request = try EtcdRequest(
             exchange.call, body: body.span, coding: .protobuf,
@@ -109,7 +114,6 @@ extension EtcdAPI {
         {
             let bytes = stream.memoryBytes + request.memoryBytes(bodyBytes: body.count, coding: .protobuf)
             stream.add(commands, isFull: !calls.holdRequest(parsedBytes: bytes, isLasting: true, id))
-            guard calls.contains(id) else { return }
             exchange.progress = .streaming(stream)
             // A follower's store may lack writes that were acknowledged. Without a leader it is all there is.
             exchange.awaitsLeader = calls.service.hasLeader && commands.contains(where: \.asksForPresent)

@@ -76,7 +76,7 @@ extension EtcdAPI {
         switch failure {
         case .noLeader, .notLeader: calls.endMessages(id, .noLeader)
         case .refused(let refusal): calls.endMessages(id, EtcdError(grpc: refusal))
-        case .timedOut, .storeFull: calls.endMessages(id, .interrupted)
+        case .timedOut, .storeFull: calls.endMessages(id, calls.service.hasLeader ? .interrupted : .noLeader)
         }
     }
 

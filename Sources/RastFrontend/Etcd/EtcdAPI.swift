@@ -18,6 +18,9 @@ enum EtcdAPI {
             if calls[id].request.route == .health { return calls.ask(.readiness, for: id) }
             return respond(id, etcd: EtcdResponses.version, &calls)
         }
+        if calls[id].stream?.requiresLeader == true, calls[id].etcd == nil, !calls.service.hasLeader {
+            return respond(id, .noLeader, &calls)
+        }
         do throws(EtcdError) {
             guard let exchange = try etcdExchange(call, body, id, &calls) else { return }
             if calls[id].isDuplex, !exchange.isOpen { return open(exchange, id, &calls) }
@@ -40,7 +43,6 @@ enum EtcdAPI {
         _ call: EtcdCall, _ body: ByteSlice, _ id: CallID, _ calls: inout CallTable
     ) throws(EtcdError) -> EtcdExchange? {
         if let exchange = calls[id].etcd { return exchange }
-        if calls[id].stream?.requiresLeader == true, !calls.service.hasLeader { throw .noLeader }
         let (bytes, coding) = (body.bytes, calls[id].coding)
         let request = try EtcdRequest(
             call, body: bytes.span.extracting(body.range), coding: coding,

@@ -117,7 +117,7 @@ final class WatchHub {
 
     /// Continues watchers that are behind.
     func catchUp(_ history: EventHistory, _ calls: inout CallTable) {
-        if calls.service.endOfStreams != nil { return }
+        if calls.service.endOfStreams?.lacksOnlyLeader == false { return }
         var left = Self.scansMax
         while left > 0, let watcher = scanning.popFirst() {
             guard watcher.isScanning else { continue }
@@ -225,7 +225,7 @@ final class WatchHub {
 
     /// Writes the new events to the feeds of the live watchers, and ends the long polls for their keys.
     func write(_ history: EventHistory, _ calls: inout CallTable) {
-        if count == 0 || calls.service.endOfStreams != nil { return }
+        if count == 0 || calls.service.endOfStreams?.lacksOnlyLeader == false { return }
         let revision = calls.service.revision
         while feeds.mayWrite(through: revision, calls.clocks) {
             guard history.holds(after: feeds.written) else {
@@ -356,10 +356,8 @@ final class WatchHub {
     /// Ends all watches, and all long polls with this failure.
     func endAll(_ failure: ServiceFailure, _ calls: inout CallTable) {
         if count == 0 { return }
-        var lacksOnlyLeader = false
-        if case .noLeader(let noLeader) = failure {
-            lacksOnlyLeader = [.noQuorum, .election, .unreachable, .notLeading].contains(noLeader.reason)
-        }
+        let lacksOnlyLeader =
+            if case .noLeader(let noLeader) = failure { noLeader.lacksOnlyLeader } else { false }
         for watcher in calls.ids.compactMap({ calls[$0].watcher }) {
             // A client of gRPC says itself whether it needs a leader (rule 41).
             if lacksOnlyLeader, calls[watcher.id].message.isGRPC, calls[watcher.id].etcd?.isStreaming == true
@@ -396,5 +394,12 @@ final class WatchHub {
         {
             calls.close(id)
         }
+    }
+}
+
+extension NoLeader {
+    /// Whether this node's store and history are sound.
+    fileprivate var lacksOnlyLeader: Bool {
+        [.noQuorum, .election, .unreachable, .notLeading].contains(reason)
     }
 }

@@ -257,6 +257,33 @@ struct ReferenceModel {
         if event.id.isEnd { finish(watcher, at: revision) }
     }
 
+    /// Checks the events of a revision in etcd's form. Each must have its previous record.
+    mutating func take(
+        events: [ProtobufMessage], at revision: Revision, by watcher: SimulatedWatcher
+    ) throws(Violation) {
+        let (number, name) = (Int(revision.rawValue), "watch: watcher \(watcher.index + 1)")
+        guard revision > watcher.id.revision, number < changes.count else {
+            throw Violation("\(name) receives \(revision) after \(watcher.id.text)")
+        }
+        try pass(watcher, through: number - 1)
+        let wanted = changes(of: watcher.keys, at: number)
+        for change in wanted {
+            let previous = record(of: change.key, at: Revision(revision.rawValue - 1)) ?? nil
+            guard events.count == wanted.count,
+                let event = events.first(where: { $0.message(2)?.bytes(1) == change.key }),
+                (event.number(1) == 0 ? event.message(2) : nil).map(KeyValuePair.init)
+                    == change.record.map(KeyValuePair.init),
+                event.message(3).map(KeyValuePair.init) == previous.map(KeyValuePair.init)
+            else {
+                throw Violation(
+                    "\(name) gets a wrong event for \(Self.text(change.key)) at \(revision)"
+                )
+            }
+        }
+        receivedEventCount += events.count
+        finish(watcher, at: number)
+    }
+
     /// Checks the keys that a watch has begun with. The watcher continues after their revision.
     func take(
         currentKeys: [ReceivedEvent], at revision: Revision, by watcher: SimulatedWatcher

@@ -11,6 +11,8 @@ final class SimulatedWatcher {
     /// The node that it connects to.
     var node: Int
     var connection: SimulatedConnection?
+    var speaksGRPC = false
+    var session: GRPCSession?
     /// A token that will be revoked; nil for the usual one.
     var token: SimulatedToken?
     /// The last event id that it received.

@@ -63,6 +63,7 @@ extension Workloads {
         drawEtcdClients()
         drawTokenClients()
         drawHistoryClients()
+        drawGRPCWatcher()
     }
 
     /// Starts one or several calls at once, by idle clients, and schedules the next ones.

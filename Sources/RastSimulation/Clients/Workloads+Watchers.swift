@@ -31,6 +31,7 @@ extension Workloads {
         queue.add(
             .watcherStep(watcher.index),
             at: after(watcher.random.draw(millisecond...(hasFaults ? 300 : 60) * millisecond)))
+        if watcher.speaksGRPC { return try step(grpc: watcher) }
         guard let connection = watcher.connection else { return connect(watcher) }
         let pipe = connection.pipe
         let isLost = hasFaults && watcher.random.happens(60_000)

@@ -80,6 +80,7 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case requestForwarded
     /// A client of etcd's API has got a lock.
     case lockAcquired
+    case grpcAnswered
     case tokenRevoked
     /// A node has come back with an empty disk, and without `--tokens`.
     case tokensFileForgotten

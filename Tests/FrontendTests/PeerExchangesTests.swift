@@ -13,9 +13,11 @@ private final class PeerEnd {
     private let node: LocalNode
     private var exchanges = PeerExchanges(electionTimeout: .milliseconds(500), seed: 1)
     private var link = 0
+    private let route: PeerRoute
 
-    /// Connects, and begins to send appends of these sizes.
-    init(appends sizes: [Int], capacity: Int = .max) throws {
+    /// Connects, and begins to send appends of these sizes, or chunks of a snapshot.
+    init(appends sizes: [Int], capacity: Int = .max, route: PeerRoute = .append) throws {
+        self.route = route
         node = try LocalNode(of: 3)
         pipe.capacity = capacity
         exchanges.assign(0, to: NodeID(2), at: "two")
@@ -30,7 +32,8 @@ private final class PeerEnd {
 
     func append(bytes: Int) {
         let body = [UInt8](repeating: 0x20, count: bytes)
-        exchanges.send(PeerRequest(to: NodeID(2), channel: .appends, route: .append, head: body))
+        let channel: PeerChannel = route == .append ? .appends : .snapshots
+        exchanges.send(PeerRequest(to: NodeID(2), channel: channel, route: route, head: body))
     }
 
     /// Lets a tenth of a second pass, in which the network delivers this many bytes.
@@ -58,9 +61,11 @@ private final class PeerEnd {
 
 @Suite("Peer exchanges")
 struct PeerExchangesTests {
-    @Test("an append that takes 20 s has 5 s for its response", arguments: [10_000, .max])
-    func slowNetwork(kernelBuffer: Int) throws {
-        let peer = try PeerEnd(appends: [199_000], capacity: kernelBuffer)
+    @Test(
+        "a request that takes 20 s has 5 s for its response", arguments: [10_000, .max],
+        [PeerRoute.append, .snapshot])
+    func slowNetwork(kernelBuffer: Int, route: PeerRoute) throws {
+        let peer = try PeerEnd(appends: [199_000], capacity: kernelBuffer, route: route)
         // Progress is checked every 1.25 s.
         #expect((25...26.3).contains(try #require(peer.lifetime { _ in 1_000 })))
     }
@@ -70,9 +75,11 @@ struct PeerExchangesTests {
         #expect(try PeerEnd(appends: [200_000]).lifetime { $0 <= 100 ? 1_000 : 0 }.map { $0.rounded() } == 15)
     }
 
-    @Test("further requests that reach the kernel of a hanging peer are no progress")
-    func hanging() throws {
-        let peer = try PeerEnd(appends: [100])
+    @Test(
+        "further requests for a peer that hangs or has lost power are no progress",
+        arguments: [PeerRoute.append, .snapshot])
+    func hanging(route: PeerRoute) throws {
+        let peer = try PeerEnd(appends: [100], route: route)
         let lifetime = peer.lifetime { _ in
             peer.append(bytes: 100)
             return .max

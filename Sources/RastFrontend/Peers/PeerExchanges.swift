@@ -274,10 +274,9 @@ public struct PeerExchanges: ~Copyable {
     /// How long a response may take.
     private func patience(_ link: Int) -> UInt64 {
         switch links[link].purpose {
-        case .replica(.appends): max(5_000_000_000, 2 * electionTimeout)
+        // A peer that needs longer to install a snapshot gets the last chunk again, and reports its progress.
+        case .replica(.appends), .replica(.snapshots): max(5_000_000_000, 2 * electionTimeout)
         case .replica(.votes), .replica(.quick), .replica(.announcements): 2 * electionTimeout
-        // The last chunk is answered when the peer has read the snapshot back and installed it.
-        case .replica(.snapshots): 60_000_000_000
         // Requests with a waiting client are checked when its time is over (`disconnectIfSilent`). This limit
         // is for a connection without waiting clients: the longest timeout of a client and 10 s.
         case .forwarding: 70_000_000_000

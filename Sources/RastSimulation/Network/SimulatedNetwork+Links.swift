@@ -82,11 +82,7 @@ extension SimulatedNetwork {
     func retransmits(_ event: SimulationEvent, on connection: SimulatedConnection, from: Int, to: Int) -> Bool
     {
         guard isLost(from, to) else { return false }
-        if case .peer(let link) = connection.owner, random.happens(50_000) {
-            // A snapshot's response may take a minute, which is longer than a run.
-            let channel = link.attempt.link % PeerExchanges.linksPerPeer
-            if channel != PeerChannel.snapshots.rawValue { connection.isStalled = true }
-        }
+        if case .peer = connection.owner, random.happens(50_000) { connection.isStalled = true }
         queue.add(event, at: after(Self.retransmissionTime))
         return true
     }

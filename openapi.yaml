@@ -528,8 +528,8 @@ paths:
       description: |
         Changed and deleted keys get their past values, and newer keys are deleted, at one new revision. Keys that have
         a TTL or lease, or had one then, are left alone. Nothing changes after an error: `410` `compacted` if the past
-        state is not known exactly, `400` `future_revision`, `409` `format_not_active` before format 4, `422`
-        `too_many_keys` above 100,000 changes, and `507` if the store is full.
+        state is not known exactly, `400` `future_revision` for a future revision or time, `409` `format_not_active`
+        before format 4, `422` `too_many_keys` above 100,000 changes, and `507` if the store is full.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'

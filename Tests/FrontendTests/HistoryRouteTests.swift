@@ -68,6 +68,8 @@ struct HistoryRouteTests {
             ("POST /revert", #"{"key":"a","to":0}"#, 400),
             ("POST /revert", #"{"key":"a","to":99}"#, 400), ("GET /kv/none?history", "", 404),
             ("POST /revert", #"{"all":true,"to":"2001-01-01T00:00:00Z"}"#, 410),
+            ("POST /revert", #"{"all":true,"to":"2030-01-01T00:00:00Z"}"#, 400),
+            ("POST /revert", #"{"all":true,"to":"2030-01-01T00:00:00Z","dryRun":true}"#, 400),
             ("GET /kv/app/a?history&at=3", "", 400), ("GET /kv/app/a?at=yesterday", "", 400),
         ])
     func refused(line: String, body: String, status: Int) throws {

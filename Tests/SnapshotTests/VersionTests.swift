@@ -6,6 +6,8 @@ import Testing
 /// A store, and all states that it has had.
 private struct Modelled {
     var store = Store()
+    /// Applies the same commands, and is never replaced by its snapshot.
+    var twin = Store()
     var states: [Revision: [[UInt8]: Record]] = [.empty: [:]]
     var now: UInt64 = 1_000
 
@@ -21,6 +23,7 @@ private struct Modelled {
     mutating func apply(_ encode: (ClusterTime, inout [UInt8]) -> Void) -> Reply {
         var command: [UInt8] = []
         encode(ClusterTime(milliseconds: now), &command)
+        _ = twin.apply(command.span, index: store.appliedIndex + 1)
         let reply = store.apply(command.span, index: store.appliedIndex + 1)
         if store.count < 100 { states[store.revision] = Self.keys(of: store, in: .all) }
         return reply
@@ -110,6 +113,7 @@ struct VersionTests {
             let file = encoded(model.store)
             let copy = try decoded(file).store
             #expect(encoded(copy) == file && copy.versions.bytes == model.store.versions.bytes)
+            #expect(encoded(model.twin) == file, "a snapshot changes the order in which versions are dropped")
             model.store = copy
         }
         #expect(fromVersions > (budget > 6_000 ? 100 : 0))
@@ -126,7 +130,9 @@ struct VersionTests {
         for key in Set(before.keys).union(then.keys).union(after.keys) {
             if !range.contains(key.span) || result.skippedKeys.contains(key) {
                 #expect(after[key] == before[key])
-            } else if then[key]?.expiry.end == nil {
+            } else if then[key]?.expiry.end != nil {
+                #expect(after[key] == then[key], "a key that had a TTL is not named")
+            } else {
                 #expect(after[key]?.value == then[key]?.value)
             }
         }
@@ -143,6 +149,61 @@ struct VersionTests {
             model.put("session/\(number % 300)", "x", .ttl(milliseconds: 60_000))
         }
         #expect(model.values(of: "config") == ["delete"] + (4...12).reversed().map { "\($0)" })
+    }
+
+    @Test(
+        "beyond the events, a revert is refused where a key with a TTL has ended, but not where it is renewed"
+    )
+    func endedKey() throws {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        for key in ["ended/t", "renewed/t"] { model.put(key, "1", .ttl(milliseconds: 60_000)) }
+        for key in ["ended/u", "ended/t2"] { model.put(key, "1") }
+        let past = PastPoint.revision(model.store.revision)
+        model.apply {
+            Command.appendDelete(
+                range: KeyRange(key: Array("ended/t".utf8)), idempotencyKey: nil, at: $0, to: &$1)
+        }
+        for key in ["ended/t", "ended/t2", "ended/u"] { model.put(key, "2") }
+        model.put("renewed/t", "2", .ttl(milliseconds: 60_000))
+        for store in [model.store, try decoded(encoded(model.store)).store] {
+            func plan(_ range: KeyRange) -> RevertReply? { try? RevertPlan(range, to: past, in: store).reply }
+            #expect(plan(KeyRange(prefix: Array("ended/".utf8))) == nil)
+            #expect(plan(KeyRange(key: Array("ended/t".utf8))) == nil)
+            #expect(plan(KeyRange(key: Array("ended/t2".utf8)))?.restoredCount == 1)
+            #expect(plan(KeyRange(prefix: Array("ended/u".utf8)))?.restoredCount == 1)
+            #expect(plan(KeyRange(prefix: Array("renewed/".utf8)))?.skippedKeys == [Array("renewed/t".utf8)])
+        }
+    }
+
+    @Test("a write drops the versions of only a few keys, and of those that were changed longest ago")
+    func boundedTrim() {
+        var model = Modelled(events: 1, budget: 2 << 20)
+        var effort = 0
+        for number in 0..<8_000 {
+            let before = model.store.effort
+            for key in ["k\(number)", "k\(number)"] + (number % 1_000 == 0 ? ["busy"] : []) {
+                model.put(key, "\(number)")
+            }
+            effort = max(effort, model.store.effort - before)
+        }
+        #expect((1...300).contains(effort))
+        #expect(["k0", "k7999", "busy"].map { model.values(of: $0).count } == [1, 2, 8])
+    }
+
+    @Test(
+        "the latest changes of a range have all their keys counted, and the first ones named",
+        arguments: [1, 3, 100])
+    func changes(limit: Int) {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        let keys = (0..<30).map { "k\(10 + $0 * 7 % 30)" }
+        for key in keys { model.put(key, "1") }
+        model.apply { Command.appendDelete(range: .all, idempotencyKey: nil, at: $0, to: &$1) }
+        model.put("k15", "2")
+        let changes = model.store.lastChanges(in: .all, limit: limit)
+        let named = [["k15"], Array(keys.sorted().prefix(10))] + keys.reversed().map { [$0] }
+        #expect(changes.map(\.keys) == named.prefix(limit).map { $0.map { Array($0.utf8) } })
+        let counts = [[1, 0], [0, 30]] + keys.map { _ in [1, 0] }
+        #expect(changes.map { [$0.putCount, $0.deletedCount] } == Array(counts.prefix(limit)))
     }
 
     @Test("a purged value is in no snapshot")

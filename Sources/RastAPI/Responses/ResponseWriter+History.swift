@@ -51,10 +51,10 @@ extension ResponseWriter {
     }
 
     /// The response to a dry run: that of the revert, with the keys that it would change.
-    public func parts(dryRunOf request: RevertRequest, in store: Store) -> PartedText {
+    public func parts(dryRunOf request: RevertRequest, in store: Store, wallClockSeconds: Int) -> PartedText {
         var out: [UInt8] = []
         do throws(OperationFailure) {
-            let plan = try RevertPlan(request.range, to: request.point, in: store)
+            let plan = try RevertPlan(request.range, to: request.point, in: store, now: wallClockSeconds)
             if plan.count > Transaction.rangeChangesMax {
                 let reply = Reply.tooManyKeys(count: plan.count, at: nil)
                 appendReply(reply, key: Span(), route: .revert, storeRevision: store.revision, to: &out)
@@ -98,10 +98,16 @@ extension Refusal {
         if failure == .tooManyScans {
             self.init(
                 422, .tooManyKeys, "The prefix has too many keys to revert it so far. Revert it in parts.")
-            return
+        } else if failure == .futureRevision {
+            self.init(400, .futureRevision, "That revision or time lies in the future. Nothing was changed.")
+        } else if failure == .compacted {
+            self.init(
+                410, .compacted,
+                "The state of these keys at that point is not known exactly, or is older than the cluster. "
+                    + "Nothing was changed.")
+        } else {
+            self.init(failure)
         }
-        let detail = "The state of these keys at that point is not known exactly. Nothing was changed."
-        self = failure == .compacted ? Refusal(410, .compacted, detail) : Refusal(failure)
     }
 
     static func tooManyReverts(_ count: Int) -> Refusal {

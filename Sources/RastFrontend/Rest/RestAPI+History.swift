@@ -38,8 +38,9 @@ extension RestAPI {
         let (key, listing) = (calls[id].key.copied, calls[id].request.listing)
         let isRevert = calls[id].request.action == .revert
         let revert = isRevert ? try? revertRequest(id, calls[id].message.body ?? ByteSlice([]), calls) : nil
+        let seconds = Int(calls.clocks.wallClockMilliseconds / 1_000)
         calls.respondInParts(id, .read, bytes: PartedText.partBytes) { writer in
-            if let revert { return writer.parts(dryRunOf: revert, in: store) }
+            if let revert { return writer.parts(dryRunOf: revert, in: store, wallClockSeconds: seconds) }
             if let listing { return writer.parts(changesOf: listing, in: store, staleness: staleness) }
             return writer.parts(versionsOf: key, in: store, staleness: staleness)
         }

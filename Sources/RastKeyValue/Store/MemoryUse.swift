@@ -23,7 +23,7 @@ enum MemoryUse {
 
     /// An entry in a key's list of versions, whose array is half full; and the list itself.
     static let versionBytes = 16
-    static let versionListBytes = 64
+    static let versionListBytes = 80
 }
 
 extension Record {

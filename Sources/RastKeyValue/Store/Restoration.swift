@@ -140,6 +140,7 @@ public struct Restoration: ~Copyable {
     /// - Precondition: all idempotency keys are distinct.
     public consuming func finish() -> Store {
         endRecords()
+        store.versions.sortLists()
         store.tokens = tokens.map(TokenSet.init(tokens:))
         let areDistinct = store.storedReplies.indexKeys()
         precondition(areDistinct, "two replies have the same idempotency key")
@@ -261,7 +262,11 @@ extension Restoration {
 
     public mutating func add(vanished mark: Record) -> Bool {
         guard store.versions.summary != nil, mark.revision <= store.revision else { return false }
-        store.versions.vanished.add(mark.key, at: mark.moment)
+        if mark.mark == .expired {
+            store.versions.ended.add(mark.key, at: mark.moment)
+        } else {
+            store.versions.vanished.add(mark.key, at: mark.moment)
+        }
         return true
     }
 
@@ -275,7 +280,7 @@ extension Restoration {
         else { return false }
         lastVersion = entry
         endRecords()
-        let current = entry.mark == nil ? entry.withKey { store.record($0) } : nil
+        let current = entry.mark ?? .lost == .lost ? entry.withKey { store.record($0) } : nil
         if keepsRecords { store.versions.append(entry, at: (current ?? entry).revision) }
         return true
     }

@@ -23,8 +23,19 @@ public struct RevertPlan: Sendable {
 
     public var count: Int { restored.count + deleted.count }
 
-    /// - Throws: if the past state is not known exactly.
-    public init(_ range: KeyRange, to point: PastPoint, in store: Store) throws(OperationFailure) {
+    /// `now` is the time in seconds since 1970 for a dry run, because a store has only that of its last
+    /// entry.
+    ///
+    /// - Throws: if the point lies in the future, or if its state is not known exactly.
+    public init(
+        _ range: KeyRange, to point: PastPoint, in store: Store, now: Int = 0
+    ) throws(OperationFailure) {
+        if case .time(let seconds) = point, store.versions.summary != nil,
+            seconds > max(now, Int(store.versions.time(at: store.clusterTime)))
+                + Versions.clockToleranceSeconds
+        {
+            throw .futureRevision
+        }
         reply = RevertReply(revision: store.revision)
         var skippedBytes = 0
         for key in try store.changes(in: range, since: point) {

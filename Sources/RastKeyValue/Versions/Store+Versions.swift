@@ -14,6 +14,15 @@ public struct RevisionChanges: Sendable {
     public internal(set) var deletedCount = 0
     /// The first ones in byte order.
     public internal(set) var keys: [[UInt8]] = []
+
+    fileprivate mutating func add(_ record: Record) {
+        if record.mark == nil { putCount += 1 } else { deletedCount += 1 }
+        let before = keys.lastIndex { key in record.withKey { compareBytes(key.span, $0) < 0 } }
+        let place = before.map { $0 + 1 } ?? 0
+        guard place < VersionList.countMax else { return }
+        if keys.count == VersionList.countMax { keys.removeLast() }
+        keys.insert(record.key, at: place)
+    }
 }
 
 extension Store {
@@ -68,7 +77,14 @@ extension Store {
         let past = try revision(at: point)
         guard let past, past >= oldestReadable else {
             var budget = ScanBudget(limit: Self.revertScansMax)
-            return try keptChanges(in: range, since: past.map(PastPoint.revision) ?? point, &budget).changed
+            let point = past.map(PastPoint.revision) ?? point
+            let changed = try keptChanges(in: range, since: point, &budget).changed
+            // A key that seems absent at that point may have had a TTL or a lease.
+            let isKnownKey =
+                range == KeyRange(key: range.start)
+                && (changed.first.map { !$0.past.isAbsent } ?? (tree.count(in: range) == 1))
+            guard isKnownKey || !versions.ended.hasAny(in: range, after: point) else { throw .compacted }
+            return changed
         }
         var (seen, changed) = (Tree(), [ChangedKey]())
         history.forEach(after: .end(of: past)) { event in
@@ -146,30 +162,38 @@ extension Store {
 
     /// The latest revisions that have changed a range, as far as its keys and their versions show.
     public func lastChanges(in range: KeyRange, limit: Int) -> [RevisionChanges] {
-        var records: [Record] = []
+        // Two passes, so that the memory depends on the limit, and not on the number of keys.
+        var latest: [WriteMoment] = []
+        var floor = Revision(0)
+        func keepLatest() {
+            latest.sort { $0.revision > $1.revision }
+            latest = latest.reduce(into: []) {
+                if $0.count < limit, $0.last?.revision != $1.revision { $0.append($1) }
+            }
+            if latest.count == limit, let oldest = latest.last { floor = oldest.revision }
+        }
+        forEachVersion(in: range) { record in
+            if record.revision > floor { latest.append(record.moment) }
+            if latest.count / 2 > limit { keepLatest() }
+        }
+        keepLatest()
+        var changes = latest.map { RevisionChanges(moment: $0) }
+        let places = Dictionary(uniqueKeysWithValues: zip(latest.map(\.revision), latest.indices))
+        forEachVersion(in: range) { record in
+            if record.revision >= floor, let place = places[record.revision] { changes[place].add(record) }
+        }
+        return changes
+    }
+
+    /// Calls `body` with the current records of a range, and with its kept values and removals.
+    private func forEachVersion(in range: KeyRange, _ body: (Record) -> Void) {
         tree.forEach(in: range) {
-            records.append($0)
+            body($0)
             return true
         }
         versions.forEachList(in: range) {
-            records += $0.entries.filter { $0.eventKind != nil }
+            for entry in $0.entries where entry.eventKind != nil { body(entry) }
             return true
-        }
-        var revisions = records.map(\.revision).sorted(by: >)[...]
-        var oldest = Revision.largest
-        for _ in 0..<limit {
-            guard let next = revisions.first else { break }
-            (oldest, revisions) = (next, revisions.drop { $0 == next })
-        }
-        records.removeAll { $0.revision < oldest }
-        records.sort { $0.revision == $1.revision ? $0.precedes($1) : $0.revision > $1.revision }
-        return records.reduce(into: []) { all, record in
-            if all.last?.moment.revision != record.revision {
-                all.append(RevisionChanges(moment: record.moment))
-            }
-            let last = all.count - 1
-            if record.mark == nil { all[last].putCount += 1 } else { all[last].deletedCount += 1 }
-            if all[last].keys.count < VersionList.countMax { all[last].keys.append(record.key) }
         }
     }
 }

@@ -15,6 +15,15 @@ struct VanishedKeys: Sendable {
         }
     }
 
+    /// The prefixes as the keys of marks.
+    func marks(_ mark: VersionMark) -> [Record] {
+        prefixes.map { prefix, last in
+            Record(
+                key: prefix.span, value: Span(), contentType: Span(), revision: last.revision,
+                createdRevision: Revision(mark.rawValue), version: 0, time: last.time)
+        }
+    }
+
     mutating func add(_ key: [UInt8], at moment: WriteMoment) {
         var (low, high) = (0, prefixes.count)
         while low < high {

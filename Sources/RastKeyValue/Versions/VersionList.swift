@@ -7,6 +7,8 @@ enum PastState {
     /// It had a TTL or a lease.
     case expiring
     case unknown
+
+    var isAbsent: Bool { if case .absent = self { true } else { false } }
 }
 
 /// The replaced records of a key and the marks between them, oldest first. The current record follows them.
@@ -14,7 +16,8 @@ struct VersionList: Sendable {
     private(set) var entries: [Record] = []
     /// The memory of the entries.
     private(set) var bytes = 0
-    /// The revision of the last entry if it is a mark, or else that of the current record.
+    /// The revision of the last append: that of the last entry if it ends a value, or else of the current
+    /// record.
     private(set) var lastChange = Revision.empty
 
     /// The most versions, besides the mark of lost ones.
@@ -23,6 +26,10 @@ struct VersionList: Sendable {
     mutating func append(_ entry: Record, at revision: Revision) {
         if entries.count > Self.countMax || entries.count == Self.countMax && entries[0].mark != .lost {
             dropOldest()
+        }
+        // Most keys change rarely. The others need only one further allocation.
+        if entries.count == entries.capacity {
+            entries.reserveCapacity(entries.isEmpty ? 3 : Self.countMax + 1)
         }
         entries.append(entry)
         lastChange = revision
@@ -37,7 +44,6 @@ struct VersionList: Sendable {
             entries.insert(mark, at: 0)
         }
         bytes &-= entries.remove(at: 1).memoryBytes &+ MemoryUse.versionBytes
-        if entries.count == 1 { lastChange = entries[0].revision }
     }
 
     var valueCount: Int { entries.count { $0.mark == nil } }

@@ -22,24 +22,45 @@ public struct Versions: Sendable {
 
     public static let defaultBytesMax = 64 << 20
     public static let bytesRange = 0...(1 << 30)
+    /// Clocks that differ by less count as equal.
+    static let clockToleranceSeconds = 5
 
     /// Nil until a leader of format 4 has written its clock to the log.
-    public internal(set) var summary: Summary?
+    public internal(set) var summary: Summary? {
+        didSet { if summary?.bytesMax != oldValue?.bytesMax { findLargeLists() } }
+    }
     /// The memory in bytes. Records that events have too are counted.
     public private(set) var bytes = 0
+    /// Where keys with a TTL or a lease were overwritten or removed.
     var vanished = VanishedKeys()
+    /// Where such keys were removed, and no list tells that they have existed.
+    var ended = VanishedKeys()
     /// A record for each key with a list. Its version is the list's slot.
     private var slots = Tree()
     /// In chunks, so that a write after a copy of the store duplicates only one.
     private var lists: [[VersionList]] = []
     private var slotCount = 0
     private var freeSlots: [Int] = []
+    /// The slots in use, by the last change of their lists.
+    private var order = SlotOrder()
+    /// The slots of the lists above `largeBytes`, which is 1/128 of the budget.
+    private var large: Set<Int> = []
+    private var largeBytes = 0
 
     private static let chunkLists = 256
 
     private subscript(slot: Int) -> VersionList {
         get { lists[slot / Self.chunkLists][slot % Self.chunkLists] }
         _modify { yield &lists[slot / Self.chunkLists][slot % Self.chunkLists] }
+    }
+
+    /// Changes a list, and keeps the sums up to date.
+    @inline(__always)
+    private mutating func change(_ slot: Int, _ body: (inout VersionList) -> Void) {
+        let (before, after) = self[slot].bytes(around: body)
+        bytes &+= after &- before
+        guard (before > largeBytes) != (after > largeBytes) else { return }
+        if after > largeBytes { large.insert(slot) } else { large.remove(slot) }
     }
 
     /// The time of a write in seconds since 1970; 0 if it is not known.
@@ -52,7 +73,8 @@ public struct Versions: Sendable {
     /// Whether writes before a time may have a later one, because an earlier leader's clock was far ahead.
     func isClockBehind(_ seconds: Int, at now: ClusterTime) -> Bool {
         guard let summary, seconds < summary.timeFloor else { return false }
-        return (now.milliseconds + summary.epoch) / 1_000 + 5 < summary.timeFloor
+        return (now.milliseconds + summary.epoch) / 1_000 + UInt64(Self.clockToleranceSeconds)
+            < summary.timeFloor
     }
 
     func list(of key: Span<UInt8>) -> VersionList {
@@ -71,11 +93,7 @@ public struct Versions: Sendable {
 
     /// The prefixes below which expiring keys have lost versions, as the keys of marks.
     public var vanishedMarks: [Record] {
-        vanished.prefixes.map { prefix, last in
-            Record(
-                key: prefix.span, value: Span(), contentType: Span(), revision: last.revision,
-                createdRevision: Revision(VersionMark.expiring.rawValue), version: 0, time: last.time)
-        }
+        vanished.marks(.expiring) + ended.marks(.expired)
     }
 }
 
@@ -98,28 +116,52 @@ extension Versions {
             append(old, at: moment.revision)
         } else {
             vanished.add(old.key, at: moment)
-            guard old.withKey({ list(of: $0) }).entries.last?.mark == .expiring else { return }
+            guard old.withKey({ list(of: $0) }).entries.last?.mark == .expiring else {
+                return ended.add(old.key, at: moment)
+            }
         }
         append(old.marked(mark, at: moment), at: moment.revision)
     }
 
     mutating func append(_ entry: Record, at revision: Revision) {
-        let slot = entry.withKey { key in slots.record(key).map { Int($0.version) } ?? addList(for: key) }
-        bytes &+= self[slot].growth { $0.append(entry, at: revision) }
+        let slot = entry.withKey { key in
+            // A search costs less than a put, but a key's first version rarely has a list.
+            let known = entry.version == 1 ? nil : slots.record(key)
+            return known.map { Int($0.version) } ?? findOrAddList(for: key)
+        }
+        if self[slot].bytes > 0 { order.remove(slot) }
+        order.append(slot)
+        change(slot) { $0.append(entry, at: revision) }
     }
 
-    private mutating func addList(for key: Span<UInt8>) -> Int {
-        let slot = freeSlots.popLast() ?? slotCount
-        if slot == slotCount { slotCount += 1 }
+    private mutating func findOrAddList(for key: Span<UInt8>) -> Int {
+        let free = freeSlots.last ?? slotCount
+        var (slot, addedBytes) = (free, 0)
+        slots.put(key) { present in
+            if let present {
+                slot = Int(present.version)
+                return present
+            }
+            let entry = Record(
+                key: key, value: Span(), contentType: Span(), revision: .empty, createdRevision: .empty,
+                version: UInt64(free))
+            addedBytes = entry.storedBytes + MemoryUse.versionListBytes
+            return entry
+        }
+        guard slot == free else { return slot }
+        bytes += addedBytes
+        if freeSlots.popLast() == nil { slotCount += 1 }
         if slot / Self.chunkLists == lists.count {
             lists.append(Array(repeating: VersionList(), count: Self.chunkLists))
         }
-        let entry = Record(
-            key: key, value: Span(), contentType: Span(), revision: .empty, createdRevision: .empty,
-            version: UInt64(slot))
-        slots.put(entry)
-        bytes += entry.storedBytes + MemoryUse.versionListBytes
         return slot
+    }
+
+    /// Orders the lists by their last change, after they were added in the order of their keys.
+    mutating func sortLists() {
+        let changes = order.newestFirst.map { (revision: self[$0].lastChange, slot: $0) }
+        order = SlotOrder()
+        for (_, slot) in changes.sorted(by: { $0.revision < $1.revision }) { order.append(slot) }
     }
 
     /// After a compaction, earlier states can be neither read nor restored. Versions are still listed.
@@ -135,7 +177,7 @@ extension Versions {
         var count = 0
         let all = slots
         all.forEach(in: range) { slot in
-            bytes += self[Int(slot.version)].growth { list in
+            change(Int(slot.version)) { list in
                 count += list.valueCount
                 while list.valueCount > 0 { list.dropOldest() }
             }
@@ -160,42 +202,47 @@ extension Versions {
     @inline(__always)
     var isOverBudget: Bool { bytes > summary?.bytesMax ?? .max }
 
-    /// Frees a sixteenth of the budget, so that few writes need this pass over all keys. Returns its effort.
+    private mutating func findLargeLists() {
+        largeBytes = (summary?.bytesMax ?? 0) / 128
+        large = Set((0..<slotCount).filter { self[$0].bytes > largeBytes })
+    }
+
+    /// Frees a little more than necessary, so that few writes need this. Returns its effort.
     ///
-    /// The result depends only on the lists, and not on their slots, which differ after a snapshot.
+    /// The result depends only on the lists, and not on their slots, which differ after a snapshot. So the
+    /// lists of one revision are dropped together.
     mutating func trim(beside tree: Tree) -> Int {
-        let bytesMax = summary?.bytesMax ?? 0
-        let used = (0..<slotCount).filter { self[$0].bytes > 0 }
-        cutLargeLists(used.filter { self[$0].bytes > bytesMax / 128 }, bytesMax)
-        let target = bytesMax - bytesMax / 16
-        guard bytes > target else { return used.count / 16 }
-        var order = used.map { (revision: self[$0].lastChange, slot: $0) }.sorted {
-            $0.revision < $1.revision
-        }
+        let (bytesMax, count) = (summary?.bytesMax ?? 0, slots.count)
+        cutLargeLists(to: bytesMax / 2)
+        let target = bytesMax - min(bytesMax / 16, 64 << 10)
+        guard bytes > target else { return 0 }
         // A delete that cannot be kept must not displace all other versions first.
-        let newest = Array(order.reversed().prefix { $0.revision == order.last?.revision })
-        if newest.reduce(0, { $0 + self[$1.slot].bytes }) > target {
-            order = newest + order.dropLast(newest.count)
+        let newest = newestSlots
+        if newest.reduce(0, { $0 + self[$1].bytes }) > target {
+            for slot in newest { evict(slot, beside: tree) }
         }
         var last: Revision?
-        for (revision, slot) in order {
-            guard bytes > target || revision == last else { break }
-            last = revision
+        while let slot = order.oldest, bytes > target || self[slot].lastChange == last {
+            last = self[slot].lastChange
             evict(slot, beside: tree)
         }
-        if slots.count == 0 { (lists, freeSlots, slotCount) = ([], [], 0) }
-        return used.count
+        if slots.count == 0 { (lists, freeSlots, slotCount, order) = ([], [], 0, SlotOrder()) }
+        return count - slots.count
+    }
+
+    /// The lists that the latest revision has changed.
+    private var newestSlots: [Int] {
+        let revision = order.newestFirst.first { _ in true }.map { self[$0].lastChange }
+        return order.newestFirst.prefix { self[$0].lastChange == revision }
     }
 
     /// Leaves half of the budget to the other keys, however large and busy some are.
-    private mutating func cutLargeLists(_ large: [Int], _ bytesMax: Int) {
-        var limit = bytesMax / 2
-        func largeBytes() -> Int { large.map { self[$0].bytes }.filter { $0 > bytesMax / 128 }.reduce(0, +) }
-        while limit > 0, largeBytes() > bytesMax / 2 {
-            for slot in large {
-                bytes += self[slot].growth { list in
-                    while list.bytes > max(limit, bytesMax / 128), list.valueCount > 0 { list.dropOldest() }
-                }
+    private mutating func cutLargeLists(to share: Int) {
+        var limit = share
+        while limit > 0, large.reduce(0, { $0 + self[$1].bytes }) > share {
+            let bytesMax = max(limit, largeBytes)
+            for slot in large.sorted() {
+                change(slot) { while $0.bytes > bytesMax, $0.valueCount > 0 { $0.dropOldest() } }
             }
             limit /= 2
         }
@@ -210,18 +257,19 @@ extension Versions {
             summary.floor = removal
             self.summary = summary
         }
-        bytes -= list.bytes + (entry?.storedBytes ?? 0) + MemoryUse.versionListBytes
-        self[slot] = VersionList()
+        bytes -= (entry?.storedBytes ?? 0) + MemoryUse.versionListBytes
+        change(slot) { $0 = VersionList() }
+        order.remove(slot)
         freeSlots.append(slot)
     }
 }
 
 extension VersionList {
-    /// The bytes that a change adds.
+    /// The list's bytes before and after a change.
     @inline(__always)
-    fileprivate mutating func growth(_ change: (inout VersionList) -> Void) -> Int {
+    fileprivate mutating func bytes(around change: (inout VersionList) -> Void) -> (Int, Int) {
         let before = bytes
         change(&self)
-        return bytes &- before
+        return (before, bytes)
     }
 }

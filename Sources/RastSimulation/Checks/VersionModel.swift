@@ -186,12 +186,11 @@ struct VersionModel {
                 guard old?.hasExpiry == true || current?.hasExpiry == true else {
                     throw wrong("skips \(key)")
                 }
-            } else if current?.hasExpiry == true {
+            } else if old?.hasExpiry == true || current?.hasExpiry == true {
                 guard old?.revision == current?.revision else { throw wrong("does not name \(key)") }
-            } else if let old, !old.hasExpiry {
+            } else if let old {
                 if old.value != current?.value { restored.append(key) }
             } else if current != nil {
-                // Beyond the events, a key that had a TTL and has ended since counts as absent.
                 deleted.append(key)
             }
         }

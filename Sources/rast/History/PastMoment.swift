@@ -65,9 +65,12 @@ enum PastMoment {
     /// Prints the error response to a request for this state, and returns exit status 1.
     func refusal(_ response: ClientResponse, of keys: KeySelection) -> ExitCode {
         guard response.status == 410 else { return refused(response) }
+        var cause = "Its versions are limited, and keys with a TTL or lease have none."
+        if case .time = self {
+            cause = "If it was created, restored or upgraded later, it has no state of that time. \(cause)"
+        }
         return failed(
-            "the cluster does not know \(keys.text) at \(text) exactly. Its versions are limited, and "
-                + "keys with a TTL or lease have none. Try a later state or fewer keys, or see the known "
-                + "changes: \(keys.command("history"))")
+            "the cluster does not know \(keys.text) at \(text) exactly. \(cause) Try a later state or fewer "
+                + "keys, or see the known changes: \(keys.command("history"))")
     }
 }

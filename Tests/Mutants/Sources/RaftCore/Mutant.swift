@@ -224,6 +224,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case lateResponseGoesToNext
     /// A connection to a silent peer is never given up (rule 16).
     case silentPeerKept
+    /// The response to a chunk of a snapshot may take a minute (rule 16).
+    case chunkAwaitedTooLong
     /// A connection stays although another node responds on it (rule 16).
     case strangerKept
     /// A proxy's error counts as the leader's refusal of a forwarded write (rule 18).
@@ -268,6 +270,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case lostVersionsTakenForAbsent
     /// The times of writes follow a new leader whose clock is behind (rule 40).
     case timesGoBack
+    /// A revert takes a key whose TTL has ended for one that did not exist (rule 40).
+    case endedKeyTakenForAbsent
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

@@ -10,6 +10,7 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var revertKeepsNewKeys = false
     nonisolated(unsafe) public static var lostVersionsTakenForAbsent = false
     nonisolated(unsafe) public static var timesGoBack = false
+    nonisolated(unsafe) public static var endedKeyTakenForAbsent = false
 }
 
 extension Store {

@@ -42,13 +42,14 @@
     @inlinable
     public mutating func write(decimal: UInt64) {
         var count = 1
-        var rest = decimal / 10
-        while rest > 0 {
+        var bound: UInt64 = 10
+        // 10^19 is the last power of ten that fits.
+        while count < 20, decimal >= bound {
             count &+= 1
-            rest /= 10
+            bound &*= 10
         }
         let target = unsafe take(count)
-        rest = decimal
+        var rest = decimal
         while count > 0 {
             count &-= 1
             let quotient = rest / 10

@@ -32,35 +32,35 @@ extension [UInt8] {
 
     /// Appends the number in decimal digits.
     @inlinable
-    public mutating func append(decimal: UInt64) {
-        var count = 1
+    public mutating func append(decimal: UInt64) { append("", decimal) }
+
+    /// Appends a literal, which is usually the name of a member, and a number.
+    @inlinable @inline(__always)
+    public mutating func append(_ literal: StaticString, _ number: UInt64) {
+        let start = literal.utf8CodeUnitCount
+        var count = start &+ 1
         var bound: UInt64 = 10
-        while decimal >= bound {
+        while number >= bound {
             count &+= 1
             // 10^19 is the last power of ten that fits.
-            if count == 20 { break }
+            if count == start &+ 20 { break }
             bound &*= 10
         }
         append(addingCapacity: count) { out in
             unsafe out.withUnsafeMutableBufferPointer { buffer, initialized in
-                var rest = decimal
+                guard let target = buffer.baseAddress else { return }
+                unsafe UnsafeMutableRawPointer(target).copyMemory(from: literal.utf8Start, byteCount: start)
+                var rest = number
                 var index = count
-                while index > 0 {
+                while index > start {
                     index &-= 1
                     let quotient = rest / 10
-                    unsafe buffer[index] = 0x30 | UInt8(truncatingIfNeeded: rest &- quotient &* 10)
+                    unsafe target[index] = 0x30 | UInt8(truncatingIfNeeded: rest &- quotient &* 10)
                     rest = quotient
                 }
                 initialized = count
             }
         }
-    }
-
-    /// Appends a literal, which is usually the name of a member, and a number.
-    @inlinable @inline(__always)
-    public mutating func append(_ literal: StaticString, _ number: UInt64) {
-        append(literal: literal)
-        append(decimal: number)
     }
 
     /// Appends the elements with commas between them.

@@ -53,6 +53,15 @@ public struct JSONString: Equatable, Sendable {
         self.isEscaped = isEscaped
     }
 
+    /// The string whose opening quote is at `offset`, if it has only ASCII characters and no escape.
+    @inlinable @inline(__always)
+    public init?(plainAt offset: Int, in bytes: Span<UInt8>) {
+        guard matches("\"", in: bytes, at: offset) else { return nil }
+        let end = plainEnd(bytes, from: offset &+ 1)
+        guard matches("\"", in: bytes, at: end) else { return nil }
+        self.init(range: offset &+ 1..<end, isEscaped: false)
+    }
+
     /// The first `count` bytes of the escaped text. The last character may be incomplete.
     public func prefix(_ count: Int) -> JSONString {
         JSONString(range: range.prefix(count), isEscaped: isEscaped)

@@ -45,6 +45,7 @@ public func compareBytes(_ one: Span<UInt8>, _ other: Span<UInt8>) -> Int {
     }
 
     /// The number of leading bytes that both keys share, at most `limit`.
+    @inline(__always)
     func commonPrefix(_ other: KeyBytes, limit: Int) -> Int {
         let end = unsafe min(count, other.count, limit)
         var i = 0

@@ -53,12 +53,7 @@ struct LogCache: Sendable {
             blocks.append(CachedBlock(block: block, capacityBytes: expectedBytes))
             isOpen = true
         }
-        let last = blocks.count - 1
-        let before = blocks[last].block.bytes.count
-        blocks[last].block.begin(index: index, term: term)
-        command(&blocks[last].block.bytes)
-        blocks[last].block.end()
-        bytes += blocks[last].block.bytes.count - before
+        bytes += blocks[blocks.count - 1].block.append(index: index, term: term, encoding: command)
     }
 
     /// Closes the last block. It may now be shared, and no longer changes.
@@ -147,9 +142,14 @@ struct LogCache: Sendable {
     /// Passes the command of the entry at `index` to `body`. Returns false if the entry is not cached.
     @inline(__always)
     func withCommand(at index: LogIndex, _ body: (Span<UInt8>) -> Void) -> Bool {
-        guard let at = position(of: index) else { return false }
-        blocks[at].block.withCommand(at: index, body)
-        return true
+        lineBytes(at: index, passingCommandTo: body) != nil
+    }
+
+    /// The same, with the length of the entry's line as the result; nil if it is not cached.
+    @inline(__always)
+    func lineBytes(at index: LogIndex, passingCommandTo body: (Span<UInt8>) -> Void) -> Int? {
+        guard let at = position(of: index) else { return nil }
+        return blocks[at].block.withCommand(at: index, body)
     }
 
     /// The length of the line at `index`, or 0 if it is not cached.
@@ -160,6 +160,18 @@ struct LogCache: Sendable {
 }
 
 extension EntryBlock {
+    /// Appends an entry, and returns the length of its line.
+    @inline(__always)
+    fileprivate mutating func append(
+        index: LogIndex, term: Term, encoding command: (inout [UInt8]) -> Void
+    ) -> Int {
+        let before = bytes.count
+        begin(index: index, term: term)
+        command(&bytes)
+        end()
+        return bytes.count - before
+    }
+
     /// A copy of the entries from `first` to `last`.
     func part(from first: LogIndex, through last: LogIndex) -> EntryBlock {
         let range = range(from: first, through: last)
@@ -185,9 +197,11 @@ extension EntryBlock {
         return low
     }
 
-    @inline(__always)
-    func withCommand(at index: LogIndex, _ body: (Span<UInt8>) -> Void) {
+    /// Returns the length of the entry's line.
+    @inline(__always) @discardableResult
+    func withCommand(at index: LogIndex, _ body: (Span<UInt8>) -> Void) -> Int {
         let line = range(from: index, through: index)
         body(bytes.span.extracting(EntryLine.commandRange(in: bytes.span, line: line)))
+        return line.count
     }
 }

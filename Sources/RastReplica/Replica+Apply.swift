@@ -37,15 +37,14 @@ extension Replica {
             let next = applied.next
             var reply = Reply.none
             let isAwaited = waiting.hasWrites
-            let isHere = cache.withCommand(at: next) {
+            let bytes = cache.lineBytes(at: next) {
                 reply = store.apply($0, index: next.rawValue, isAwaited: isAwaited)
             }
-            guard isHere else { preconditionFailure("entries that are not applied are in the cache") }
+            guard let bytes else { preconditionFailure("entries that are not applied are in the cache") }
             applied = next
             if verifier.checkpoints.isCheckpoint(next) {
                 verifier.checkpoints.add(store, in: raft.configuration(at: next).membership.roster.format)
             }
-            let bytes = cache.lineBytes(at: next)
             progress.effortLeft -= 1 + bytes / ApplyProgress.bytesPerEffort + store.effort - effort
             proposalBytes = max(0, proposalBytes - bytes)
             nextSnapshot.logBytes += bytes

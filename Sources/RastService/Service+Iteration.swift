@@ -31,8 +31,9 @@ extension Service {
     }
 
     public mutating func carryOutEffects() {
-        for effect in effects { carryOut(effect) }
-        effects.removeAll(keepingCapacity: true)
+        var batch = exchange(&effects, with: [])
+        batch.takeEach { carryOut($0) }
+        effects = consume batch
         if journal.hasIncoming, replica.releasesIncomingSnapshot() {
             journal.discardIncoming(into: &operations)
         }
@@ -45,8 +46,8 @@ extension Service {
     /// A full disk keeps no part of the log for peers.
     private var logTailBytes: UInt64 { journal.isFull ? 0 : settings.logTailBytes }
 
-    private mutating func carryOut(_ effect: Effect) {
-        switch effect {
+    private mutating func carryOut(_ effect: consuming Effect) {
+        switch consume effect {
         case .replied(let ticket, let reply, let revision):
             replied(reply, revision: revision, to: SlotToken(rawValue: ticket.rawValue))
         case .readable(let ticket): readable(ticket)

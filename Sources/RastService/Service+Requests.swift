@@ -9,14 +9,12 @@ internal import RastWire
 extension Service {
     /// Executes a batch, and empties it. Local reads and the like have their replies at once.
     public mutating func execute(_ requests: inout [ServiceRequest]) {
-        // A span lends its elements, while an iterator would copy each.
-        for index in requests.indices { execute(requests.span[index]) }
-        requests.removeAll(keepingCapacity: true)
+        requests.takeEach { execute($0) }
         publish()
     }
 
-    public mutating func execute(_ request: ServiceRequest) {
-        guard let token = request.token, replica.logFormat >= .tokens else { return perform(request) }
+    public mutating func execute(_ request: consuming ServiceRequest) {
+        guard let token = request.token, replica.logFormat >= .tokens else { return perform(consume request) }
         let leases: [UInt64] =
             switch request.operation {
             case .put(let put): put.lifetime.leases
@@ -25,13 +23,14 @@ extension Service {
             default: []
             }
         replica.author = Author(token, attachingTo: leases)
-        perform(request)
+        perform(consume request)
         replica.author = nil
     }
 
-    private mutating func perform(_ request: ServiceRequest) {
-        let (ticket, deadline) = (Ticket(request.ticket), request.deadline)
-        switch request.operation {
+    private mutating func perform(_ request: consuming ServiceRequest) {
+        let (call, ticket, deadline) = (request.ticket, Ticket(request.ticket), request.deadline)
+        // This moves the operation out, while `request.operation` would copy it.
+        switch exchange(&request.operation, with: .status) {
         case .put(let put): self.put(put, for: ticket, until: deadline)
         case .delete(let key, let precondition, let idempotencyKey):
             let bytes = key.bytes
@@ -50,33 +49,33 @@ extension Service {
             replica.revoke(
                 lease, within: prefixes, idempotencyKey: idempotencyKey, for: ticket, until: deadline)
         case .administer(let command): administer(command, for: ticket, until: deadline)
-        case .requireFormat(let format): require(format, for: request.ticket)
-        case .offer(let key, let valueBytes): offer(valueBytes, for: key, request.ticket)
-        case .read(let query, let guarantee): read(query, guarantee, for: request.ticket, until: deadline)
+        case .requireFormat(let format): require(format, for: call)
+        case .offer(let key, let valueBytes): offer(valueBytes, for: key, call)
+        case .read(let query, let guarantee): read(query, guarantee, for: call, until: deadline)
         case .query(let transaction, let requestsReadIndex):
-            query(transaction, onFollower: requestsReadIndex, for: request.ticket, until: deadline)
+            query(transaction, onFollower: requestsReadIndex, for: call, until: deadline)
         case .status:
             measureDisk()
-            reply(.status(status), to: request.ticket)
-        case .readiness: reply(.readiness(readinessChecks), to: request.ticket)
-        case .members: reply(.members(status.members), to: request.ticket)
+            reply(.status(status), to: call)
+        case .readiness: reply(.readiness(readinessChecks), to: call)
+        case .members: reply(.members(status.members), to: call)
         case .metrics:
             measureDisk()
-            tasks.append(.completeMetrics(metrics, ticket: request.ticket))
+            tasks.append(.completeMetrics(metrics, ticket: call))
         case .takeSnapshot: replica.takeSnapshot(for: ticket)
         case .transferLeadership(let member):
-            transferLeadership(to: member, for: request.ticket, until: deadline)
+            transferLeadership(to: member, for: call, until: deadline)
         case .forward(let bytes, let leader, let timeout):
-            forward(bytes, to: leader, timeout: timeout, for: request.ticket)
+            forward(bytes, to: leader, timeout: timeout, for: call)
         case .changeMembers(let change, let isForced):
             changeMembers(change, isForced: isForced, for: ticket, until: deadline)
         case .cancelForwarding(let leader):
-            tasks.append(.cancelForwarding(to: leader, ticket: request.ticket))
-        case .peer(let call, let body, let number, let certificate):
-            if let refusal = refusal(ofSender: certificate, call, body) {
-                return reply(.peerRefusal(refusal, number: number), to: request.ticket)
+            tasks.append(.cancelForwarding(to: leader, ticket: call))
+        case .peer(let peerCall, let body, let number, let certificate):
+            if let refusal = refusal(ofSender: certificate, peerCall, body) {
+                return reply(.peerRefusal(refusal, number: number), to: call)
             }
-            takePeerRequest(call, body, Exchange(request.ticket, number: number))
+            takePeerRequest(peerCall, body, Exchange(call, number: number))
         }
     }
 

@@ -22,22 +22,22 @@ struct CanonicalReader {
     func error(_ problem: WireProblem) -> WireError { WireError(offset: position, problem: problem) }
 
     /// Moves past `text`, or throws at the first byte that differs.
+    @inline(__always)
     mutating func expect(_ text: StaticString, in bytes: Span<UInt8>) throws(WireError) {
-        let count = text.utf8CodeUnitCount
-        let common = min(count, end - position)
-        if common == count, matches(text, in: bytes, at: position) {
-            position += count
-            return
-        }
-        for offset in 0..<common {
-            guard unsafe bytes[position + offset] == text.utf8Start[offset] else {
-                throw WireError(offset: position + offset, problem: .syntax)
-            }
-        }
-        throw WireError(offset: end, problem: .end)
+        guard accept(text, in: bytes) else { throw firstDifference(from: text, in: bytes) }
     }
 
-    /// Moves past `text` if it comes next.
+    @inline(never)
+    private func firstDifference(from text: StaticString, in bytes: Span<UInt8>) -> WireError {
+        for offset in 0..<min(text.utf8CodeUnitCount, end - position)
+        where unsafe bytes[position + offset] != text.utf8Start[offset] {
+            return WireError(offset: position + offset, problem: .syntax)
+        }
+        return WireError(offset: end, problem: .end)
+    }
+
+    /// Moves past `text` if it comes next. Inlined, the comparison with a literal takes a few instructions.
+    @inline(__always)
     mutating func accept(_ text: StaticString, in bytes: Span<UInt8>) -> Bool {
         let count = text.utf8CodeUnitCount
         guard count <= end - position, matches(text, in: bytes, at: position) else { return false }
@@ -49,15 +49,14 @@ struct CanonicalReader {
     mutating func number(from least: UInt64 = 0, in bytes: Span<UInt8>) throws(WireError) -> UInt64 {
         var value: UInt64 = 0
         var digits = 0
-        while position + digits < end {
-            let digit = bytes[position + digits] &- 0x30
-            guard digit < 10 else { break }
-            // At most 16 digits, so this cannot overflow.
-            guard digits < 16, !(digits == 1 && value == 0) else { throw error(.number) }
-            value = value * 10 + UInt64(digit)
-            digits += 1
+        let rest = bytes.extracting(position..<end)
+        while digits < rest.count, case let digit = rest[digits] &- 0x30, digit < 10 {
+            value = value &* 10 &+ UInt64(digit)
+            digits &+= 1
         }
         guard digits > 0 else { throw error(position < end ? .number : .end) }
+        // 16 digits cannot overflow, and JSON allows no leading zeros.
+        guard digits <= 16, digits == 1 || rest[0] != 0x30 else { throw error(.number) }
         guard value >= least, value <= maxSafeInteger else { throw error(.number) }
         position += digits
         return value
@@ -89,8 +88,9 @@ struct CanonicalReader {
     mutating func hexadecimal(digits: Int, in bytes: Span<UInt8>) throws(WireError) -> UInt64 {
         guard digits <= end - position else { throw WireError(offset: end, problem: .end) }
         var value: UInt64 = 0
-        for offset in 0..<digits {
-            let byte = bytes[position + offset]
+        let text = bytes.extracting(position..<position + digits)
+        for offset in text.indices {
+            let byte = text[offset]
             let digit: UInt8
             switch byte {
             case 0x30...0x39: digit = byte - 0x30

@@ -31,8 +31,7 @@ public struct EntryBlock: Sendable {
     public mutating func begin(index: LogIndex, term: Term) {
         precondition(index.rawValue == first.rawValue + UInt64(count), "entries are encoded in order")
         starts.append(UInt32(bytes.count))
-        _ = bytes.beginSealed()
-        bytes.append(",\"index\":", index.rawValue)
+        bytes.append("{\"sum\":\"00000000\",\"index\":", index.rawValue)
         bytes.append(",\"term\":", term.rawValue)
         bytes.append(literal: ",\"command\":")
     }
@@ -86,6 +85,8 @@ extension EntryBlock {
         let lines = bytes.extracting(range)
         var offset = 0
         for run in runs {
+            // The count comes from a peer, but no line is shorter than 48 bytes.
+            if starts.isEmpty { starts.reserveCapacity(min(Int(clamping: run.count), lines.count / 48)) }
             for _ in 0..<run.count {
                 let entry = try Self.entry(lines, at: offset, base: range.lowerBound)
                 guard entry.id.index.rawValue == first.rawValue + UInt64(starts.count),

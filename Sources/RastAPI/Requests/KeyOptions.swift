@@ -43,9 +43,16 @@ extension Request {
     public var pastPoint: PastPoint? { keyOptions?.point ?? listing?.parameters.point }
 
     /// Whether it lists or purges versions.
-    public var isHistory: Bool { keyOptions?.isHistory ?? listing?.parameters.isHistory ?? false }
+    public var isHistory: Bool {
+        switch details {
+        case .key(let options): options.isHistory
+        case .listing(let listing): listing.parameters.isHistory
+        case .nothing, .member, .watch, .wait: false
+        }
+    }
 
     /// Whether it is a write whose response shows values. The store executes it as a transaction.
+    @inline(__always)
     public var isReadingWrite: Bool {
         switch details {
         case .key(let options): options.point == nil && !options.isHistory

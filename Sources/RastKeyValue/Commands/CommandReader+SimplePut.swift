@@ -6,6 +6,7 @@ extension CommandReader {
     /// bytes, which ``read(_:)`` must decode.
     ///
     /// If this function returns a put, ``read(_:)`` returns an equal one.
+    @inline(__always)
     static func readSimplePut(_ bytes: Span<UInt8>) -> (at: ClusterTime, put: ParsedPut)? {
         var offset = 0
         guard skip("{\"at\":", bytes, &offset), let at = number(bytes, &offset),
@@ -86,6 +87,10 @@ extension CommandReader {
 
     @inline(__always)
     private static func string(_ bytes: Span<UInt8>, _ offset: inout Int) -> JSONString? {
+        if let text = JSONString(plainAt: offset, in: bytes) {
+            offset = text.range.upperBound &+ 1
+            return text
+        }
         var scanner = JSONScanner(at: offset)
         do throws(JSONSyntaxError) {
             guard case .string(let text) = try scanner.next(in: bytes) else { return nil }

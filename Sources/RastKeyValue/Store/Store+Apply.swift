@@ -45,6 +45,12 @@ extension Store {
     @inline(__always)
     private mutating func apply(admitted command: Span<UInt8>, isAwaited: Bool) -> Reply {
         if let (at, put) = CommandReader.readSimplePut(command) { return apply(put, command, at) }
+        return apply(decoding: command, isAwaited: isAwaited)
+    }
+
+    /// Not inlined, so that a simple put does not pay for its large local values.
+    @inline(never)
+    private mutating func apply(decoding command: Span<UInt8>, isAwaited: Bool) -> Reply {
         if let (at, idempotencyKey, put) = CommandReader.readSimpleKeyedPut(command) {
             return apply(idempotencyKey, at) { $0.apply(put, command, at) }
         }
@@ -111,6 +117,7 @@ extension Store {
 // MARK: - Put
 
 extension Store {
+    @inline(__always)
     private mutating func apply(_ put: ParsedPut, _ command: Span<UInt8>, _ at: ClusterTime) -> Reply {
         if put.isPlain {
             return self.put(
@@ -118,6 +125,10 @@ extension Store {
                 contentType: command.extracting(put.contentType?.range ?? 0..<0), put.precondition,
                 put.lifetime, at)
         }
+        return apply(escaped: put, command, at)
+    }
+
+    private mutating func apply(escaped put: ParsedPut, _ command: Span<UInt8>, _ at: ClusterTime) -> Reply {
         var plain = takeScratch()
         put.key.append(from: command, to: &plain)
         let keyEnd = plain.count

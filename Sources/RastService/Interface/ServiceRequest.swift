@@ -15,7 +15,7 @@ public struct ServiceRequest: Sendable {
     public var ticket: SlotToken
     /// When the client's time is over.
     public let deadline: Instant
-    public let operation: ServiceOperation
+    public var operation: ServiceOperation
     /// A write is checked against the cluster's tokens again when it is applied (rule 38).
     public let token: AccessToken?
 

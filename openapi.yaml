@@ -562,6 +562,45 @@ paths:
         '507': { $ref: '#/components/responses/DiskFull' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /import:
+    post:
+      tags: [keys]
+      operationId: importKeys
+      summary: Store keys with the revisions of another store
+      description: |
+        `rast import --from-etcd` sends this, and needs an admin. All keys change or none, deletes first. The store's new
+        revision is above `after` and above its own. The changes have no events: all watches, past states and kept
+        versions end. Errors are `409` `format_not_active` before format 4, `412` if the store is not at `ifRevision`,
+        and `422` `lease_not_found`.
+      parameters:
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/Import' }
+            examples:
+              key: { value: { after: 900, put: [{ key: app/a, value: x, createdRevision: 500, revision: 900, version: 2 }] } }
+      responses:
+        '200':
+          description: The keys are stored.
+          headers: *changedHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Imported' }
+              examples:
+                key: { value: { deleted: 0, revision: 901 } }
+        '307': { $ref: '#/components/responses/NotLeader' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '403': { $ref: '#/components/responses/CrossOrigin' }
+        '422': { $ref: '#/components/responses/Unprocessable' }
+        '429': { $ref: '#/components/responses/Overloaded' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/WriteTimeout' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /livez:
     get:
       security: []
@@ -831,7 +870,7 @@ paths:
       parameters: &watchParameters
         - $ref: '#/components/parameters/Previous'
         - { name: prefix, in: query, description: Watches the keys with this prefix. The default is all keys. Not together with `key`., schema: { type: string }, example: app/ }
-        - { name: key, in: query, description: Watches only this key. Not together with `prefix`., schema: { type: string, minLength: 1, maxLength: 1024 } }
+        - { name: key, in: query, description: Watches only this key. Not together with `prefix`., schema: { type: string, minLength: 1, maxLength: 4096 } }
         - name: since
           in: query
           description: >-
@@ -1454,10 +1493,11 @@ components:
       in: path
       required: true
       description: |
-        The rest of the path, percent-decoded once: 1 to 1,024 bytes of UTF-8. Slashes may be plain or `%2F`, and `+` is
-        a plus sign. Clients that resolve the path segments `.` and `..` cannot use keys with them, except with an
+        The rest of the path, percent-decoded once: 1 to 1,024 bytes of UTF-8. Reads and deletes also take the keys of up
+        to 4,096 bytes that etcd's API writes. Slashes may be plain or `%2F`, and `+` is a plus sign.
+        Clients that resolve the path segments `.` and `..` cannot use keys with them, except with an
         option such as `curl --path-as-is`.
-      schema: { type: string, minLength: 1, maxLength: 1024 }
+      schema: { type: string, minLength: 1, maxLength: 4096 }
       examples:
         word: { value: greeting }
         path: { summary: slashes have no special meaning, value: app/config/retries }
@@ -1844,7 +1884,7 @@ components:
       dependentRequired: { value: [encoding], encoding: [value] }
       additionalProperties: false
       properties:
-        key: { type: string, minLength: 1, maxLength: 1024 }
+        key: { type: string, minLength: 1, maxLength: 4096 }
         keyBase64: &keyBase64 { type: string, description: 'The exact key, if a client of etcd has written one that is not UTF-8.' }
         value: { type: string, description: 'The value, as plain text if it is UTF-8, and in base64 otherwise.' }
         encoding: { type: string, enum: [utf-8, base64] }
@@ -1879,7 +1919,7 @@ components:
         event: { type: string, enum: [put, delete, expire, progress, lagging] }
         id: { $ref: '#/components/schemas/EventID' }
         revision: { $ref: '#/components/schemas/Count', description: 'The revision of the change, or the last complete one.' }
-        key: { type: string, minLength: 1, maxLength: 1024 }
+        key: { type: string, minLength: 1, maxLength: 4096 }
         value: { type: string }
         encoding: { type: string, enum: [utf-8, base64] }
         contentType: { type: string, maxLength: 255 }
@@ -1935,11 +1975,52 @@ components:
       required: [to]
       additionalProperties: false
       properties:
-        key: { type: string, minLength: 1, maxLength: 1024 }
+        key: { type: string, minLength: 1, maxLength: 4096 }
         prefix: { type: string }
         all: { type: boolean, default: false, description: Allows an empty prefix. }
         to: { $ref: '#/components/schemas/Moment' }
         dryRun: { type: boolean, default: false, description: 'Names the keys that would change, and changes nothing.' }
+    Import:
+      type: object
+      required: [after]
+      additionalProperties: false
+      properties:
+        after: { type: integer, format: int64, minimum: 0, maximum: 4503599627370496, description: The latest revision of the source. }
+        ifRevision: { $ref: '#/components/schemas/Revision' }
+        put:
+          type: array
+          maxItems: 1000
+          items:
+            type: object
+            description: |
+              It has `key` or `keyBase64`, and `value` or `base64`. The three numbers come together, and none is above
+              `after`. Without them, the key is created at the new revision.
+            additionalProperties: false
+            properties:
+              key: { type: string, minLength: 1, maxLength: 4096 }
+              keyBase64: { type: string, minLength: 1 }
+              value: { type: string }
+              base64: { type: string }
+              lease: { type: string, pattern: '^[1-9][0-9]{0,19}$' }
+              createdRevision: { $ref: '#/components/schemas/Revision' }
+              revision: { $ref: '#/components/schemas/Revision' }
+              version: { $ref: '#/components/schemas/Count' }
+        delete:
+          type: array
+          maxItems: 1000
+          items:
+            type: object
+            additionalProperties: false
+            properties:
+              key: { type: string, minLength: 1, maxLength: 4096 }
+              keyBase64: { type: string, minLength: 1 }
+    Imported:
+      type: object
+      required: [deleted, revision]
+      additionalProperties: false
+      properties:
+        deleted: { $ref: '#/components/schemas/Count' }
+        revision: { $ref: '#/components/schemas/Revision' }
     Reverted:
       type: object
       required: [revision, restored, deleted, skipped]
@@ -1997,7 +2078,7 @@ components:
       oneOf: [{ required: [exists] }, { required: [revision] }, { required: [createdRevision] }, { required: [version] }, { required: [value] }, { required: [lease] }]
       additionalProperties: false
       properties:
-        key: &keyText { type: string, minLength: 1, maxLength: 1024 }
+        key: &keyText { type: string, minLength: 1, maxLength: 4096 }
         prefix: { $ref: '#/components/schemas/Bytes' }
         start: { $ref: '#/components/schemas/Bytes' }
         end: { $ref: '#/components/schemas/Bytes' }
@@ -2036,7 +2117,7 @@ components:
           anyOf: [{ required: [key] }, { required: [keyBase64] }]
           oneOf: [{ required: [value] }, { required: [base64] }]
           properties:
-            key: *keyText
+            key: &writtenKey { type: string, minLength: 1, maxLength: 1024 }
             keyBase64: { type: string, description: 'Replaces `key`. A key that is not UTF-8 has no content type.' }
             value: { type: string }
             encoding: { type: string, enum: [utf-8, base64], description: The encoding of `value`. }
@@ -2060,7 +2141,7 @@ components:
           required: [key]
           additionalProperties: false
           properties:
-            key: *keyText
+            key: *writtenKey
             by: { type: integer, format: int64, default: 1 }
             ttl: *stepTTL
             lease: { $ref: '#/components/schemas/LeaseID' }

@@ -3,7 +3,7 @@ import RastAPI
 import RastKeyValue
 
 extension FuzzTarget {
-    /// Takes one body per line, and parses it as a transaction, a lease and a member.
+    /// Takes one body per line, and parses it as a transaction, an import, a lease and a member.
     func feedBodies(_ bytes: [UInt8]) throws(Contradiction) {
         var one = Store()
         var other = Store()
@@ -17,6 +17,12 @@ extension FuzzTarget {
                 try expect(
                     Lease.ttlMilliseconds.contains(request.ttlMilliseconds), "\(request.ttlMilliseconds) ms")
                 try expect(request.id != 0, "a lease 0")
+            }
+            if let request = try? KeyImport(reading: body.span, valueBytesMax: 1_024) {
+                var (store, command) = (one, [UInt8]())
+                Command.append(request, at: .zero, to: &command)
+                try expect(store.apply(command.span, index: index + 1) != .malformed, "a malformed import")
+                store.history.checkInvariants()
             }
             guard let request = try? Transaction(reading: body.span, valueBytesMax: 1_024) else {
                 continue

@@ -43,6 +43,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     package static var tokens: Self { Self(4) }
     /// Writes have times, and keys keep their last versions.
     package static var versions: Self { Self(4) }
+    /// Keys of more than 1,024 bytes.
+    package static var longKeys: Self { Self(4) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(4) }
 }

@@ -13,7 +13,7 @@ public enum PeerCall: String, CaseIterable, Sendable, Equatable {
 
 /// The route of a request, by its path.
 public enum Route: Sendable, Equatable {
-    case key, list, transaction, watch, leases, lease, keepalive, revert
+    case key, list, transaction, watch, leases, lease, keepalive, revert, importKeys
     case livez, healthz, readyz, status, metrics, openapi, dashboard, token
     case members, member, promote, demote, replace, leader, snapshot, backup, tokens, namedToken
     /// The paths of etcd's API. Its clients call those of `etcdLogin` before they have a token.
@@ -62,6 +62,7 @@ public enum Route: Sendable, Equatable {
         case .tokens: ("/cluster/tokens", .getPost, 29)
         case .namedToken: ("/cluster/tokens/{name}", .delete, 30)
         case .revert: ("/revert", .post, 31)
+        case .importKeys: ("/import", .post, 32)
         }
     }
 
@@ -69,7 +70,7 @@ public enum Route: Sendable, Equatable {
     public var name: StaticString { definition.name }
     var number: Int { definition.number }
     /// Above the numbers of all routes.
-    static let numberLimit = 32
+    static let numberLimit = 33
 
     /// Whether its errors have etcd's form.
     public var isEtcd: Bool {
@@ -126,6 +127,7 @@ extension Route {
         if path.equals("/watch") { return .watch }
         if path.equals("/leases") { return .leases }
         if path.equals("/revert") { return .revert }
+        if path.equals("/import") { return .importKeys }
         if path.equals("/backup") { return .backup }
         if path.equals("/version") { return .version }
         if path.equals("/health") { return .health }

@@ -34,7 +34,8 @@ public enum Permission: Equatable, Sendable {
         case .watch: self.init(request.watch?.keys, .read)
         case .grant, .lease, .keepAlive, .revoke: self = .leases
         case .backup: self = .backup
-        case .leases, .tokens, .changeTokens, .members, .changeMembers, .transfer, .snapshot, .peer:
+        case .leases, .tokens, .changeTokens, .members, .changeMembers, .transfer, .snapshot, .peer,
+            .importKeys:
             self = .admin
         case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options, .etcd,
             .revert:

@@ -3,7 +3,7 @@ internal import RastAPI
 internal import RastKeyValue
 
 public struct EtcdLimits: Sendable {
-    let valueBytesMax: Int
+    public let valueBytesMax: Int
     /// The maximum bytes of all keys and values in a request.
     let contentBytesMax: Int
 

@@ -25,7 +25,7 @@ struct ChangeBatcher {
     mutating func add(_ group: [ImportedKey], reaching new: ImportPosition) throws(ImportError) {
         let size = group.reduce(0) { $0 + $1.size }
         // The key of a lock needs a revision of its own, and must not cancel its earlier deletion.
-        let isQueued = group.contains(where: \.isQueued)
+        let isQueued = !target.keepsRevisions && group.contains(where: \.isQueued)
         if isQueued || changes.count + group.count > Self.changesMax || bytes + size > Self.bytesMax {
             try flush()
         }
@@ -65,8 +65,10 @@ struct ChangeBatcher {
             "\"\(name)\" is too large for rast (key: \(change.key.count) bytes, value: \(valueBytes) bytes)"
         guard let skip else {
             throw .failed(
-                "\(problem). Keys have at most 1024 bytes, and the nodes' --max-value-size limits values. "
-                    + "Raise that and run the import again, or add --skip-oversized.")
+                "\(problem). Keys have at most 4096 bytes (1024 before format 4), and the nodes' "
+                    + "--max-value-size limits values. Raise that and run the import again, or add "
+                    + "--skip-oversized."
+            )
         }
         skip(problem)
         // An older value must not pass for the current one.

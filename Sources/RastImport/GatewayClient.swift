@@ -53,6 +53,32 @@ final class GatewayClient {
     /// The current revision, by a linearizable read.
     func revision() throws(ImportError) -> Int64 { try call("kv/range", ["key": openBound]).revision() }
 
+    /// Changes rast's keys if it has the revision `known`, and takes its revision above `after` (rule 41).
+    ///
+    /// - Returns: the new revision; nil if rast has another one than `known`.
+    func importKeys(
+        _ changes: [ImportedKey], after: Int64, ifAt known: Int64
+    ) throws(ImportError) -> Int64? {
+        let body = jsonObject([
+            "after": jsonNumber(after), "ifRevision": jsonNumber(known),
+            "put": jsonArray(changes.filter { $0.value != nil }.map(\.listed)),
+            "delete": jsonArray(changes.filter { $0.value == nil }.map(\.listed)),
+        ])
+        guard let response = try exchange("/import", body, to: nil) else { throw .malformed("revision") }
+        switch response.problem?.code {
+        case "condition_failed": return nil
+        case "lease_not_found": throw ImportTarget.changed
+        case "no_route", "format_not_active": throw .lacksImport
+        case "too_large", "bad_key": throw .refused(cluster: "rast", status: 413, reason: "too large.")
+        case _ where !response.isSuccess: throw refusal(response)
+        default: break
+        }
+        guard let revision = JSONValue(response.body)?["revision"]?.number else {
+            throw .malformed("revision")
+        }
+        return Int64(clamping: revision)
+    }
+
     /// Asks each endpoint that responds whether it is rast. Later requests may go to any of them.
     func requireRast() throws(ImportError) {
         let request = ClientRequest(.get, path: "/version")
@@ -112,7 +138,16 @@ final class GatewayClient {
     private func post(
         _ route: String, _ body: [UInt8], to sink: (any BodySink)?
     ) throws(ImportError) -> [UInt8] {
-        var request = ClientRequest(.post, path: "/v3/\(route)")
+        guard let response = try exchange("/v3/\(route)", body, to: sink) else { return [] }
+        guard response.isSuccess else { throw refusal(response) }
+        return response.body
+    }
+
+    /// Returns nil if the sink has ended the response.
+    private func exchange(
+        _ path: String, _ body: [UInt8], to sink: (any BodySink)?
+    ) throws(ImportError) -> ClientResponse? {
+        var request = ClientRequest(.post, path: path)
         request.attach(json: body)
         request.isRepeatable = true
         if let token { request.addField("Authorization", token) }
@@ -120,12 +155,11 @@ final class GatewayClient {
         do throws(ClientError) {
             response = try client.send(request, to: sink)
         } catch {
-            if case .interrupted = error { return [] }
+            if case .interrupted = error { return nil }
             throw unavailable(error)
         }
-        guard response.isSuccess else { throw refusal(response) }
-        if side == .rast { try requireRast(response) }
-        return response.body
+        if side == .rast, response.isSuccess { try requireRast(response) }
+        return response
     }
 
     private func unavailable(_ error: ClientError) -> ImportError {

@@ -9,6 +9,13 @@ enum ImportPosition {
     case copying(revision: Int64, next: [UInt8])
     /// All changes up to this revision of the source are applied.
     case following(revision: Int64)
+
+    var revision: Int64? {
+        switch self {
+        case .unknown: nil
+        case .copying(let revision, _), .following(let revision): revision
+        }
+    }
 }
 
 /// The value of one key in the target, which every transaction of the import replaces.
@@ -22,18 +29,15 @@ struct ImportCheckpoint {
     /// The revision that the target has with this checkpoint, unless something else has changed it.
     let targetRevision: Int64
     let position: ImportPosition
+    /// Whether the keys up to the position have the source's revisions.
+    let keepsRevisions: Bool
 
     var encoded: [UInt8] {
-        let (revision, next): (Int64?, [UInt8]?) =
-            switch position {
-            case .unknown: (nil, nil)
-            case .copying(let revision, let next): (revision, next)
-            case .following(let revision): (revision, nil)
-            }
+        let next: [UInt8]? = if case .copying(_, let next) = position { next } else { nil }
         return jsonObject([
             "source": jsonString(source), "owner": integerString(owner),
-            "targetRevision": integerString(targetRevision), "revision": revision.map(integerString),
-            "next": next.map(base64String),
+            "targetRevision": integerString(targetRevision), "revision": position.revision.map(integerString),
+            "next": next.map(base64String), "keepsRevisions": keepsRevisions ? jsonTrue : nil,
         ])
     }
 }
@@ -50,6 +54,7 @@ extension ImportCheckpoint {
             ?? .following(revision: revision)
         self.init(
             source: source, owner: owner, targetRevision: target,
-            position: fields["revision"] == nil ? .unknown : known)
+            position: fields["revision"] == nil ? .unknown : known,
+            keepsRevisions: fields["keepsRevisions"]?.boolean == true)
     }
 }

@@ -1,7 +1,7 @@
 // The reasons why an import stops or starts over.
 
 /// Why an import cannot continue. The description is a complete message for the user.
-public enum ImportError: Error, CustomStringConvertible {
+public enum ImportError: Error, Equatable, CustomStringConvertible {
     /// A cluster gave no usable response in time.
     case unavailable(String)
     /// A cluster answered with an error. `reason` is its own text.
@@ -15,6 +15,9 @@ public enum ImportError: Error, CustomStringConvertible {
 
     static let compacted = outdated("etcd has compacted a revision that the import needs")
 
+    static let lacksImport = refused(
+        cluster: "rast", status: 409, reason: "POST /import needs format 4, and the port of rast's own API.")
+
     static func malformed(_ field: String) -> ImportError {
         .failed("a response has no valid \"\(field)\": check that the URLs name etcd and rast.")
     }
@@ -24,7 +27,10 @@ public enum ImportError: Error, CustomStringConvertible {
         if case .refused(_, _, let reason) = self { reason.contains(words) } else { false }
     }
 
-    var isAboutSize: Bool { mentions("too large") || mentions("too long") }
+    /// In a request of etcd's API, only a long key needs format 4.
+    var isAboutSize: Bool {
+        mentions("too large") || mentions("too long") || mentions("request needs format 4")
+    }
 
     public var description: String {
         switch self {

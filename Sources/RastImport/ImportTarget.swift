@@ -4,7 +4,7 @@ internal import RastBlockingClient
 /// The target's keys, as long as this process owns the checkpoint.
 ///
 /// Each transaction requires the checkpoint of the previous one. So neither a delayed retry nor a second
-/// import can overwrite newer values. Each also takes one revision, so any other change is noticed.
+/// import can overwrite newer values. The revision of each is known before, so any other change is noticed.
 final class ImportTarget {
     private let client: GatewayClient
     private let source: String
@@ -14,9 +14,14 @@ final class ImportTarget {
     /// All changes up to this revision of the target are accounted for.
     private var knownRevision: Int64 = 0
     private(set) var position = ImportPosition.unknown
+    /// Whether keys get the revisions of the source. A target before format 4 gives them its own.
+    private(set) var keepsRevisions = true
 
     private static let key = base64String(ImportCheckpoint.key)
     private static let claimsMax = 100
+    /// The source may go on for a while, with expiring leases or a forgotten client. Its revisions must not
+    /// be taken for the target's.
+    private static let revisionGap: Int64 = 1_000_000
     private static let replaceAdvice =
         "--replace makes rast equal to etcd, and deletes all other keys and leases."
     static let changed = ImportError.outdated("rast has lost a lease or was changed by another client")
@@ -33,6 +38,7 @@ final class ImportTarget {
                 switch error {
                 // Another import or a lease has changed the target in between.
                 case .superseded, .outdated: continue
+                case .refused where error == .lacksImport: keepsRevisions = false
                 case .unavailable, .refused, .failed: throw error
                 }
             }
@@ -60,43 +66,44 @@ final class ImportTarget {
 
     /// Applies changes of distinct keys and records the position, all or nothing.
     func commit(_ changes: [ImportedKey], reaching new: ImportPosition) throws(ImportError) {
-        let expected = knownRevision + 1
-        let value = ImportCheckpoint(source: source, owner: owner, targetRevision: expected, position: new)
-            .encoded
-        let response = try transact(changes + [ImportedKey(ImportCheckpoint.key, value: value)])
-        var revision = try response.revision()
-        if response["succeeded"]?.boolean != true {
+        let after = keepsRevisions ? max(new.revision ?? 0, changes.map(\.modified).max() ?? 0) : 0
+        let expected = max(knownRevision, after) + 1
+        let value = ImportCheckpoint(
+            source: source, owner: owner, targetRevision: expected, position: new,
+            keepsRevisions: keepsRevisions
+        ).encoded
+        var revision = try write(changes + [ImportedKey(ImportCheckpoint.key, value: value)], after: after)
+        if revision == nil {
             // An earlier attempt may have been applied without a response.
-            let entry = Self.checkpointEntry(in: response)
+            let entry = try client.call("kv/range", ["key": Self.key]).list("kvs").first
             guard ImportCheckpoint(entry)?.owner == owner else { throw .superseded }
             guard entry?["value"]?.base64 == value else { throw Self.changed }
             revision = try ImportedKey(entry).modified
         }
         guard revision == expected else { throw Self.changed }
-        (checkpointRevision, knownRevision, position) = (revision, revision, new)
+        (checkpointRevision, knownRevision, position) = (expected, expected, new)
     }
 
-    /// Removes the checkpoint, so that no import continues.
-    func release() throws(ImportError) {
-        let response = try transact([ImportedKey(ImportCheckpoint.key, value: nil)])
-        if Self.checkpointEntry(in: response) != nil { throw .superseded }
+    /// Removes the checkpoint, so that no import continues. Later revisions are above the source's `latest`.
+    func release(after latest: Int64) throws(ImportError) {
+        for _ in 0..<Self.claimsMax {
+            let removal = ImportedKey(ImportCheckpoint.key, value: nil)
+            if try write([removal], after: latest + Self.revisionGap) != nil { return }
+            guard let checkpoint = try readCheckpoint() else { return }
+            guard checkpoint.owner == owner else { throw .superseded }
+        }
+        throw Self.changed
     }
 
-    private func transact(_ changes: [ImportedKey]) throws(ImportError) -> JSONValue {
+    /// Returns the new revision; nil if the target is not as it was known.
+    private func write(_ changes: [ImportedKey], after: Int64) throws(ImportError) -> Int64? {
+        if keepsRevisions { return try client.importKeys(changes, after: after, ifAt: knownRevision) }
         let condition = jsonObject([
             "key": Self.key, "target": jsonString("MOD"), "mod_revision": integerString(checkpointRevision),
         ])
-        let read = jsonObject(["request_range": jsonObject(["key": Self.key])])
-        return try client.call(
-            "kv/txn",
-            [
-                "compare": jsonArray([condition]), "success": jsonArray(changes.map(\.operation)),
-                "failure": jsonArray([read]),
-            ])
-    }
-
-    private static func checkpointEntry(in transaction: JSONValue) -> JSONValue? {
-        transaction.list("responses").first?["response_range"]?.list("kvs").first
+        let response = try client.call(
+            "kv/txn", ["compare": jsonArray([condition]), "success": jsonArray(changes.map(\.operation))])
+        return response["succeeded"]?.boolean == true ? try response.revision() : nil
     }
 
     private func readCheckpoint() throws(ImportError) -> ImportCheckpoint? {
@@ -123,7 +130,9 @@ final class ImportTarget {
         guard checkpoint.source == source else {
             throw .failed("rast holds an unfinished import from another cluster. \(Self.replaceAdvice)")
         }
-        position = checkpoint.targetRevision == knownRevision ? checkpoint.position : .unknown
+        let isCurrent =
+            checkpoint.targetRevision == knownRevision && checkpoint.keepsRevisions == keepsRevisions
+        position = isCurrent ? checkpoint.position : .unknown
         let gaps = [
             (checkpoint.targetRevision, checkpointRevision - 1), (checkpointRevision + 1, knownRevision),
         ]

@@ -10,6 +10,7 @@ struct ImportedKey {
     private(set) var lease: Int64 = 0
     private(set) var created: Int64 = 0
     private(set) var modified: Int64 = 0
+    private var version: Int64 = 0
 
     init(_ key: [UInt8], value: [UInt8]?) {
         self.key = key
@@ -24,6 +25,13 @@ struct ImportedKey {
         lease = isDeleted ? 0 : try entry.integer("lease")
         created = try entry.counter("create_revision")
         modified = try entry.counter("mod_revision")
+        version = try entry.counter("version")
+    }
+
+    /// The revision of its creation, its revision and its version. Other servers of etcd's API report numbers
+    /// that no key can have, so they are moved into the possible range.
+    var numbers: [Int64]? {
+        modified < 2 ? nil : [min(max(created, 2), modified), modified, min(max(version, 1), modified)]
     }
 
     /// Whether the key is named `NAME/LEASE`, like those of locks and elections. Their order of creation
@@ -43,6 +51,19 @@ struct ImportedKey {
         text.append(jsonString: value.span)
         let put = jsonObject(["key": base64String(key), "value": text, "lease": integerString(lease)])
         return jsonObject(["request_put": put])
+    }
+
+    /// The element of a list in `POST /import`.
+    var listed: [UInt8] {
+        guard let value else { return jsonObject(["keyBase64": base64String(key)]) }
+        var text: [UInt8] = []
+        text.append(jsonString: value.span)
+        let numbers = numbers?.map(jsonNumber)
+        return jsonObject([
+            "keyBase64": base64String(key), "base64": text,
+            "lease": lease == 0 ? nil : jsonString("\(UInt64(bitPattern: lease))"),
+            "createdRevision": numbers?[0], "revision": numbers?[1], "version": numbers?[2],
+        ])
     }
 }
 
@@ -75,6 +96,8 @@ func base64String(_ bytes: [UInt8]) -> [UInt8] {
 }
 
 func integerString(_ number: Int64) -> [UInt8] { Array("\"\(number)\"".utf8) }
+
+func jsonNumber(_ number: Int64) -> [UInt8] { Array("\(number)".utf8) }
 
 func jsonArray(_ elements: [[UInt8]]) -> [UInt8] {
     var text = Array("[".utf8)

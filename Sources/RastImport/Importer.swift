@@ -28,6 +28,9 @@ public final class Importer {
     private static let restartsMax = 10
     private static let v2Advice =
         "The import reads the v3 API: convert them first, with `etcdctl migrate` of etcd 3.4."
+    private static let newRevisionsNotice =
+        "Revisions start anew, so etcd's clients must be restarted. To keep them, rast needs format 4, "
+        + "and --endpoints must name the port of its own API."
     private static let pauseMilliseconds: Int32 = 200
 
     /// Contacts both clusters, and takes the target over from an earlier import.
@@ -46,6 +49,7 @@ public final class Importer {
             throw .failed("etcd has only v2 keys, so nothing was changed. \(Self.v2Advice)")
         }
         target = try ImportTarget(targetClient, source: source.clusterID, replaces: replaces)
+        if !target.keepsRevisions { report(.notice(Self.newRevisionsNotice)) }
         leases = try LeaseMirror(source: source, target: targetClient)
         emptyBatch = ChangeBatcher(
             target: target, leases: leases,
@@ -77,7 +81,7 @@ public final class Importer {
         let revision = try catchUp()
         let latest = try source.revision()
         try leases.renewAll()
-        try target.release()
+        try target.release(after: latest)
         if latest > revision {
             report(.notice("etcd is still changing: its revisions after \(revision) are not copied."))
         }
@@ -135,7 +139,8 @@ public final class Importer {
         )
         var (batch, position) = (emptyBatch, target.position)
         var (keys, bytes, changes) = (Int64(0), UInt64(0), 0)
-        // The keys of locks are written last, in their order of creation. The position stays before them.
+        // With new revisions, the keys of locks are written last, in their order of creation. The position
+        // stays before them.
         var queued: [ImportedKey] = []
         func write(_ change: ImportedKey) throws(ImportError) {
             if queued.isEmpty { position = .copying(revision: revision, next: change.key) }
@@ -150,10 +155,12 @@ public final class Importer {
             }
             let same = old?.key == new.key ? old : nil
             if same != nil { old = try present.next() }
-            if new.isQueued {
+            if new.isQueued, !target.keepsRevisions {
                 queued.append(new)
                 if same != nil { try batch.add([ImportedKey(new.key, value: nil)], reaching: position) }
-            } else if same?.value != new.value || same?.lease != new.lease {
+            } else if same?.value != new.value || same?.lease != new.lease
+                || target.keepsRevisions && new.numbers ?? same?.numbers != same?.numbers
+            {
                 try write(new)
             }
             (keys, bytes) = (keys + 1, bytes + UInt64(new.size))

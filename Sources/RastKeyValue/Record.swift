@@ -40,8 +40,8 @@ public struct Record: @unchecked Sendable {
 
     /// Copies a key, its content type and value into one allocation.
     ///
-    /// Precondition: `key` has at most 1,032 bytes, `contentType` 255, and `value` 2^32−1. (Keys have up to
-    /// 1,024 bytes, and the indexes of expiring keys add a number of 8 bytes.)
+    /// Precondition: `key` has at most 4,104 bytes, `contentType` 255, and `value` 2^32−1. (Keys have up to
+    /// 4,096 bytes, and the indexes of expiring keys add a number of 8 bytes.)
     public init(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
         revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none,

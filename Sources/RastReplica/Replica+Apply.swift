@@ -37,10 +37,15 @@ extension Replica {
             let next = applied.next
             var reply = Reply.none
             let isAwaited = waiting.hasWrites
+            var mustWait = false
             let bytes = cache.lineBytes(at: next) {
+                // Watchers get the events of this iteration before a compaction drops them (rule 24).
+                mustWait = progress.effortLeft < ApplyProgress.effortMax && Command.isCompaction($0)
+                if mustWait { return }
                 reply = store.apply($0, index: next.rawValue, isAwaited: isAwaited)
             }
             guard let bytes else { preconditionFailure("entries that are not applied are in the cache") }
+            if mustWait { break }
             applied = next
             if verifier.checkpoints.isCheckpoint(next) {
                 verifier.checkpoints.add(store, in: raft.configuration(at: next).membership.roster.format)

@@ -34,6 +34,7 @@ extension Replica {
         for ticket: Ticket,
         until deadline: Instant
     ) {
+        if key.count > Command.shortKeyBytesMax, refuses(.longKeys, ticket) { return }
         propose(StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline) {
             Command.appendDelete(
                 key: key, precondition: precondition, idempotencyKey: idempotencyKey, at: $0, to: &$1)

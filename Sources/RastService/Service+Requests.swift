@@ -81,7 +81,10 @@ extension Service {
 
     private mutating func administer(_ command: AdminCommand, for ticket: Ticket, until deadline: Instant) {
         guard case .revert(_, _, let key) = command else {
-            return replica.administer(in: command.format, for: ticket, until: deadline, command.append)
+            let growth: StoreGrowth? =
+                if case .importKeys(let keys) = command { StoreGrowth(keys) } else { nil }
+            return replica.administer(
+                in: command.format, growth: growth, for: ticket, until: deadline, command.append)
         }
         replica.administer(
             in: .versions, growth: StoreGrowth(revertIn: replica.store, idempotencyKey: key),

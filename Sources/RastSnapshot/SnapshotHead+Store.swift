@@ -19,7 +19,8 @@ extension SnapshotHead {
                 events: UInt64(store.history.count), after: store.history.floor.rawValue,
                 eventsMax: UInt64(store.settings.historyEvents),
                 bytesMax: UInt64(store.settings.historyBytes),
-                previousAfter: store.history.previousFloor?.rawValue))
+                previousAfter: store.history.previousFloor?.rawValue,
+                compacted: store.history.lastCompaction?.rawValue))
     }
 
     /// The limits of the store's history.
@@ -35,7 +36,8 @@ extension Restoration {
             revision: Revision(head.revision), clusterTime: ClusterTime(milliseconds: head.clusterTime),
             appliedIndex: head.last.index.rawValue, hash: head.hash,
             settings: head.settings, historyAfter: Revision(head.history.after),
-            previousFloor: head.history.previousAfter.map(Revision.init), keepsRecords: keepsRecords)
+            previousFloor: head.history.previousAfter.map(Revision.init),
+            lastCompaction: head.history.compacted.map(Revision.init), keepsRecords: keepsRecords)
         if head.tokens != nil { tokens = [] }
     }
 }

@@ -47,10 +47,14 @@ public struct SnapshotHead: Hashable, Sendable {
         public let bytesMax: UInt64
         /// From format 3 on: the events after this revision have the records that they replace.
         public let previousAfter: UInt64?
+        /// From format 4 on: the revision of the last compaction.
+        public let compacted: UInt64?
 
         public init(
-            events: UInt64, after: UInt64, eventsMax: UInt64, bytesMax: UInt64, previousAfter: UInt64? = nil
+            events: UInt64, after: UInt64, eventsMax: UInt64, bytesMax: UInt64, previousAfter: UInt64? = nil,
+            compacted: UInt64? = nil
         ) {
+            self.compacted = compacted
             self.previousAfter = previousAfter
             self.events = events
             self.after = after
@@ -107,6 +111,7 @@ public struct SnapshotHead: Hashable, Sendable {
         if let revision = history.previousAfter {
             out.append(",\"previousAfter\":", revision)
         }
+        if let revision = history.compacted { out.append(",\"compacted\":", revision) }
         out.append(literal: "}}}")
         out.seal(digits: digits)
         out.append(0x0A)
@@ -142,9 +147,12 @@ public struct SnapshotHead: Hashable, Sendable {
         let bytesMax = try reader.number(",\"bytesMax\":", from: 1, in: line)
         let previous =
             reader.accept(",\"previousAfter\":", in: line) ? try reader.number(from: 1, in: line) : nil
-        guard previous ?? 0 <= revision else { throw reader.error(.order) }
+        let compacted =
+            reader.accept(",\"compacted\":", in: line) ? try reader.number(from: 1, in: line) : nil
+        guard max(previous ?? 0, compacted ?? 0) <= revision else { throw reader.error(.order) }
         history = HistorySummary(
-            events: events, after: after, eventsMax: eventsMax, bytesMax: bytesMax, previousAfter: previous)
+            events: events, after: after, eventsMax: eventsMax, bytesMax: bytesMax, previousAfter: previous,
+            compacted: compacted)
         try reader.expectEnd("}}}", in: line)
     }
 }

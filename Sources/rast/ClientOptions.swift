@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastKeyValue
 internal import RastNetwork
 internal import RastServer
 
@@ -107,12 +108,13 @@ func refuse(_ one: String, with other: String, if areGiven: Bool) throws(UsageEr
     if areGiven { throw UsageError("\(one) and \(other) exclude each other: give one of them.") }
 }
 
-/// The key in an argument.
-func keyBytes(_ text: String) throws(UsageError) -> [UInt8] {
+/// The key in an argument. Keys that are only read or deleted may be the longer ones of etcd's clients.
+func keyBytes(_ text: String, isWritten: Bool = false) throws(UsageError) -> [UInt8] {
     guard !text.isEmpty else { throw UsageError("KEY expects at least one byte.") }
     let bytes = try argumentBytes(text, "KEY")
-    guard bytes.count <= 1_024 else {
-        throw UsageError("KEY expects at most 1024 bytes, not \(bytes.count).")
+    let bytesMax = isWritten ? Command.shortKeyBytesMax : Command.keyBytesMax
+    guard bytes.count <= bytesMax else {
+        throw UsageError("KEY expects at most \(bytesMax) bytes, not \(bytes.count).")
     }
     return bytes
 }

@@ -117,8 +117,8 @@ func keys(path: String, key: String) throws {
 @Test(
     "invalid keys are refused",
     arguments: [
-        "", "%", "%2", "%2g", "a%", "%ff", "%C3", "%ED%A0%80", String(repeating: "a", count: 1025),
-        String(repeating: "%61", count: 1025),
+        "", "%", "%2", "%2g", "a%", "%ff", "%C3", "%ED%A0%80", String(repeating: "a", count: 4097),
+        String(repeating: "%61", count: 4097),
     ])
 func badKeys(key: String) throws {
     #expect(try refusal("GET /kv/\(key)")?.code == .badKey)
@@ -127,8 +127,11 @@ func badKeys(key: String) throws {
 
 @Test("the longest key is accepted")
 func longestKey() throws {
-    #expect(try ParsedRequest("GET /kv/" + String(repeating: "a", count: 1024)).key.count == 1024)
-    #expect(try ParsedRequest("GET /kv/" + String(repeating: "%61", count: 1024)).key.count == 1024)
+    #expect(try ParsedRequest("GET /kv/" + String(repeating: "a", count: 4096)).key.count == 4096)
+    #expect(try ParsedRequest("DELETE /kv/" + String(repeating: "%61", count: 4096)).key.count == 4096)
+    let put = "PUT /kv/" + String(repeating: "%61", count: 1024)
+    #expect(try refusal(put, "Content-Length: 0|") == nil)
+    #expect(try refusal(put + "a", "Content-Length: 0|")?.code == .badKey)
 }
 
 @Test(

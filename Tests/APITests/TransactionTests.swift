@@ -167,8 +167,14 @@ struct TransactionTests {
             problem(#"{"if":[\#(conditions.joined(separator: ","))]}"#)?.detail.hasPrefix("At /if/1000: ")
                 ?? false)
         let long = String(repeating: "k", count: 1_024)
-        #expect(problem(#"{"then":[{"get":{"key":"\#(long)"}}]}"#) == nil)
-        #expect(problem(#"{"then":[{"get":{"key":"\#(long)k"}}]}"#)?.code == .badKey)
+        for (step, key) in [
+            (#""put":{"key":"K","value":""}"#, long), (#""add":{"key":"K"}"#, long),
+            (#""get":{"key":"K"}"#, long + long + long + long),
+            (#""delete":{"key":"K"}"#, long + long + long + long),
+        ] {
+            #expect(problem(#"{"then":[{\#(step.replacing("K", with: key))}]}"#) == nil)
+            #expect(problem(#"{"then":[{\#(step.replacing("K", with: key + "k"))}]}"#)?.code == .badKey)
+        }
     }
 
     @Test("the first excess condition or operation is refused before the rest is read")
@@ -202,14 +208,14 @@ struct TransactionTests {
         // The invalid JSON at the end is not reached.
         func long(_ count: Int, _ part: String = #"\n"#) -> String { String(repeating: part, count: count) }
         for part in [#"\n"#, #"\u0000"#, "ü"] {
-            let key = #"{"then":[{"get":{"key":"\#(long(1_100, part))\u{1}"#
+            let key = #"{"then":[{"get":{"key":"\#(long(4_100, part))\u{1}"#
             #expect(problem(key)?.code == .badKey)
-            #expect(problem(key)?.detail == "At /then/0/get/key: a string has more than 1024 bytes.")
+            #expect(problem(key)?.detail == "At /then/0/get/key: a string has more than 4096 bytes.")
             let value = #"{"then":[{"put":{"key":"a","value":"\#(long(30, part))\u{1}"#
             #expect(problem(value)?.code == .tooLarge && problem(value)?.status == 413)
             #expect(problem(value)?.detail == "At /then/0/put/value: a string has more than 10 bytes.")
         }
-        #expect(problem(#"{"\#(long(1_100))\u{1}"#)?.code == .badJSON)
+        #expect(problem(#"{"\#(long(4_100))\u{1}"#)?.code == .badJSON)
         // A key of 1,024 bytes may have six times as many in JSON; prefixes and compared values may be long.
         #expect(problem(#"{"then":[{"get":{"key":"\#(long(1_024, #"\u0000"#))"}}]}"#) == nil)
         #expect(problem(#"{"then":[{"list":{"prefix":"\#(long(5_000))"}}]}"#) == nil)

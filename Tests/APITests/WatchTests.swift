@@ -77,7 +77,7 @@ struct WatchTests {
         arguments: [
             ("GET /watch?prefix=a&key=b", ErrorCode.badRequest), ("GET /watch?prefix=&key=b", .badRequest),
             ("GET /watch?key=", .badKey), ("GET /watch?key", .badKey), ("GET /watch?key=%FF", .badKey),
-            ("GET /watch?key=" + String(repeating: "k", count: 1_025), .badKey),
+            ("GET /watch?key=" + String(repeating: "k", count: 4_097), .badKey),
             ("GET /watch?since=", .badRequest), ("GET /watch?since=a", .badRequest),
             ("GET /watch?since=1.", .badRequest), ("GET /watch?since=.1", .badRequest),
             ("GET /watch?since=1.0.0", .badRequest), ("GET /watch?since=-1", .badRequest),

@@ -131,7 +131,7 @@ import Testing
         (.put, #"{"key":<a>,"value":<1>,"ignore_value":true}"#, "3 etcdserver: value is provided"),
         (.put, #"{"key":<a>,"lease":1,"ignore_lease":true}"#, "3 etcdserver: lease is provided"),
         (.put, #"{"key":<a>,"lease":1}"#, "5 etcdserver: requested lease not found"),
-        (.put, #"{"key":<\#(String(repeating: "k", count: 1_025))>}"#, "3 the key is too long"),
+        (.put, #"{"key":<\#(String(repeating: "k", count: 4_097))>}"#, "3 the key is too long"),
         (.put, #"{"value":"\#(String(repeating: "AAAA", count: 525_000))"}"#, "3 etcdserver: request is too"),
         (.range, #"{"key":<a>,"sort_target":9,"sort_order":1}"#, "3 before"),
         (.range, #"{"key":<a>,"sort_order":"1"}"#, "3 before"),

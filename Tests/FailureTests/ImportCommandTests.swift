@@ -34,6 +34,13 @@ struct ImportNode {
 
     func grant(_ id: Int, ttl: Int = 600) throws { try call("lease/grant", #"{"ID":\#(id),"TTL":\#(ttl)}"#) }
 
+    /// The revisions and the version of each key.
+    func numbers() throws -> [[String?]] {
+        let entries =
+            try call("kv/range", #"{"key":"AA==","range_end":"AA=="}"#)["kvs"] as? [[String: String]]
+        return (entries ?? []).map { [$0["create_revision"], $0["mod_revision"], $0["version"]] }
+    }
+
     /// Keys with values and leases, then leases with TTLs.
     func contents(from key: String = "AA==", by order: String = "KEY") throws -> [[String?]] {
         let range = try call("kv/range", #"{"key":"\#(key)","range_end":"AA==","sort_target":"\#(order)"}"#)
@@ -87,11 +94,27 @@ extension Failures {
             #expect(becomesEqual())
             #expect(try !shell.run("\(command) --finish", 0, "Finished", "leases: 2").contains("Read"))
             try shell.run("until grep 'taken over' log; do sleep 0.05; done")
-            #expect(try source.contents() == target.contents())
+            #expect(try source.contents() == target.contents() && source.numbers() == target.numbers())
+            try shell.run("test $(rast put next 1) -gt 1000000")
         }
 
-        @Test("the keys of a lock keep their order of creation, in the copy and in later changes")
+        @Test("a copy with new revisions gets those of the source when it is resumed in format 4")
+        func renumbers() throws {
+            for key in ["a", "b", "a", String(repeating: "k", count: 4_096)] { try source.put([key]) }
+            try copyAndKill()
+            try shell.run(
+                #"rast get .rast-import | sed 's/,"keepsRevisions":true//' > old; "#
+                    + #"curl -s $RAST_ENDPOINTS/import -d '{"after":1,"put":[{"key":"b","value":""}]}'; "#
+                    + #"R=$(rast put .rast-import "$(cat old)"); "#
+                    + #"rast put .rast-import "$(sed -E "s/(targetRevision\":\")[0-9]+/\1$((R+1))/" old)""#)
+            try shell.run("\(command) --finish", 0, "changed 1 in rast")
+            #expect(try source.contents() == target.contents() && source.numbers() == target.numbers())
+        }
+
+        @Test("before format 4, the keys of a lock keep their order of creation, also in later changes")
         func lockOrder() throws {
+            let target = try ImportNode(in: shell, "--hold-format 3")
+            shell.profile = "export RAST_ENDPOINTS=\(target.url)"
             for lease in [11, 10, 9, 8] {
                 try source.grant(lease)
                 try source.put(["lock/\(String(lease, radix: 16))"], lease: lease)
@@ -99,9 +122,12 @@ extension Failures {
             }
             try shell.run("rast delete lock/b --endpoints \(source.url)")
             try source.put(["lock/b"], lease: 11)
-            try shell.run("\(command) --finish")
+            try shell.run("\(command) --finish", 0, "Revisions start anew")
             #expect(try source.contents(by: "CREATE") == target.contents(by: "CREATE"))
-            try shell.run("\(command) --finish --replace")
+            let long = String(repeating: "k", count: 1_025)
+            try source.put([long])
+            try shell.run("\(command) --finish --replace --skip-oversized", 0, "key: 1025 bytes")
+            try shell.run("rast delete \(long) --endpoints \(source.url)")
             #expect(try source.contents(by: "CREATE") == target.contents(by: "CREATE"))
         }
 

@@ -128,7 +128,7 @@ struct DeterminismTests {
             #"{"at":1,"put":{"key":"a","value":"x","ifMatch":[1],"ifMatch":[1]}}"#,
             #"{"at":1,"delete":{}}"#, #"{"at":1,"delete":{"key":""}}"#, #"{"at":1,"delete":"a"}"#,
             #"{"at":1,"delete":{"key":"a","value":"x"}}"#,
-            #"{"at":1,"put":{"key":"\#(String(repeating: "k", count: 1_025))","value":""}}"#,
+            #"{"at":1,"put":{"key":"\#(String(repeating: "k", count: 4_097))","value":""}}"#,
             #"{"at":1,"put":{"key":"a","value":"","type":"\#(String(repeating: "t", count: 256))"}}"#,
         ])
     func malformed(command: String) {

@@ -209,7 +209,7 @@ struct TransactionTests {
         #"{"at":9,"txn":{"then":[{"get":{"prefix":"a"}}]}}"#,
         #"{"at":9,"txn":{"then":[{"put":{"key":"a"}}]}}"#,
         #"{"at":9,"txn":{"then":[{"put":{"key":"","value":"x"}}]}}"#,
-        #"{"at":9,"txn":{"then":[{"put":{"key":"\#(String(repeating: "k", count: 1_025))","value":"x"}}]}}"#,
+        #"{"at":9,"txn":{"then":[{"put":{"key":"\#(String(repeating: "k", count: 4_097))","value":"x"}}]}}"#,
         #"{"at":9,"txn":{"then":[{"put":{"key":"a","value":"x","#
             + #""type":"\#(String(repeating: "t", count: 256))"}}]}}"#,
         #"{"at":9,"txn":{"then":[{"put":{"key":"a","base64":"x"}}]}}"#,

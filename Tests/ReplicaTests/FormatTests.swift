@@ -1,5 +1,6 @@
 // A format is activated when all members allow it, and never reaches a node that cannot read it (rule 29).
 import RaftCore
+import RastKeyValue
 import RastReplica
 import RastWire
 import Testing
@@ -38,6 +39,17 @@ struct FormatTests {
         #expect(network.members[0].replica.survey.holders(of: .newest).map(\.cause) == [.unreachable])
         #expect(network.change(.remove(NodeID(3))) == .success(.done))
         #expect(network.members[0].replica.activeFormat == .newest)
+    }
+
+    @Test("no entry names a long key before format 4")
+    func longKeys() throws {
+        var leader = try TestNetwork.led(3) { $0.heldFormat = .pastRevisions }.members[0]
+        let (key, deadline) = ([UInt8](repeating: 0x61, count: 1_025), leader.later(100))
+        leader.replica.delete(key: key.span, precondition: .none, for: Ticket(1), until: deadline)
+        let put = Transaction(then: [.put(key: key, value: [], contentType: [])])
+        leader.replica.transact(put, for: Ticket(2), until: deadline)
+        leader.endIteration()
+        #expect([1, 2].allSatisfy { leader.effects.failure(of: $0) == .formatNotActive(FormatVersion(4)) })
     }
 
     @Test("only force passes over two lost members, or replaces one that held the format back")

@@ -105,6 +105,7 @@ struct CommandGenerator: RandomNumberGenerator {
                 Command.appendRevert(
                     range, to: .revision(past), idempotencyKey: idempotencyKey, at: at, to: &out)
             }
+        case .importKeys: Command.append(keyImport(store), at: at, to: &out)
         case .settings:
             let limits = Store.HistoryLimits(historyEvents: 1 + below(300), historyBytes: 1 + below(200_000))
             Command.append(limits, at: at, to: &out)
@@ -123,13 +124,26 @@ struct CommandGenerator: RandomNumberGenerator {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin, .revert:
             if idempotencyKey != nil { named.append(out) }
         case .none, .members, .expire, .settings, .compact, .expireReplies, .createToken, .revokeToken,
-            .forget:
+            .forget, .importKeys:
             break
         }
         return out
     }
 
     // Parts of commands ------------------------------------------------------------------------------------
+
+    /// Most have a false condition, because each one that is applied ends the history.
+    private mutating func keyImport(_ store: Store) -> KeyImport {
+        let after = Revision(store.revision.rawValue + 1 + UInt64(below(9)))
+        let numbers = KeyImport.SourceNumbers(createdRevision: Revision(2), revision: after, version: 2)
+        let keys = (0..<below(4)).map { _ in
+            KeyImport.CopiedKey(
+                key() + Array(repeating: 0xFF, count: happens(20) ? 4_000 : 0),
+                value: happens(80) ? value() : nil,
+                lease: happens(20) ? lease(store) : 0, numbers: happens(80) ? numbers : nil)
+        }
+        return KeyImport(after: after, condition: happens(20) ? store.revision : after, keys: keys)
+    }
 
     private mutating func name() -> IdempotencyKey {
         let key = Array("write \(below(100))".utf8)

@@ -130,7 +130,7 @@ struct ForgedSnapshotTests {
             #expect(refusal(file([row("a", numbers: numbers)]))?.problem == .row, "\(numbers)")
         }
         #expect(refusal(file([row("", "")], bytes: 0))?.problem == .row, "an empty key")
-        let long = String(repeating: "k", count: 1_025)
+        let long = String(repeating: "k", count: 4_097)
         #expect(refusal(file([row(long)], bytes: 1_026))?.problem == .row, "a key too long")
     }
 

@@ -96,6 +96,10 @@ extension Request {
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
             let isTransaction = action == .transaction
             bodyBytesMax = isTransaction ? Request.transactionBytesMax : Request.objectBytesMax
+        case .importKeys:
+            try readManyFields(head)
+            mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
+            bodyBytesMax = Request.base64BodyBytesMax(limits)
         case .tokens, .changeTokens:
             if route == .namedToken {
                 try readKey(head, after: "/cluster/tokens/", in: bytes, scratch: &scratch)
@@ -130,6 +134,11 @@ extension Request {
         }
     }
 
+    /// Base64 adds a third to the largest value.
+    private static func base64BodyBytesMax(_ limits: RequestLimits) -> Int {
+        max(transactionBytesMax, limits.valueBytesMax / 2 * 3)
+    }
+
     /// etcd ignores the query and the other fields, and its clients follow no redirect.
     private mutating func readEtcd(
         _ head: borrowing RequestHead, in bytes: Span<UInt8>, limits: RequestLimits
@@ -137,8 +146,7 @@ extension Request {
         etcdCall = EtcdCall.find(bytes.extracting(head.path))
         mayRedirect = false
         timeoutMilliseconds = Request.etcdTimeoutMilliseconds
-        // Base64 adds a third.
-        bodyBytesMax = max(Request.transactionBytesMax, limits.valueBytesMax / 2 * 3)
+        bodyBytesMax = Request.base64BodyBytesMax(limits)
         // The other routes need no token.
         if route != .etcd { bodyBytesMax = Request.objectBytesMax }
     }
@@ -162,9 +170,10 @@ extension Request {
             count = scratch.count
         }
         guard count > 0 else { throw Refusal(400, .badKey, "The key is empty.") }
-        guard count <= Command.keyBytesMax else {
-            throw Refusal(
-                400, .badKey, "The key has \(count) bytes; at most \(Command.keyBytesMax) are taken.")
+        // The longer keys of etcd's clients can be read and deleted.
+        let bytesMax = action == .put ? Command.shortKeyBytesMax : Command.keyBytesMax
+        guard count <= bytesMax else {
+            throw Refusal(400, .badKey, "The key has \(count) bytes; at most \(bytesMax) are taken.")
         }
     }
 

@@ -13,6 +13,8 @@ public enum RequestAction: Sendable, Equatable {
     case deleteRange
     /// `/revert`: makes keys what they were.
     case revert
+    /// `/import`: stores keys with the revisions of another store.
+    case importKeys
     /// GET or HEAD of a list of keys.
     case list
     /// `/leases`: lists all leases, or grants a new one.
@@ -60,6 +62,7 @@ extension RequestAction {
             case .list: method == .delete ? .deleteRange : .list
             case .transaction: .transaction
             case .revert: .revert
+            case .importKeys: .importKeys
             case .metrics: .metrics
             case .openapi: .openapi
             case .dashboard: .dashboard
@@ -88,7 +91,7 @@ extension RequestAction {
         case .leases, .lease, .keepAlive: [.read, .forLeader, .held, .timed]
         case .backup: [.read, .timed]
         case .watch: .read
-        case .changeTokens: [.forLeader, .held, .timed]
+        case .changeTokens, .importKeys: [.forLeader, .held, .timed]
         case .transfer: [.forLeader, .timed]
         case .members: .timed
         case .etcd: .held

@@ -47,6 +47,7 @@ extension TransactionReader {
             case 8: put.exactKey = try exactKey(body)
             default: _ = try number(body)
             }
+            if let key = name == 0 ? put.key : name == 8 ? put.exactKey : nil { try checkWritten(key) }
         }
         if seen.has(2), seen.has(7) { throw bad("encoding goes with value, not with base64") }
         // A lone revision is no entry of a list. Its sender expects a condition.
@@ -99,7 +100,7 @@ extension TransactionReader {
         }
     }
 
-    private mutating func text(_ body: Span<UInt8>, atMost bytesMax: Int) throws(Refusal) -> [UInt8] {
+    mutating func text(_ body: Span<UInt8>, atMost bytesMax: Int) throws(Refusal) -> [UInt8] {
         let token = try next(body, atMost: bytesMax, orElse: .tooLarge, status: 413)
         guard case .string(let text) = token else { throw bad("a string was expected") }
         // Refuse a value that is too large before it is copied.
@@ -109,7 +110,7 @@ extension TransactionReader {
         return value
     }
 
-    private func checkValue(_ count: Int) throws(Refusal) {
+    func checkValue(_ count: Int) throws(Refusal) {
         guard count > valueBytesMax else { return }
         throw bad(
             "the value has \(count) bytes; at most \(valueBytesMax) are taken", .tooLarge, status: 413)

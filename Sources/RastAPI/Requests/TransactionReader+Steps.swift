@@ -30,7 +30,9 @@ extension TransactionReader {
         try expectObject(body, "{\"key\":\"a\",\"by\":5}")
         while let name = try nextName(body, of: ["key", "by", "ttl", "lease"], &seen) {
             switch name {
-            case 0: key = try self.key(body)
+            case 0:
+                key = try self.key(body)
+                try checkWritten(key ?? [])
             case 1:
                 guard case .number(let digits) = try next(body),
                     let number = counterValue(body.extracting(digits))

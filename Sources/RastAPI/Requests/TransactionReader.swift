@@ -155,7 +155,7 @@ struct TransactionReader {
 
     /// Parses an array of objects. The first one beyond `countMax` is refused before it is read. `bound`
     /// describes the limit in the error message.
-    private mutating func elements<Element>(
+    mutating func elements<Element>(
         _ body: Span<UInt8>, atMost countMax: Int, _ bound: String,
         _ read: (inout TransactionReader) throws(Refusal) -> Element
     ) throws(Refusal) -> [Element] {
@@ -197,6 +197,12 @@ struct TransactionReader {
             throw bad("this is not base64 (RFC 4648 §4, padded)")
         }
         return bytes
+    }
+
+    /// Refuses to write a key that only etcd's API may write.
+    func checkWritten(_ key: [UInt8]) throws(Refusal) {
+        guard key.count > Command.shortKeyBytesMax else { return }
+        throw bad("the key has \(key.count) bytes; at most \(Command.shortKeyBytesMax) are taken", .badKey)
     }
 
     mutating func key(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {

@@ -36,7 +36,7 @@ extension CallTable {
         guard count >= TimeBudget.largePageEntries else { return respond(id) { $1 += response($0).joined } }
         // Forwarded responses are made one at a time anyway.
         if isRead, calls[id].etcd == nil, !calls[id].isFromPeer, scheduler.awaitsOthers(id, &self) { return }
-        respondInParts(id, isRead ? .read : .write, bytes: count * Command.keyBytesMax, response)
+        respondInParts(id, isRead ? .read : .write, bytes: count * Command.shortKeyBytesMax, response)
     }
 
     /// Answers with a body that may be large: at once, or when it is compressed.

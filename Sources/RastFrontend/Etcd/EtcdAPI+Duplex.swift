@@ -1,4 +1,4 @@
-// Calls of gRPC whose clients send messages at any time: watches and keepalives (rule 41).
+// Calls of gRPC whose clients send messages at any time: watches and keepalives (rule 42).
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess

@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess
+internal import RastEtcdAPI
 internal import RastKeyValue
 internal import RastReplica
 internal import RastService
@@ -16,7 +17,7 @@ enum RestAPI {
             return calls.ask(.requireFormat(format), for: id)
         }
         if calls.service.format < .tokens,
-            action == .changeTokens || action == .revert
+            action == .changeTokens || action == .revert || action == .importKeys
                 || calls[id].request.isHistory && action.traits.contains(.forLeader)
         {
             return calls.ask(.requireFormat(.tokens), for: id)
@@ -73,6 +74,7 @@ enum RestAPI {
         case .watch: try watch(id, &calls)
         case .put, .delete, .deleteRange: write(action, id, body, &calls)
         case .revert: try revert(id, body, &calls)
+        case .importKeys: try importKeys(id, body, &calls)
         case .transaction:
             let transaction = try transaction(id, body, calls)
             if transaction.isReadOnly { return query(transaction, id, &calls) }
@@ -141,6 +143,14 @@ enum RestAPI {
         } else {
             calls.ask(.delete(key: calls[id].key, precondition, idempotencyKey), for: id)
         }
+    }
+
+    private static func importKeys(_ id: CallID, _ body: ByteSlice, _ calls: inout CallTable) throws(Refusal)
+    {
+        let (bytes, limits) = (body.bytes, EtcdLimits(valueBytesMax: calls.settings.valueBytesMax))
+        let keys = try KeyImport(
+            reading: bytes.span.extracting(body.range), valueBytesMax: limits.valueBytesMax)
+        calls.ask(.administer(.importKeys(keys)), for: id)
     }
 
     /// The caller, if the keys in its transaction are to be checked or recorded on this node.

@@ -359,7 +359,7 @@ final class WatchHub {
         let lacksOnlyLeader =
             if case .noLeader(let noLeader) = failure { noLeader.lacksOnlyLeader } else { false }
         for watcher in calls.ids.compactMap({ calls[$0].watcher }) {
-            // A client of gRPC says itself whether it needs a leader (rule 41).
+            // A client of gRPC says itself whether it needs a leader (rule 42).
             if lacksOnlyLeader, calls[watcher.id].message.isGRPC, calls[watcher.id].etcd?.isStreaming == true
             {
                 continue

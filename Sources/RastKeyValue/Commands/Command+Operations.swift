@@ -86,18 +86,19 @@ extension CommandReader {
         of key: [UInt8], _ bytes: Span<UInt8>
     ) throws(MalformedCommand) -> Transaction.Step {
         var name = try nextName(bytes)
-        var value: [UInt8]?
-        if name?.equals("value", in: bytes) == true {
-            value = try blob(bytes)
-        } else if name?.equals("base64", in: bytes) == true {
-            var decoded: [UInt8] = []
-            guard case .string(let text) = try next(bytes),
-                text.appendBase64Decoded(from: bytes, to: &decoded)
-            else { throw MalformedCommand() }
-            value = decoded
-        }
+        let value = try readValue(name, bytes)
         if value != nil { name = try nextName(bytes) }
         return .update(key: key, value: value, lifetime: try readLifetime(name, bytes))
+    }
+
+    /// Reads the member if it is `value` or `base64`.
+    mutating func readValue(_ name: JSONString?, _ bytes: Span<UInt8>) throws(MalformedCommand) -> [UInt8]? {
+        if name?.equals("value", in: bytes) == true { return try blob(bytes) }
+        guard name?.equals("base64", in: bytes) == true else { return nil }
+        var decoded: [UInt8] = []
+        guard case .string(let text) = try next(bytes), text.appendBase64Decoded(from: bytes, to: &decoded)
+        else { throw MalformedCommand() }
+        return decoded
     }
 
     /// Reads the last member of a write, if it has one more. Nil means that the key keeps its expiry.

@@ -21,6 +21,7 @@ internal import RastJSON
 /// {"at":123456,"revokeToken":"ci"}
 /// {"at":123456,"revert":{"range":{"start":"a/","end":"a0"},"to":7}}
 /// {"at":123456,"forget":{"range":{"start":"a/","end":"a0"},"to":7}}
+/// {"at":123456,"import":{"after":9,"keys":[…]}}
 /// {"at":123456,"none":true}
 /// {"at":123456,"members":{…}}
 /// ```
@@ -33,15 +34,18 @@ public enum Command {
     /// each new kind there too.
     public enum Kind: CaseIterable, Sendable {
         case none, members, put, delete, deleteRange, transaction, grant, revoke, revokeWithin, expire,
-            settings, compact, expireReplies, createToken, revokeToken, revert, forget
+            settings, compact, expireReplies, createToken, revokeToken, revert, forget, importKeys
     }
 
     /// From the first membership of this format on, events keep the records that they replace. It also brings
     /// the keys, leases and operations of etcd's API.
     static let pastRevisionsFormat: UInt64 = 3
 
-    /// The maximum length of a key in bytes.
-    public static let keyBytesMax = 1_024
+    /// The maximum length of a key in bytes, from format 4 on.
+    public static let keyBytesMax = 4_096
+    /// The same in all formats. rast's own API writes no longer key.
+    public static let shortKeyBytesMax = 1_024
+    static let longKeysFormat: UInt64 = 4
     /// The maximum length of a content type in bytes.
     public static let contentTypeBytesMax = 255
     /// The default content type, which commands and records omit.
@@ -93,7 +97,7 @@ public enum Command {
     /// Appends a command that deletes one key.
     ///
     /// - Parameters:
-    ///   - key: 1 to 1,024 bytes of valid UTF-8.
+    ///   - key: 1 to 4,096 bytes of valid UTF-8.
     ///   - precondition: the conditions on the key's revision, checked when the command is applied.
     ///   - idempotencyKey: the idempotency key of this write.
     ///   - at: the leader's cluster time.
@@ -146,7 +150,7 @@ extension Command {
         }
     }
 
-    private static func equals(_ bytes: Span<UInt8>, _ literal: StaticString) -> Bool {
+    static func equals(_ bytes: Span<UInt8>, _ literal: StaticString) -> Bool {
         guard bytes.count == literal.utf8CodeUnitCount else { return false }
         for i in bytes.indices where unsafe bytes[i] != literal.utf8Start[i] { return false }
         return true

@@ -25,12 +25,13 @@ enum ParsedOperation {
     case revokeToken([UInt8])
     indirect case revert(KeyRange, PastPoint)
     indirect case forget(KeyRange, PastPoint)
+    indirect case importKeys(KeyImport)
 
     /// Whether a client has asked for it. Leaders propose the others by themselves.
     var needsAuthor: Bool {
         switch self {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .compact, .createToken, .revokeToken,
-            .revert, .forget:
+            .revert, .forget, .importKeys:
             true
         case .none, .expire, .settings, .members, .expireReplies: false
         }
@@ -142,6 +143,7 @@ struct CommandReader {
         if name.equals("revokeToken", in: bytes) { return .revokeToken }
         if name.equals("revert", in: bytes) { return .revert }
         if name.equals("forget", in: bytes) { return .forget }
+        if name.equals("import", in: bytes) { return .importKeys }
         if name.equals("none", in: bytes) { return .none }
         if name.equals("members", in: bytes) { return .members }
         throw MalformedCommand()
@@ -166,6 +168,7 @@ struct CommandReader {
         case .members: return .members(format: try readFormat(bytes))
         case .compact: return .compact(before: Revision(try number(bytes)))
         case .revokeToken: return .revokeToken(try blob(from: try next(bytes), bytes))
+        case .importKeys: return .importKeys(try readImport(bytes))
         case .revert, .forget:
             let (range, point) = try readPastRange(bytes)
             return kind == .revert ? .revert(range, point) : .forget(range, point)

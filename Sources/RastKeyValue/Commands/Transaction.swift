@@ -82,10 +82,17 @@ public struct Transaction: Equatable, Sendable {
 extension Transaction {
     /// The first format that has all its comparisons and operations; nil if all formats have them.
     public var requiredFormat: UInt64? {
+        if namesLongKey { return Command.longKeysFormat }
         let isBasic =
             comparisons.allSatisfy { $0.range == nil } && then.allSatisfy(\.isInAllFormats)
             && otherwise.allSatisfy(\.isInAllFormats)
         return isBasic ? nil : Command.pastRevisionsFormat
+    }
+
+    /// Ranges do not count: their bounds have any length in all formats.
+    fileprivate var namesLongKey: Bool {
+        comparisons.contains { $0.range == nil && $0.key.count > Command.shortKeyBytesMax }
+            || then.contains(where: \.namesLongKey) || otherwise.contains(where: \.namesLongKey)
     }
 
     /// Whether no branch can change a key.
@@ -123,6 +130,18 @@ extension Transaction.Step {
         case .deleteRange(let range): range
         case .withPrevious(let step), .conditional(_, _, let step): step.deletedRange
         case .put, .get, .list, .add, .update, .count, .select, .nested: nil
+        }
+    }
+
+    fileprivate var namesLongKey: Bool {
+        switch self {
+        case .put(let key, _, _, _), .get(let key), .delete(let key), .add(let key, _, _),
+            .update(let key, _, _):
+            key.count > Command.shortKeyBytesMax
+        case .conditional(let key, _, let step): key.count > Command.shortKeyBytesMax || step.namesLongKey
+        case .withPrevious(let step): step.namesLongKey
+        case .nested(let transaction): transaction.namesLongKey
+        case .list, .deleteAll, .deleteRange, .count, .select: false
         }
     }
 

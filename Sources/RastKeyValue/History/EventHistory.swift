@@ -21,6 +21,8 @@ public struct EventHistory: Sendable {
     /// The bytes of those records. They have the same limit as ``bytes``, but their own: deleting large
     /// values must not take events from watchers.
     private(set) var previousBytes = 0
+    /// The revision of the last compaction in format 4. The limits may have dropped later events too.
+    public internal(set) var lastCompaction: Revision?
 
     private var fullChunks: [[Event]] = []
     private var openChunk: [Event] = []

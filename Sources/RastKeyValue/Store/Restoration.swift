@@ -32,15 +32,17 @@ public struct Restoration: ~Copyable {
     ///   - settings: its limits.
     ///   - floor: the revision after which its history begins; nil if there is no history.
     ///   - previousFloor: see ``EventHistory/previousFloor``.
+    ///   - lastCompaction: see ``EventHistory/lastCompaction``.
     ///   - keepsRecords: if false, records are checked, but the store stays empty.
     public init(
         revision: Revision, clusterTime: ClusterTime, appliedIndex: UInt64, hash: UInt64,
         settings: Store.HistoryLimits = .standard, historyAfter floor: Revision? = nil,
-        previousFloor: Revision? = nil, keepsRecords: Bool = true
+        previousFloor: Revision? = nil, lastCompaction: Revision? = nil, keepsRecords: Bool = true
     ) {
         self.keepsRecords = keepsRecords
         store.history = EventHistory(after: floor ?? revision, limits: settings)
         store.history.previousFloor = previousFloor
+        store.history.lastCompaction = lastCompaction
         store.revision = revision
         store.clusterTime = clusterTime
         store.appliedIndex = appliedIndex
@@ -113,6 +115,7 @@ public struct Restoration: ~Copyable {
         } else {
             store.leases.count(expiry.lease, by: 1)
         }
+        if key.count > Command.shortKeyBytesMax { store.hasLongKeys = true }
         count += 1
         store.bytes += key.count + value.count
         return true

@@ -90,6 +90,7 @@ extension Store {
         case .revokeToken(let name): return revoke(token: name, at)
         case .revert(let range, let point): return revert(range, to: point, at)
         case .forget(let range, let point): return forget(range, through: point, at)
+        case .importKeys(let keyImport): return apply(keyImport, at)
         case .put(let put): return apply(put, command, at)
         case .delete(let delete): return apply(delete, command, at)
         case .deleteRange(let range): return apply(range, at)

@@ -93,18 +93,26 @@ extension Store {
     }
 
     /// Drops the history before a revision. Reads and watches can still begin at that revision.
+    ///
+    /// etcd's clients cannot know how much the limits have dropped. So from format 4 on, only an earlier
+    /// compaction refuses it.
     mutating func compact(before first: Revision, _ at: ClusterTime) -> Reply {
         advance(to: at)
         guard first <= revision else { return finish(.refused, .failed(.futureRevision, at: nil)) }
-        guard first > oldestReadable else { return finish(.refused, .failed(.compacted, at: nil)) }
+        let isRecorded = versions.summary != nil
+        guard first > (isRecorded ? history.lastCompaction ?? Revision(0) : oldestReadable) else {
+            return finish(.refused, .failed(.compacted, at: nil))
+        }
         let count = history.count
-        history.compact(before: first)
-        var moment: WriteMoment?
-        history.forEach(after: .end(of: history.floor)) { event in
-            moment = event.record.moment
+        if first > oldestReadable { history.compact(before: first) }
+        if isRecorded { history.lastCompaction = first }
+        // If the revision's event is gone, a later time stands in for its own.
+        var time = versions.time(at: clusterTime)
+        history.forEach(after: .end(of: Revision(first.rawValue - 1))) { event in
+            time = event.record.time
             return false
         }
-        if let moment { versions.hideStates(before: moment) }
+        versions.hideStates(before: WriteMoment(first, time: time))
         effort += (count - history.count) / 8
         stateHash.mix(first.rawValue)
         return finish(.compact, .none)
@@ -117,5 +125,14 @@ extension Command {
         append(at: at, to: &out)
         out.append(",\"compact\":", revision.rawValue)
         out.append(UInt8(ascii: "}"))
+    }
+
+    /// Whether ``appendCompact(before:at:to:)`` has written the command, with any author or clock around it.
+    public static func isCompaction(_ command: Span<UInt8>) -> Bool {
+        var end = command.count
+        while end > 0, command[end &- 1] == UInt8(ascii: "}") { end &-= 1 }
+        while end > 0, command[end &- 1] &- UInt8(ascii: "0") < 10 { end &-= 1 }
+        guard end > 11, command[end &- 1] == UInt8(ascii: ":") else { return false }
+        return equals(command.extracting(end - 11..<end), ",\"compact\":")
     }
 }

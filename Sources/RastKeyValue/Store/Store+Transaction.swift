@@ -127,6 +127,7 @@ extension Store {
         for change in changeSet.changes {
             switch change {
             case .put(let record, let replaced):
+                if record.keyCount > Command.shortKeyBytesMax { hasLongKeys = true }
                 stateHash.mix(StateHash.EntryEffect.put.rawValue)
                 stateHash.mix(record)
                 history.append(record, previous: replaced)

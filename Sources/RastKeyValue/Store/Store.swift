@@ -22,9 +22,11 @@ public struct Store: Sendable {
     /// The first format that can store all keys, leases and tokens that this copy has had; nil if all can. It
     /// does not belong to the state.
     public var requiredFormat: UInt64? {
-        tokens != nil ? Command.tokensFormat : hasNewerRecords ? Command.pastRevisionsFormat : nil
+        if hasLongKeys { return Command.longKeysFormat }
+        return tokens != nil ? Command.tokensFormat : hasNewerRecords ? Command.pastRevisionsFormat : nil
     }
     var hasNewerRecords = false
+    var hasLongKeys = false
 
     /// Nil until the first token is created. From then on, every write of a client needs one.
     public internal(set) var tokens: TokenSet?

@@ -129,8 +129,8 @@ struct TokenReader {
         }
         guard seen.contains("prefix") else { throw error("add a \"prefix\" to the grant; \"\" is all keys") }
         if grant.isExact, grant.prefix.isEmpty { throw error("an exact grant needs a key as its \"prefix\"") }
-        guard grant.prefix.count <= Command.keyBytesMax else {
-            throw error("a prefix has at most \(Command.keyBytesMax) bytes, like a key")
+        guard grant.prefix.count <= Command.shortKeyBytesMax else {
+            throw error("a prefix has at most \(Command.shortKeyBytesMax) bytes, like a key")
         }
         return grant
     }

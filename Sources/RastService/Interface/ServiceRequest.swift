@@ -75,6 +75,7 @@ public enum AdminCommand: Sendable {
     case revokeToken(name: [UInt8])
     indirect case revert(KeyRange, to: PastPoint, IdempotencyKey?)
     indirect case forget(KeyRange)
+    indirect case importKeys(KeyImport)
 
     var format: FormatVersion { if case .compact = self { .pastRevisions } else { .tokens } }
 
@@ -86,6 +87,7 @@ public enum AdminCommand: Sendable {
         case .revert(let range, let point, let key):
             Command.appendRevert(range, to: point, idempotencyKey: key, at: time, to: &out)
         case .forget(let range): Command.appendForget(range, at: time, to: &out)
+        case .importKeys(let keys): Command.append(keys, at: time, to: &out)
         }
     }
 }

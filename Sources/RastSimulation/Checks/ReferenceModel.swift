@@ -42,6 +42,8 @@ struct ReferenceModel {
     private var listVersions: [(since: Revision, keys: [[UInt8]])] = [(.empty, [])]
     /// By revision.
     private var changes: [[KeyChange]] = [[], []]
+    /// The revisions that imports have passed over.
+    private var skippedRevisions: Set<Int> = []
     /// By idempotency key: the cluster time at which its write took effect.
     private var effectTimes: [ArraySlice<UInt8>: ClusterTime] = [:]
     /// The key of each event id, as first received. Ids are the same on every node.
@@ -94,6 +96,7 @@ struct ReferenceModel {
             revocations["none"] = revocations["none"] ?? store.revision
         }
         guard store.revision > before.revision else { return }
+        if VersionModel.isImport(command) { return followImport() }
         checkIdempotency(command, index)
         var found: [KeyChange] = []
         var (count, created) = (0, 0)
@@ -132,6 +135,19 @@ struct ReferenceModel {
             return true
         }
         listVersions.append((revision, keys))
+    }
+
+    /// No watcher may pass an import, so all imported keys count as changed.
+    private mutating func followImport() {
+        skippedRevisions.formUnion(changes.count..<Int(store.revision.rawValue))
+        while changes.count < store.revision.rawValue { changes.append([]) }
+        var found: [KeyChange] = []
+        store.forEach(in: KeyRange(prefix: Array(SimulatedImport.prefix.utf8))) { record in
+            found.append(KeyChange(key: record.key, record: record))
+            return true
+        }
+        changes.append(found)
+        keysCount = store.count
     }
 
     /// An entry must not enlarge the store beyond its limit, except by the digits of counters.
@@ -192,9 +208,10 @@ struct ReferenceModel {
         revision > store.revision ? nil : listVersions.last { $0.since <= revision }?.keys
     }
 
-    /// The revisions that changed only keys for which `isOne` is true.
+    /// The revisions that changed only keys for which `isOne` is true, or that were passed over.
     func revisions(of isOne: ([UInt8]) -> Bool) -> Set<Int> {
         Set(changes.indices.filter { !changes[$0].isEmpty && changes[$0].allSatisfy { isOne($0.key) } })
+            .union(skippedRevisions)
     }
 
     /// The records of some keys at a revision, in the order of their keys; none if it does not exist yet.

@@ -22,6 +22,9 @@ struct VersionModel {
     private var seconds: UInt64 = 0
     /// No state from this revision on is purged or older than the versions.
     private var keptSince = Revision.largest
+    /// The same for states that are named by a time. A compaction knows only the times of events.
+    private var timesKeptSince = Revision.empty
+    private var lastCompaction: UInt64 = 0
     private var hadSmallBudget = false
     /// A leader's clock was far behind the times in the log, so times may be refused.
     private var wasClockBehind = false
@@ -47,13 +50,14 @@ struct VersionModel {
             (seconds, wasClockBehind) = (max(seconds, clock), wasClockBehind || clock + 5 < seconds)
         }
         guard store.revision > before.revision else {
-            if reply == .none, epoch != nil, let first = Self.inner(command).number("compact") {
-                keptSince = max(keptSince, Revision(first))
+            if epoch != nil, let first = Self.inner(command).number("compact") {
+                followCompaction(before: first, reply, store)
             }
             if case .deleted = reply { followPurge(command, at: store.revision) }
             return
         }
-        times.append(seconds)
+        while times.count <= store.revision.rawValue { times.append(seconds) }
+        if Self.isImport(command) { keptSince = max(keptSince, store.revision) }
         for (index, key) in Self.keyBytes.enumerated() {
             let record = store.record(key.span)
             guard record?.revision != changes[index].last?.record?.revision else { continue }
@@ -63,6 +67,23 @@ struct VersionModel {
                 problem = "versions: revision \(store.revision) has the time \(record.time), not \(seconds)"
             }
         }
+    }
+
+    /// Only an earlier compaction refuses one, however short the history is.
+    private mutating func followCompaction(before first: UInt64, _ reply: Reply, _ store: Store) {
+        if reply == .failed(.compacted, at: nil), first > lastCompaction {
+            problem = "compaction: revision \(first) is refused, although the last one was \(lastCompaction)"
+        }
+        guard reply == .none else { return }
+        if first <= lastCompaction { problem = "compaction: revision \(first) is compacted twice" }
+        (keptSince, lastCompaction) = (max(keptSince, Revision(first)), first)
+        timesKeptSince = store.history.floor.next
+    }
+
+    /// The end of the text is tested first, because parsing every command would slow the run.
+    static func isImport(_ command: [UInt8]) -> Bool {
+        command.reversed().drop { $0 == UInt8(ascii: "}") }.starts(with: "]}]".utf8)
+            && !inner(command)["import"].elements.isEmpty
     }
 
     /// The command without its author and its leader's clock.
@@ -160,7 +181,7 @@ struct VersionModel {
     /// With the default budget, the last versions of keys without a TTL must be known.
     func checkRefusal(of prefix: String, at point: PastPoint, start: Revision) throws(Violation) {
         let (past, keys) = (revision(at: point, latest: start), Self.keys(in: prefix))
-        if case .time = point, wasClockBehind { return }
+        if case .time = point, wasClockBehind || past < timesKeptSince { return }
         guard !hadSmallBudget, past >= keptSince, !keys.contains(Self.expiringKey),
             keys.allSatisfy({ key in changes(of: key).count { $0.revision > past } < Self.versionsMax })
         else { return }

@@ -1,4 +1,4 @@
-// A client of gRPC that keeps a cache as Kubernetes does, with further calls on its connection (rule 41).
+// A client of gRPC that keeps a cache as Kubernetes does, with further calls on its connection (rule 42).
 internal import RaftCore
 internal import RastFrontend
 internal import RastKeyValue

@@ -63,6 +63,7 @@ extension Workloads {
         drawEtcdClients()
         drawTokenClients()
         drawHistoryClients()
+        drawImportClient()
         drawGRPCWatcher()
     }
 

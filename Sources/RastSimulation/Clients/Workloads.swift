@@ -50,6 +50,7 @@ final class Workloads: SimulationPart {
         case .lists: return nextListRequest(client)
         case .contestedLeases: return nextContestedRequest(client)
         case .history: return .history(HistoryRequest(for: client, latest: highestReceived))
+        case .imports: return .importKey(SimulatedImport(latest: highestReceived, &client.random))
         case .localReads:
             if draw < 30 { return .putWithTTL(ttlMilliseconds: client.random.draw(1_000...3_000)) }
             // Reads the node's current revision, or the highest one that any client has received.
@@ -106,6 +107,8 @@ final class Workloads: SimulationPart {
         case .compact(let first):
             return network.request(
                 "POST /v3/kv/compaction", body: Array(#"{"revision":\#(first)}"#.utf8), as: network.admin)
+        case .importKey(let sent):
+            return network.request("POST /import?" + options, body: sent.body, as: network.admin)
         case .history(let request):
             let (line, body) = request.text(value: "\(client.index)/\(client.requestNumber)")
             switch request.action {
@@ -191,7 +194,8 @@ final class Workloads: SimulationPart {
     private func scheduleNextRequest(_ client: WorkloadClient) {
         client.request = nil
         let isContender = client.workload == .contestedLeases
-        let pause: ClosedRange<UInt64> = client.workload == .history ? 10...300 : 100...1_000
+        let pause: ClosedRange<UInt64> =
+            client.workload == .history ? 10...300 : client.workload == .imports ? 1_000...5_000 : 100...1_000
         scheduleStep(client, after: isContender ? timeToContest(client) : client.random.draw(pause))
     }
 
@@ -241,6 +245,9 @@ final class Workloads: SimulationPart {
             try checkOrder(of: revision, seenBy: client, isChange: true)
             try check(addition: body, of: money, between: [from, to])
         case (.history(let request), _): try check(response, to: request, of: client)
+        case (.importKey(let sent), nil):
+            try checkOrder(of: revision, seenBy: client, isChange: true)
+            try check(sent, at: revision)
         case (.page, nil): try check(page: body, for: client)
         case (.localRead, nil), (.localRead, "key_not_found"): try check(localRead: response, request)
         case (.audit(let past), nil): try check(audit: body, at: past)

@@ -60,7 +60,7 @@ struct PutCommand: ParsableCommand {
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
-        let key = try keyBytes(name)
+        let key = try keyBytes(name, isWritten: true)
         try refuse("--ttl", with: "--lease", if: ttl != nil && lease != nil)
         try refuse("--if-absent", with: "--if-revision", if: ifAbsent && ifRevision != nil)
         try refuse("VALUE", with: "--file", if: value != nil && file != nil)

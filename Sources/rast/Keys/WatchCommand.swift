@@ -69,7 +69,7 @@ struct WatchCommand: ParsableCommand {
         }
         try refuse("--initial", with: "--since", if: initial && since != nil)
         var query: [UInt8] = []
-        let selector = try key.map(keyBytes) ?? argumentBytes(prefix ?? "", "PREFIX")
+        let selector = try key.map { try keyBytes($0) } ?? argumentBytes(prefix ?? "", "PREFIX")
         if isSelected, !program.command.isEmpty { throw ExitCode(try runProgram(selector: selector)) }
         appendParameter(key == nil ? "prefix" : "key", selector, to: &query)
         var watch = ReconnectingWatch(

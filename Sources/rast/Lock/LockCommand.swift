@@ -55,7 +55,7 @@ struct LockCommand: ParsableCommand {
 
     func run() throws {
         guard !name.isEmpty else { throw UsageError("NAME expects at least one byte.") }
-        let key = try keyBytes("lock/\(name)")
+        let key = try keyBytes("lock/\(name)", isWritten: true)
         let lease = try LeaseTerm(ttl)
         var held: UInt64 = 0
         if let hold {

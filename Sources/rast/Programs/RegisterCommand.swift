@@ -34,7 +34,8 @@ struct RegisterCommand: ParsableCommand {
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
-        let (key, value, term) = (try keyBytes(key), try argumentBytes(value, "VALUE"), try LeaseTerm(ttl))
+        let key = try keyBytes(key, isWritten: true)
+        let (value, term) = (try argumentBytes(value, "VALUE"), try LeaseTerm(ttl))
         var runner = try CommandRunner(program)
         let registration = Locked(KeyRegistration(try options.client(), key: key, value: value, term))
         defer { registration.withLock { $0.end() } }

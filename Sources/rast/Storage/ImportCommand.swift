@@ -17,7 +17,7 @@ struct ImportCommand: ParsableCommand {
 
             With --from-etcd, it only reads from etcd. It can be stopped at any time, and the same command \
             resumes. To switch over, stop etcd's clients, run it with --finish, and start the clients with \
-            rast's URLs. Leases keep their ids, but keys get new revisions.
+            rast's URLs. Leases keep their ids, keys keep their revisions, and later revisions are higher.
 
             EXAMPLES:
               rast import .env --prefix app/env/

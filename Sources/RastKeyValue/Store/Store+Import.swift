@@ -1,0 +1,66 @@
+// Applies an import: keys keep the revisions of their source, and the past ends (rule 41).
+internal import RastJSON
+
+extension Store {
+    /// Changes all keys or none.
+    mutating func apply(_ keyImport: KeyImport, _ at: ClusterTime) -> Reply {
+        guard revision < .largest else { return malformed() }
+        advance(to: at)
+        guard keyImport.condition ?? revision == revision else {
+            return finish(.conditionFailed, .conditionFailed(current: revision))
+        }
+        effort += keyImport.keys.count
+        var changed = self
+        changed.revision = max(revision, keyImport.after).next
+        var deletedCount = 0
+        for key in keyImport.keys {
+            if let value = key.value {
+                if let refusal = changed.put(key, value) { return finish(.refused, refusal) }
+            } else if let old = changed.tree.remove(key.key.span) {
+                changed.leases.updateIndexes(from: old, to: nil)
+                changed.bytes -= old.keyCount + old.valueCount
+                changed.stateHash.mix(key.key.span)
+                deletedCount += 1
+            }
+        }
+        self = changed
+        endPast()
+        stateHash.mix(revision.rawValue)
+        return finish(.importKeys, .deleted(count: deletedCount, revision: revision))
+    }
+
+    /// Returns the reply if the key is refused.
+    private mutating func put(_ key: KeyImport.CopiedKey, _ value: [UInt8]) -> Reply? {
+        let old = tree.record(key.key.span)
+        let expiry: KeyExpiry
+        switch leases.expiry(key.lease == 0 ? .unbounded : .lease(key.lease), for: old, now: clusterTime) {
+        case .success(let requested): expiry = requested
+        case .failure(.leaseNotFound): return .leaseNotFound(at: nil)
+        case .failure(.leaseFull): return .leaseFull(at: nil)
+        }
+        let numbers =
+            key.numbers ?? KeyImport.SourceNumbers(createdRevision: revision, revision: revision, version: 1)
+        // The time of the write in the source is not known.
+        let record = Record(
+            key: key.key.span, value: value.span, contentType: Span(), revision: numbers.revision,
+            createdRevision: numbers.createdRevision, version: numbers.version, expiry: expiry)
+        tree.put(record)
+        leases.updateIndexes(from: old, to: record)
+        bytes += value.count - (old?.valueCount ?? -key.key.count)
+        if !isUTF8(key.key.span) { hasNewerRecords = true }
+        if key.key.count > Command.shortKeyBytesMax { hasLongKeys = true }
+        stateHash.mix(record)
+        return nil
+    }
+
+    /// Earlier revisions are the source's now, and this store's events and versions say nothing about them.
+    private mutating func endPast() {
+        let start = WriteMoment(revision, time: versions.time(at: clusterTime))
+        let lastCompaction = history.lastCompaction
+        var summary = versions.summary
+        summary?.start = start
+        summary?.floor = start
+        self = withoutHistory(at: revision)
+        (versions.summary, history.lastCompaction) = (summary, lastCompaction)
+    }
+}

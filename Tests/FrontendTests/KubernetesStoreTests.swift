@@ -1,0 +1,102 @@
+// Long keys, compactions and imports on a node in memory.
+import Foundation
+import RaftCore
+import RastFrontend
+import RastKeyValue
+import RastSimulation
+import Testing
+
+@Suite("The store below Kubernetes")
+struct KubernetesStoreTests {
+    private let node: LocalNode
+
+    init() throws { node = try LocalNode.leader() }
+
+    private func base64(_ text: String) -> String { Data(text.utf8).base64EncodedString() }
+
+    private func compact(_ revision: Int) throws -> Int {
+        try node.ask("POST /v3/kv/compaction", #"{"revision":\#(revision)}"#).status
+    }
+
+    @Test("a key of 4 KiB from etcd's API can be read, listed and deleted, and its backup needs format 4")
+    func longKey() throws {
+        let key = String(repeating: "k", count: 4_096)
+        #expect(try node.ask("POST /v3/kv/put", #"{"key":"\#(base64(key + "k"))"}"#).status == 400)
+        #expect(node.service.replica.store.requiredFormat == nil)
+        #expect(try node.ask("POST /v3/kv/put", #"{"key":"\#(base64(key))","value":"eA=="}"#).status == 200)
+        #expect(node.service.replica.store.requiredFormat == 4)
+        #expect(try node.ask("GET /kv/\(key)").text == "x")
+        #expect(try node.ask("GET /kv").text.contains(key))
+        #expect(try node.ask("PUT /kv/\(key)", "y").status == 400)
+        #expect(try node.ask("DELETE /kv/\(key)").status == 200)
+        #expect(try node.ask("POST /revert", #"{"key":"\#(key)","to":2}"#).text.contains(#""restored":1"#))
+    }
+
+    @Test("a transaction needs format 4 for each long key, but not for the bounds of a range")
+    func longKeyFormat() {
+        let key = [UInt8](repeating: 0x61, count: 1_025)
+        let steps: [Transaction.Step] = [
+            .get(key: key), .withPrevious(.delete(key: key)), .conditional(key: key, .none, .get(key: [1])),
+            .nested(Transaction(otherwise: [.update(key: key, value: nil, lifetime: nil)])),
+            .nested(Transaction(comparisons: [Comparison(key: key, .exists(true))])),
+        ]
+        for step in steps { #expect(Transaction(then: [step]).requiredFormat == 4) }
+        #expect(Transaction(then: [.deleteRange(KeyRange(key: key))]).requiredFormat == 3)
+        #expect(Transaction(then: [.get(key: Array(key.dropLast()))]).requiredFormat == nil)
+    }
+
+    @Test("a compaction below the retained events succeeds once, and ends the states before it")
+    func compaction() throws {
+        for value in 2...6 { _ = try node.ask("PUT /kv/a", "\(value)") }
+        for _ in 0..<2 { _ = try node.ask("PUT /kv/b", "") }
+        // A purge drops the events, as the limits of the history do.
+        _ = try node.ask("DELETE /kv/b?history")
+        #expect(try node.ask("GET /kv/a?at=3").text == "3")
+        #expect(try [4, 4, 3, 5, 9].map(compact) == [200, 400, 400, 200, 400])
+        #expect(try node.ask("GET /kv/a?at=4").status == 410 && node.ask("GET /kv/a?at=5").text == "5")
+    }
+
+    @Test("imported keys keep their numbers, later revisions are higher, and the past is gone")
+    func importing() throws {
+        for key in ["a", "a", "b"] { _ = try node.ask("PUT /kv/\(key)", "old") }
+        let put = #"{"key":"a","value":"new","createdRevision":2,"revision":3,"version":2}"#
+        let body = #"{"after":90,"ifRevision":4,"put":[\#(put)],"delete":[{"keyBase64":"Yg=="}]}"#
+        #expect(try node.ask("POST /import", body).text == #"{"deleted":1,"revision":91}"# + "\n")
+        #expect(try node.ask("POST /import", body).status == 412)
+        #expect(try node.ask("GET /kv/a?format=json").text.contains(#""revision":3,"createdRevision":2"#))
+        #expect(try !node.ask("GET /kv/a?history").text.contains("old"))
+        for line in ["GET /kv/a?at=90", "GET /kv/a?at=3", "GET /watch?since=90", "GET /watch?since=4"] {
+            #expect(try node.ask(line).status == 410, "\(line)")
+        }
+        #expect(try node.ask("PUT /kv/a", "", as: "If-Match: \"3\"\r\n").text.contains(#""revision":92"#))
+        #expect(try node.ask("GET /kv/a?at=91").text == "new" && compact(50) == 200)
+    }
+
+    @Test(
+        "an import that is refused changes nothing",
+        arguments: [
+            ("{}", 400), (#"{"after":4503599627370497}"#, 400), (#"{"after":9,"put":[{"key":"a"}]}"#, 400),
+            (#"{"after":9,"delete":[{"key":"a","value":""}]}"#, 400),
+            (#"{"after":9,"put":[{"key":"a","value":"","revision":5}]}"#, 400),
+            (
+                #"{"after":9,"put":[{"key":"a","value":"","createdRevision":2,"revision":10,"version":1}]}"#,
+                400
+            ),
+            (#"{"after":9,"put":[{"key":"a","value":""},{"key":"b","value":"","lease":"7"}]}"#, 422),
+        ])
+    func refusedImport(body: String, status: Int) throws {
+        #expect(try node.ask("POST /import", body).status == status)
+        #expect(try node.ask("GET /kv?count").text == #"{"revision":1,"count":0}"# + "\n")
+    }
+
+    @Test("only an admin may import")
+    func importNeedsAdmin() throws {
+        let admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")
+        let writer = try node.createToken(
+            #"{"name":"w","grants":[{"prefix":"","read":true,"write":true}]}"#, as: admin)
+        #expect(
+            try ["", writer, admin].map { try node.ask("POST /import", #"{"after":9}"#, as: $0).status } == [
+                401, 403, 200,
+            ])
+    }
+}

@@ -191,7 +191,7 @@ struct ClusterTokenTests {
 
 extension LocalNode {
     @discardableResult
-    func ask(_ line: String, _ body: String? = nil, as field: String) throws -> ReceivedResponse {
+    func ask(_ line: String, _ body: String? = nil, as field: String = "") throws -> ReceivedResponse {
         try LocalClient(self).ask(line, body, fields: field)
     }
 

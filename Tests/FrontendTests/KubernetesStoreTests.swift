@@ -3,6 +3,8 @@ import Foundation
 import RaftCore
 import RastFrontend
 import RastKeyValue
+import RastReplica
+import RastService
 import RastSimulation
 import Testing
 

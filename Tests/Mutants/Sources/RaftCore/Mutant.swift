@@ -272,6 +272,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case timesGoBack
     /// A revert takes a key whose TTL has ended for one that did not exist (rule 40).
     case endedKeyTakenForAbsent
+    /// An import takes the next revision, although its source is further (rule 41).
+    case importKeepsRevision
+    /// A compaction fails because the limits have dropped its events already (rule 24).
+    case compactionRefusedBelowHistory
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

@@ -115,6 +115,7 @@ public struct EtcdWatchStream: EtcdStream {
             }
             // The first revision has no events. A negative one is before any history.
             watch.cursor = watch.start > 0 ? max(Revision(clamping: watch.start - 1), .empty) : Revision(0)
+            if watch.start == 1, history.lastCompaction ?? .empty > .empty { watch.cursor = Revision(0) }
             if watch.start == 0 { watch.cursor = header.revision }
             // A watch may always start at the present revision. In a restored store, that has no events.
             if watch.start == header.revision.rawValue { watch.cursor = max(watch.cursor, history.floor) }

@@ -58,6 +58,20 @@ struct KubernetesStoreTests {
         #expect(try node.ask("GET /kv/a?at=4").status == 410 && node.ask("GET /kv/a?at=5").text == "5")
     }
 
+    @Test("a quiet watch outlives a compaction, and one from before it is canceled, even from revision 1")
+    func watches() throws {
+        let (quiet, late) = (LocalClient(node), LocalClient(node))
+        quiet.send("POST /v3/watch", #"{"create_request":{"key":"cQ=="}}"#)
+        _ = try node.ask("PUT /kv/a", "")
+        #expect(try compact(2) == 200)
+        late.send("POST /v3/watch", #"{"create_request":{"key":"cQ==","start_revision":1}}"#)
+        #expect(try late.streamed().contains(#""compact_revision":"2""#))
+        for _ in 3...5 { _ = try node.ask("PUT /kv/a", "") }
+        #expect(try compact(5) == 200 && node.ask("PUT /kv/q", "").status == 201)
+        let events = try quiet.streamed()
+        #expect(events.contains(#""mod_revision":"6""#) && !events.contains("canceled"))
+    }
+
     @Test("imported keys keep their numbers, later revisions are higher, and the past is gone")
     func importing() throws {
         for key in ["a", "a", "b"] { _ = try node.ask("PUT /kv/\(key)", "old") }

@@ -571,7 +571,7 @@ paths:
         `rast import --from-etcd` sends this, and needs an admin. All keys change or none, deletes first. The store's new
         revision is above `after` and above its own. The changes have no events: all watches, past states and kept
         versions end. Errors are `409` `format_not_active` before format 4, `412` if the store is not at `ifRevision`,
-        and `422` `lease_not_found`.
+        and `409` `lease_not_found`.
       parameters:
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'

@@ -22,7 +22,7 @@ KINDS = ("configmaps", "secrets")
 
 def require(condition: object, problem: str) -> None:
     if not condition:
-        raise SystemExit(f"FAILED: {problem}")
+        raise SystemExit(problem)
 
 
 def step_of(item: Any) -> int:

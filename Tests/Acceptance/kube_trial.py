@@ -30,6 +30,7 @@ class Trial:
     plane: ControlPlane
     # The number of objects of each kind.
     size: int
+    loads: list[Load] = dataclasses.field(default_factory=list)
 
     @property
     def api(self) -> APIServer:
@@ -43,9 +44,9 @@ class Trial:
 
     def begin_loads(self, name: str) -> list[Load]:
         namespace = self.api.namespace(name)
-        loads = [Load(self.api, f"{namespace}/{kind}") for kind in KINDS]
-        self.proceed(loads)
-        return loads
+        self.loads = [Load(self.api, f"{namespace}/{kind}") for kind in KINDS]
+        self.proceed(self.loads)
+        return self.loads
 
     def proceed(self, loads: list[Load]) -> None:
         for load in loads:
@@ -249,27 +250,39 @@ CHECKS: dict[str, Callable[[Trial], str]] = {
     "killed-leader": killed_leader, "cut-off": cut_off, "compaction": compaction, "restart": restart}
 
 
-def report(name: str, check: Callable[[], str]) -> None:
+def report(name: str, check: Callable[[], str]) -> bool:
     began = time.monotonic()
-    print(f"{name}: ", end="", flush=True)
-    print(f"ok, {check()} ({time.monotonic() - began:.0f} s)", flush=True)
+    try:
+        print(f"{name}: ok, {check()} ({time.monotonic() - began:.0f} s)", flush=True)
+        return True
+    except SystemExit as failure:
+        if not isinstance(failure.code, str):
+            raise
+        print(f"{name}: FAILED, {failure.code}", flush=True)
+        return False
 
 
-def run_checks(names: list[str], options: argparse.Namespace, tools: pathlib.Path, folder: pathlib.Path) -> None:
+def run_checks(names: list[str], options: argparse.Namespace, tools: pathlib.Path, folder: pathlib.Path) -> bool:
     certificates = Certificates(options.rast, folder)
     store = Etcd(tools / "etcd", folder, certificates) if options.baseline else Rast(options.rast, folder, certificates)
     store.start(*NODES)
     if isinstance(store, Rast):
         store.create_tokens()
     trial = Trial(store, ControlPlane(tools, folder, certificates, store.urls), options.size)
+    results = []
     for name in names:
-        report(name, lambda: CHECKS[name](trial))
+        results.append(report(name, lambda: CHECKS[name](trial)))
+        # A failed check leaves its faults and its writers behind.
+        store.isolate(None)
+        for load in trial.loads:
+            load.stop()
         store.check()
         trial.plane.check()
     end_all()
+    return all(results)
 
 
-def main() -> None:
+def main() -> int:
     parser = argparse.ArgumentParser(
         "scripts/try-kubernetes", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rast", metavar="FILE", type=pathlib.Path, help="default: $RAST, or the release build",
@@ -281,18 +294,21 @@ def main() -> None:
     parser.add_argument("--logs", metavar="FOLDER", help="keep the output of all servers")
     options = parser.parse_args()
     options.rast = options.rast.absolute()
+    if options.baseline and "move" in (options.only or []):
+        parser.error("the move needs rast, not --baseline")
     if reason := missing(options.rast):
         raise SystemExit(reason)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     tools, wanted = install_conda("kubernetes", PACKAGES), options.only or [*CHECKS, "move"]
     with tempfile.TemporaryDirectory(prefix="try-kubernetes-") as name:
-        folder = pathlib.Path(name)
+        folder, results = pathlib.Path(name), []
         try:
             if names := [check for check in CHECKS if check in wanted]:
-                run_checks(names, options, tools, folder)
+                results.append(run_checks(names, options, tools, folder))
             if "move" in wanted and not options.baseline:
                 (folder / "move").mkdir()
-                report("move", lambda: move(options, tools, folder / "move"))
+                results.append(report("move", lambda: move(options, tools, folder / "move")))
+            return 0 if all(results) else 1
         finally:
             end_all()
             for log in folder.rglob("*.log") if options.logs else []:
@@ -301,4 +317,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

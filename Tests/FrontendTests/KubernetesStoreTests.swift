@@ -98,7 +98,7 @@ struct KubernetesStoreTests {
                 #"{"after":9,"put":[{"key":"a","value":"","createdRevision":2,"revision":10,"version":1}]}"#,
                 400
             ),
-            (#"{"after":9,"put":[{"key":"a","value":""},{"key":"b","value":"","lease":"7"}]}"#, 422),
+            (#"{"after":9,"put":[{"key":"a","value":""},{"key":"b","value":"","lease":"7"}]}"#, 409),
         ])
     func refusedImport(body: String, status: Int) throws {
         #expect(try node.ask("POST /import", body).status == status)

@@ -1469,6 +1469,80 @@ paths:
               schema: { type: object }
               example: { header: { cluster_id: '7', member_id: '1', revision: '6', raft_term: '1' }, count: '1' }
 
+  /terraform/{key}:
+    parameters:
+      - $ref: '#/components/parameters/Key'
+    get:
+      tags: [keys]
+      operationId: getTerraformState
+      summary: Read a state of Terraform's http backend
+      description: |
+        The path is `address`, `lock_address` and `unlock_address` of Terraform and OpenTofu. The state is the key, and
+        its lock is the key with `.lock` appended. No node redirects.
+
+        The path also takes two methods that OpenAPI cannot describe. Their body is a JSON object with a string `ID`.
+        `LOCK` takes the lock, and `UNLOCK` releases it. Both return `200`, or `423` with the body of the holder's
+        `LOCK`. An `UNLOCK` without a body releases the lock of any holder.
+      responses:
+        '200':
+          description: The state.
+          content: { application/json: { schema: { type: object }, example: { version: 4, serial: 1 } } }
+        '404': { $ref: '#/components/responses/KeyNotFound' }
+        default: { $ref: '#/components/responses/Problem' }
+    head:
+      tags: [keys]
+      operationId: headTerraformState
+      summary: The header fields of a state
+      responses:
+        '200': { description: 'As for `GET`, without a body.' }
+        default: { description: 'As for `GET`, without a body.' }
+    post:
+      tags: [keys]
+      operationId: putTerraformState
+      summary: Store a state, unless another run holds its lock
+      description: With an `ID` whose lock was released, the response is `409` `lock_not_held`.
+      parameters:
+        - { name: ID, in: query, description: The ID of the held lock. Without it the lock must be free., schema: { type: string, minLength: 1, maxLength: 128 } }
+        - $ref: '#/components/parameters/Timeout'
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object }, example: { version: 4, serial: 1 } } }
+      responses:
+        '200':
+          description: The state is stored.
+          content:
+            application/json:
+              schema: { type: object, required: [revision], properties: { revision: { type: integer, format: int64 } } }
+              example: { revision: 2 }
+        '423':
+          description: Another run holds the lock. The body is that of its `LOCK`.
+          content: { application/json: { schema: { type: object }, example: { ID: run-1 } } }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/WriteTimeout' }
+        default: { $ref: '#/components/responses/Problem' }
+    delete:
+      tags: [keys]
+      operationId: deleteTerraformState
+      summary: Delete a state, unless another run holds its lock
+      parameters:
+        - { name: ID, in: query, description: The ID of the held lock. Without it the lock must be free., schema: { type: string, minLength: 1, maxLength: 128 } }
+        - $ref: '#/components/parameters/Timeout'
+      responses:
+        '200':
+          description: The state is absent.
+          content:
+            application/json:
+              schema: { type: object, required: [revision], properties: { revision: { type: integer, format: int64 } } }
+              example: { revision: 4 }
+        '423':
+          description: Another run holds the lock. The body is that of its `LOCK`.
+          content: { application/json: { schema: { type: object }, example: { ID: run-1 } } }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/WriteTimeout' }
+        default: { $ref: '#/components/responses/Problem' }
+
 components:
   securitySchemes:
     bearer: { type: http, scheme: bearer, description: 'A token of `rast token create`, for nodes with `--tokens`.' }
@@ -2165,7 +2239,7 @@ components:
               properties:
                 previous: { type: boolean }
                 prefix:
-                  description: Must not be empty. `DELETE /kv?prefix=&all=true` deletes all keys.
+                  description: Must not be empty. `DELETE /kv?all=true` deletes all keys.
                   oneOf:
                     - { type: string, minLength: 1 }
                     - { type: object, required: [base64], additionalProperties: false, properties: { base64: { type: string, minLength: 4 } } }
@@ -2438,6 +2512,7 @@ components:
             - change_in_progress
             - not_a_number
             - counter_overflow
+            - lock_not_held
             - wrong_cluster
             # 410, 411, 412, 413, 414 and 431, 415, 417, 422, 429
             - compacted

@@ -1,15 +1,18 @@
 // Fuzzing request bodies: every accepted body becomes a valid command with the same effect on every store.
 import RastAPI
+import RastHTTP
+import RastJSON
 import RastKeyValue
 
 extension FuzzTarget {
-    /// Takes one body per line, and parses it as a transaction, an import, a lease and a member.
+    /// Takes one body per line, and parses it as a transaction, an import, a lease, a member, a lock and an option.
     func feedBodies(_ bytes: [UInt8]) throws(Contradiction) {
         var one = Store()
         var other = Store()
         var index: UInt64 = 0
         for line in bytes.split(separator: 0x0A) {
             let body = Array(line)
+            try Self.checkNotation(body)
             if let member = try? MemberBody(body.span, isReplacement: false) {
                 try expect((1..<1 << 53).contains(member.id ?? 0), "a member without a valid id")
             }
@@ -24,7 +27,8 @@ extension FuzzTarget {
                 try expect(store.apply(command.span, index: index + 1) != .malformed, "a malformed import")
                 store.history.checkInvariants()
             }
-            guard let request = try? Transaction(reading: body.span, valueBytesMax: 1_024) else {
+            let lock = try? TerraformRequest(.nothing, .lock, key: [0x61], body: body).transaction
+            guard let request = (try? Transaction(reading: body.span, valueBytesMax: 1_024)) ?? lock else {
                 continue
             }
             index += 1
@@ -38,5 +42,17 @@ extension FuzzTarget {
             try expect(one.hash == other.hash && one.bytes == other.bytes, "two stores differ")
             try expect(one.revision.rawValue - before.rawValue <= 1, "more than one revision")
         }
+    }
+
+    private static func checkNotation(_ bytes: [UInt8]) throws(Contradiction) {
+        let text = String(decoding: Notation.text(ofFile: bytes) ?? [], as: UTF8.self)
+        if let time = Notation.nanoseconds(bytes.span, isStrict: true) {
+            try expect(Notation.nanoseconds(text) == time, "a strict duration has another meaning")
+        }
+        if let size = Notation.bytes(text) {
+            try expect(Notation.bytes("\(size)") == size, "a size that cannot be written")
+        }
+        try expect(!Notation.list(text).isEmpty, "an empty list")
+        _ = (Notation.nanoseconds(text), Notation.isOn(text))
     }
 }

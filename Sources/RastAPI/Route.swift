@@ -13,7 +13,7 @@ public enum PeerCall: String, CaseIterable, Sendable, Equatable {
 
 /// The route of a request, by its path.
 public enum Route: Sendable, Equatable {
-    case key, list, transaction, watch, leases, lease, keepalive, revert, importKeys
+    case key, list, transaction, watch, leases, lease, keepalive, revert, importKeys, terraform
     case livez, healthz, readyz, status, metrics, openapi, dashboard, token
     case members, member, promote, demote, replace, leader, snapshot, backup, tokens, namedToken
     /// The paths of etcd's API. Its clients call those of `etcdLogin` before they have a token.
@@ -24,7 +24,7 @@ public enum Route: Sendable, Equatable {
 
     /// The methods that a route has besides OPTIONS. `get` includes HEAD.
     private enum MethodSet {
-        case get, post, delete, getDelete, getPost, getPutDelete, all
+        case get, post, delete, getDelete, getPost, getPutDelete, locking, all
     }
 
     /// One row for each route. The number orders the metrics; 0 is for requests without a route.
@@ -63,6 +63,7 @@ public enum Route: Sendable, Equatable {
         case .namedToken: ("/cluster/tokens/{name}", .delete, 30)
         case .revert: ("/revert", .post, 31)
         case .importKeys: ("/import", .post, 32)
+        case .terraform: ("/terraform/{key}", .locking, 33)
         }
     }
 
@@ -70,7 +71,7 @@ public enum Route: Sendable, Equatable {
     public var name: StaticString { definition.name }
     var number: Int { definition.number }
     /// Above the numbers of all routes.
-    static let numberLimit = 33
+    static let numberLimit = 34
 
     /// Whether its errors have etcd's form.
     public var isEtcd: Bool {
@@ -89,6 +90,7 @@ public enum Route: Sendable, Equatable {
         case .getDelete: "GET, HEAD, DELETE, OPTIONS"
         case .getPost: "GET, HEAD, POST, OPTIONS"
         case .getPutDelete: "GET, HEAD, PUT, DELETE, OPTIONS"
+        case .locking: "GET, HEAD, POST, DELETE, LOCK, UNLOCK, OPTIONS"
         case .all: "GET, HEAD, PUT, POST, DELETE, OPTIONS"
         }
     }
@@ -98,6 +100,7 @@ public enum Route: Sendable, Equatable {
         switch (method, definition.methods) {
         case (.options, _), (.put, .getPutDelete), (.post, .post), (.post, .getPost): true
         case (.delete, .delete), (.delete, .getDelete), (.delete, .getPutDelete): true
+        case (.post, .locking), (.delete, .locking), (.lock, .locking), (.unlock, .locking): true
         case (.get, let set), (.head, let set): set != .post && set != .delete && set != .all
         default: false
         }
@@ -126,6 +129,7 @@ extension Route {
         if path.equals("/txn") { return .transaction }
         if path.equals("/watch") { return .watch }
         if path.equals("/leases") { return .leases }
+        if path.begins(with: "/terraform/") { return .terraform }
         if path.equals("/revert") { return .revert }
         if path.equals("/import") { return .importKeys }
         if path.equals("/backup") { return .backup }

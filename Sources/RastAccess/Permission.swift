@@ -28,6 +28,7 @@ public enum Permission: Equatable, Sendable {
         case .put, .delete:
             self = .key(
                 key(), request.precondition.isEmpty && !request.isReadingWrite ? .write : .readAndWrite)
+        case .terraform: self = .key(key(), .readAndWrite)
         case .list: self.init(request.listing?.watchedKeys, .read)
         case .deleteRange:
             self.init(request.listing?.watchedKeys, request.isReadingWrite ? .readAndWrite : .write)

@@ -39,9 +39,17 @@ public struct NodeFailure: Error, Sendable {
     }
 
     /// For a cluster without a leader: the node's reason, and advice without its full stop.
-    public var statement: String {
-        let missing = missing.map(String.init).joined(separator: ", ")
-        let advice = missing.isEmpty ? "Try again" : "Start the missing members (\(missing))"
+    public var statement: String { statement(running: []) }
+
+    /// The same, if these members are known to run.
+    public func statement(running: [UInt64]) -> String {
+        let stopped = missing.filter { !running.contains($0) }.map(String.init).joined(separator: ", ")
+        let advice =
+            missing.isEmpty
+            ? "Try again"
+            : stopped.isEmpty
+                ? "The missing members run: check their connections"
+                : "Start the missing members (\(stopped))"
         return "\(endpoint) says: \(sentence(reason)) \(advice)"
     }
 }

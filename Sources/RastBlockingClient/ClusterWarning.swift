@@ -4,9 +4,9 @@
 public struct ClusterWarning: Sendable, Equatable {
     public let code: String
     fileprivate let member: UInt64?
-    public let message: String
+    public fileprivate(set) var message: String
     /// The command that helps.
-    public let command: String?
+    public fileprivate(set) var command: String?
 
     init?(_ warning: JSONValue) {
         guard let message = warning["message"]?.string else { return nil }
@@ -43,7 +43,23 @@ extension ClusterView {
         }
         // The leader takes a node that it ignores for a silent one.
         let ignored = warnings.filter { ["outdated_disk", "other_cluster"].contains($0.code) }.map(\.member)
-        return warnings.filter { $0.code != "member_down" || !ignored.contains($0.member) }
+        return warnings.filter { $0.code != "member_down" || !ignored.contains($0.member) }.map(corrected)
+    }
+
+    /// A node takes a member that it cannot reach for a stopped one. This client may know better.
+    private func corrected(_ warning: ClusterWarning) -> ClusterWarning {
+        guard ["member_down", "member_not_started"].contains(warning.code), let id = warning.member,
+            let row = rows.first(where: { $0.id == id && $0.status != nil }),
+            let reporter = mostInformed?.id, reporter != id
+        else { return warning }
+        var warning = warning
+        warning.command = nil
+        warning.message = """
+            Member \(id) runs, but node \(reporter) gets no answer at \(row.member?.peerURL ?? row.url). \
+            Check that address, the network between them, and their peer certificates or secret. \
+            Both logs may name the cause.
+            """
+        return warning
     }
 
     /// Nil if only nodes of 0.1.0 responded. A corrupted node may have lost its record of the format.

@@ -1,5 +1,6 @@
 // The token and certificates of a client, which follow changes of their files.
 internal import Glibc
+internal import RastJSON
 internal import RastNetwork
 public import RastTLS
 internal import Synchronization
@@ -107,7 +108,7 @@ public final class Credentials: Sendable {
     private static func token(
         in text: ArraySlice<UInt8>, from source: String
     ) throws(CredentialsError) -> [UInt8] {
-        let words = text.dropFirst(text.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0).split(
+        let words = (Notation.text(ofFile: Array(text)) ?? Array(text)).split(
             whereSeparator: { [0x20, 0x09, 0x0D, 0x0A].contains($0) })
         let problem: String
         if words.isEmpty {

@@ -1,4 +1,5 @@
 // Parses node URLs and `Location` fields (RFC 3986 §3.2, RFC 9110 §10.2.2).
+internal import RastJSON
 
 /// The URL of a node, and the credentials for it. Endpoints are equal if their URLs are.
 public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
@@ -52,8 +53,8 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         _ text: String, credentials: Credentials = .anonymous
     ) throws(InvalidURL) -> [Endpoint] {
         var endpoints: [Endpoint] = []
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let endpoint = try Endpoint(String(part.drop { $0 == " " }), credentials: credentials)
+        for part in Notation.list(text) {
+            let endpoint = try Endpoint(part, credentials: credentials)
             if !endpoints.contains(endpoint) { endpoints.append(endpoint) }
         }
         return endpoints

@@ -31,6 +31,7 @@ public final class FrontendGroup: Sendable {
     private let pinnedBytes = Atomic(0)
     private let budgetedPinnedBytes = Atomic(0)
     private let backups = Atomic(0)
+    private let lastBackupSeconds = Atomic<UInt64>(0)
 
     /// Each backup holds a state of the store.
     private static let backupsMax = 4
@@ -69,6 +70,7 @@ public final class FrontendGroup: Sendable {
         metrics.watchers = UInt64(watchers)
         metrics.requests = requestCounts.withLock { $0 }
         for share in shares { metrics.loops.add(share.loops.withLock { $0 }) }
+        metrics.lastBackupSeconds = lastBackupSeconds.load(ordering: .relaxed)
         metrics.connections = UInt64(connections)
         metrics.connectionBytes = UInt64(max(0, bufferBytes + pinnedBytes.load(ordering: .relaxed)))
     }
@@ -81,6 +83,11 @@ public final class FrontendGroup: Sendable {
     }
 
     func endBackup() { backups.subtract(1, ordering: .relaxed) }
+
+    /// A backup was sent completely.
+    func noteBackup(at milliseconds: UInt64) {
+        lastBackupSeconds.store(milliseconds / 1_000, ordering: .relaxed)
+    }
 
     /// Has the other frontends close their slow connections, until all together hold at most `bytesMax`.
     /// Blocks until that is so, or all have tried, or the deadline has come.

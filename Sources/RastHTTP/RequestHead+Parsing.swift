@@ -10,9 +10,12 @@ extension Method {
             return equals("PUT", name, in: bytes) ? .put : .other
         case 4:
             if equals("HEAD", name, in: bytes) { return .head }
-            return equals("POST", name, in: bytes) ? .post : .other
+            if equals("POST", name, in: bytes) { return .post }
+            return equals("LOCK", name, in: bytes) ? .lock : .other
         case 5: return equals("PATCH", name, in: bytes) ? .patch : .other
-        case 6: return equals("DELETE", name, in: bytes) ? .delete : .other
+        case 6:
+            if equals("DELETE", name, in: bytes) { return .delete }
+            return equals("UNLOCK", name, in: bytes) ? .unlock : .other
         case 7: return equals("OPTIONS", name, in: bytes) ? .options : .other
         default: return .other
         }

@@ -2,7 +2,10 @@
 
 /// A request's method (RFC 9110 §9).
 public enum Method: UInt8, Sendable, Equatable {
-    case get, head, put, post, delete, options, patch, other
+    case get, head, put, post, delete, options, patch
+    /// From WebDAV (RFC 4918 §9.10), for Terraform.
+    case lock, unlock
+    case other
 }
 
 /// The form of a request's target (RFC 9112 §3.2).

@@ -19,13 +19,8 @@ public struct BackupDecoder: ~Copyable {
     /// The header; nil until it is decoded.
     public var head: SnapshotHead? { decoder.head }
 
-    /// The protection of the cluster's members. No checksum covers it, so it is only advice.
-    public var protection: Protection {
-        let comment = firstBytes.dropFirst(10).prefix { $0 != 0 }
-        guard comment.starts(with: BackupEncoder.commentPrefix) else { return [] }
-        let digits = comment.dropFirst(BackupEncoder.commentPrefix.count)
-        return Protection(rawValue: UInt64(String(decoding: digits, as: UTF8.self)) ?? 0)
-    }
+    /// Valid once the header is decoded.
+    public var label: BackupLabel { BackupLabel(in: firstBytes) }
 
     /// The number of keys decoded so far.
     public var count: Int { decoder.count }
@@ -35,7 +30,7 @@ public struct BackupDecoder: ~Copyable {
 
     /// Decodes the next chunk of the file.
     public mutating func feed(_ bytes: Span<UInt8>) throws(BackupError) {
-        firstBytes.append(bytes: bytes.extracting(first: 64 - firstBytes.count))
+        firstBytes.append(bytes: bytes.extracting(first: BackupLabel.bytesMax - firstBytes.count))
         var offset = 0
         while true {
             let count: Int

@@ -11,19 +11,17 @@ public import RastWire
 public struct BackupEncoder: ~Copyable, Sendable {
     private var encoder: SnapshotEncoder
     private var deflater = Deflater()
-    /// The members' protection, until the first chunk has it.
-    private var protection: Protection
-
-    /// Begins the comment of the first gzip member (RFC 1952 §2.3.1). Older versions skip comments.
-    static let commentPrefix = Array("rast protection ".utf8)
+    /// Nil once the first chunk has it.
+    private var label: BackupLabel?
 
     /// - Parameters:
     ///   - metadata: cluster, last entry and members.
     ///   - store: a copy of the store.
-    public init(_ metadata: SnapshotMetadata, of store: Store) {
+    ///   - time: when the copy was made.
+    public init(_ metadata: SnapshotMetadata, of store: Store, at time: Timestamp? = nil) {
         // A restore ignores the members. Without their roster, 0.1.0 reads the backup too.
         var members = metadata.configuration.membership
-        protection = members.roster.protection
+        label = BackupLabel(protection: members.roster.protection, time: time)
         members.roster = Roster()
         if let format = store.requiredFormat { members.roster.format = FormatVersion(format) }
         let metadata = SnapshotMetadata(
@@ -36,11 +34,7 @@ public struct BackupEncoder: ~Copyable, Sendable {
     public mutating func next() -> [UInt8]? {
         guard let chunk = encoder.next() else { return nil }
         var member = deflater.member(chunk)
-        if !protection.isEmpty {
-            member[3] |= 0x10
-            member.insert(contentsOf: Self.commentPrefix + "\(protection.rawValue)\0".utf8, at: 10)
-            protection = []
-        }
+        label.take()?.insert(into: &member)
         return member
     }
 }

@@ -32,7 +32,7 @@ struct PEMFile {
             throw TLSError("\(path): the file is in UTF-16; save it as UTF-8")
         }
         // PEM is ASCII. This removes byte order marks, also those in the middle of concatenated files.
-        let text = bytes.filter { $0 < 0x80 }
+        let text = try Self.normalized(bytes.filter { $0 < 0x80 }, in: path)
         guard let input = BIO_new(BIO_s_mem()) else { throw OpenSSL.failure(to: "read \(path)") }
         defer { BIO_free(input) }
         BIO_write(input, text, Int32(text.count))
@@ -41,6 +41,32 @@ struct PEMFile {
             throw TLSError(
                 "\(path): PEM block \(sections.count + 1) is incomplete or corrupted; copy the file again")
         }
+    }
+
+    /// Puts each boundary on a line of its own, without indentation. OpenSSL skips any other block silently.
+    private static func normalized(_ bytes: [UInt8], in path: String) throws(TLSError) -> [UInt8] {
+        var text = ""
+        var isAfterHeader = false
+        for var line in String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline) {
+            line = line.drop(while: \.isWhitespace)
+            // `cat` joins a file without a last line feed to the first line of the next one.
+            if line.hasPrefix("-----END "), let end = line.dropFirst(5).firstRange(of: "-----")?.upperBound {
+                text += line[..<end] + "\n"
+                line = line[end...].drop(while: \.isWhitespace)
+            }
+            while line.last?.isWhitespace == true { line.removeLast() }
+            if line.isEmpty || line.hasPrefix("#") { continue }
+            if line.hasSuffix("-----"), let begin = line.firstRange(of: "-----BEGIN "),
+                begin.lowerBound > line.startIndex || line.contains("-----END ")
+            {
+                throw TLSError("\(path): a '-----BEGIN' shares its line with other text; break the lines")
+            }
+            // An empty line ends the headers of an encrypted key. Any other one would corrupt its block.
+            if isAfterHeader { text += "\n" }
+            isAfterHeader = line.hasPrefix("DEK-Info:")
+            text += line + "\n"
+        }
+        return Array(text.utf8)
     }
 
     /// The certificates in the file's order, at least one.

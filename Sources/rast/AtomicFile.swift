@@ -52,8 +52,9 @@ final class AtomicFile {
         throw Self.failure("Cannot write \(temporaryPath)", error.code)
     }
 
-    /// Syncs the file, and renames it over an existing one.
-    func commit() throws(StartFailure) {
+    /// Syncs the file, and renames it over an existing one. `other` is another path in the same folder.
+    func commit(as other: String? = nil) throws(StartFailure) {
+        let path = other ?? path
         if fsync(descriptor) != 0 { throw Self.failure("Cannot sync \(temporaryPath)", errno) }
         if rename(temporaryPath, path) != 0 {
             throw Self.failure("Cannot rename \(temporaryPath) to \(path)", errno)
@@ -71,7 +72,7 @@ final class AtomicFile {
     }
 
     /// Syncs a folder. Returns 0 or the errno.
-    private static func sync(folder: String) -> Int32 {
+    static func sync(folder: String) -> Int32 {
         let raw = Glibc.open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard raw >= 0 else { return errno }
         defer { _ = close(raw) }

@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastServer
@@ -54,6 +55,27 @@ extension ArgumentHelp {
     static func count(_ help: String) -> Self { value("count", help) }
     static func file(_ help: String) -> Self { value("file", help) }
     static func value(_ name: String, _ help: String) -> Self { Self(help, valueName: name) }
+}
+
+/// The value of an option for a size.
+struct ByteCount: ExpressibleByArgument {
+    let bytes: Int
+    var defaultValueDescription: String { "\(bytes)" }
+
+    init(_ bytes: Int) { self.bytes = bytes }
+
+    init?(argument: String) {
+        guard let bytes = Notation.bytes(argument) else { return nil }
+        self.bytes = bytes
+    }
+}
+
+/// Parses the value of a switch.
+func isOn(_ text: String, for option: String) throws(UsageError) -> Bool {
+    guard let isOn = Notation.isOn(text) else {
+        throw UsageError("\(option) expects yes or no, or true or false, not \"\(text)\".")
+    }
+    return isOn
 }
 
 /// Which state a read may return.

@@ -52,10 +52,13 @@ enum CommandLineWords {
     /// An argument as the user gave it.
     static func unmarked(_ text: String) -> String { text.first == mark ? String(text.dropFirst()) : text }
 
-    /// Completes an error of the parser: without marks, and with advice for an argument that begins with a
-    /// dash.
+    /// Completes an error of the parser: without marks, and with advice for a size, or for an argument that
+    /// begins with a dash.
     static func completed(_ error: String, _ words: [String]) -> String {
         let error = error.filter { $0 != mark }
+        if error.hasSuffix(" <bytes>'"), error.contains("is invalid") {
+            return "\(error): it expects bytes, or a size such as 64MiB, 512Mi or 1.5GB"
+        }
         guard error.hasPrefix("Error: Unknown option '-") || error.hasPrefix("Unknown option '-"),
             !error.contains("'--"), let command = words.first, textCommands.contains(command)
         else { return error }

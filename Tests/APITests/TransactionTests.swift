@@ -272,9 +272,10 @@ struct TransactionTests {
         #expect(try range("start=b&all=true") == KeyRange(start: key("b")))
         #expect(try range("prefix=a&start=ab&timeout=1s") == KeyRange(start: key("ab"), end: key("b")))
         #expect(try range("prefix=&all=true") == .all)
+        #expect(try range("all=true") == .all)
         #expect(try range("all&start=") == .all)
         for query in [
-            "", "?all=true", "?prefix=", "?prefix", "?start=", "?prefix=&all=false", "?start=%00", "?end=z",
+            "", "?all=false", "?prefix=", "?prefix", "?start=", "?prefix=&all=false", "?start=%00", "?end=z",
             "?prefix=&start=a", "?start=&end=b", "?start=a&end=", "?start=a&end", "?prefix=a&end=",
             "?prefix=a&start=", "?prefix=&start=a&end=b", "?end=", "?end=&all=true", "?start=a&end=&all=true",
         ] {

@@ -54,7 +54,7 @@ def check_examples():
 
 
 def check_routes():
-    """Compares paths and methods with the router. OPTIONS works everywhere, and is in the description only."""
+    """Compares paths and methods with the router. OPTIONS, LOCK and UNLOCK are in descriptions only."""
     route = (root / "Sources/RastAPI/Route.swift").read_text()
 
     allowed = dict(re.findall(r'case \.(\w+): "([A-Z, ]+)"', route))
@@ -62,7 +62,7 @@ def check_routes():
         (name, method)
         for name, methods in re.findall(r': \("(/[^"]*)", \.(\w+), \d+\)', route)
         for method in allowed[methods].split(", ")
-        if method != "OPTIONS"
+        if method not in ("OPTIONS", "LOCK", "UNLOCK")
     }
     # Allow does not name it, because it needs the parameter `add`.
     routed.add(("/kv/{key}", "POST"))

@@ -34,11 +34,11 @@ struct ParsingTests {
         #expect(problem.contains(expected) && !problem.contains("hunter2"), "\(problem)")
     }
 
-    @Test("an empty, cut, marked or oversized file is refused")
+    @Test("an empty, cut or oversized file is refused, and a byte order mark is not")
     func files() {
         #expect(problem("").contains("rast token create") && problem("{}").contains("rast token create"))
         #expect(problem(#"{"tokens":["#).contains("ends too early"))
-        #expect(problem("\u{FEFF}{\"tokens\":[]}").contains("byte order mark"))
+        #expect((try? TokenSet(Array("\u{FEFF}{\"tokens\":[]}".utf8)))?.tokens.count == 0)
         let grants = String(repeating: #"{"prefix":""},"#, count: 1_001)
         #expect(problem(#"{"tokens":[{"grants":[\#(grants)"#).contains("at most 1000 grants"))
     }

@@ -74,6 +74,25 @@ struct ClusterAgreementTests {
         try body(&client, servers[0], servers[1])
     }
 
+    @Test("the status advises to start only a member that this client cannot reach either")
+    func cutOff() throws {
+        let warnings = [2, 3].map {
+            #"{"code":"member_down","member":\#($0),"message":"Start it.","command":"c"}"#
+        }
+        func status(_ id: Int, _ role: String) -> ScriptedServer.Reply {
+            ScriptedServer.answer(
+                "200 OK",
+                #"{"node":{"id":\#(id),"role":"\#(role)"},"cluster":{"id":"x","format":{"active":4}},"#
+                    + #""members":[{"id":1},{"id":2,"peerUrl":"http://peer:2"},{"id":3}],"#
+                    + #""warnings":[\#(id == 1 ? warnings.joined(separator: ",") : "")]}"#)
+        }
+        try withClient([status(1, "leader")], [status(2, "follower")]) { client, _, _ in
+            let found = ClusterView(of: client.endpoints, timeoutNanoseconds: 60_000_000_000).warnings
+            try #require(found.map(\.command) == [nil, "c"] && found[1].message == "Start it.")
+            #expect(found[0].message.hasPrefix("Member 2 runs, but node 1 gets no answer at http://peer:2."))
+        }
+    }
+
     @Test("a stray node gets no request, although it is the first endpoint")
     func strayFirst() throws {
         try withClient([status("z")], [status("x")]) { client, stray, real in

@@ -39,6 +39,9 @@ extension Failures {
                 ("{\n \"lisen\": 1}", "line 2, column 11"),
                 (#"{"data":"a","data":"b"}"#, "twice"), ("[]", "object"),
                 (#"{"insecure-peers":"maybe"}"#, "insecure-peers"),
+                (#"{"max-store-bytes":"1,5GB"}"#, "such as 64MiB"), (#"{"peers":[1]}"#, "array of strings"),
+                (#"{"peers":" ,"}"#, "--peers expects"), (#"{"audit-log":false}"#, "a path"),
+                (#"{"max-value-size":"65Mi"}"#, "1 to 67108864 bytes"),
             ])
         func wrongFile(text: String, word: String) throws {
             let folder = try TemporaryFolder()
@@ -47,6 +50,32 @@ extension Failures {
             try text.write(toFile: file, atomically: true, encoding: .utf8)
             let said = try complaint(["--config", file, "--data", "\(folder.path)/data"])
             #expect(said.end == 2 && said.output.contains(word), "\(said)")
+        }
+
+        @Test(
+            "sizes, switches and lists have the same notation in the file, in variables and in flags",
+            arguments: [
+                #""peers": "1=http://127.0.0.1:8001, 2=http://127.0.0.1:8002,""#,
+                #""peers": ["1=http://127.0.0.1:8001"], "join": [], "allow-host": ["a.test", "b.test"]"#,
+                #""peers": {"1": "http://127.0.0.1:8001"}"#,
+                #""redirect": false, "etcd-api": true, "scrub-interval": false, "max-store-bytes": "512Mi""#,
+            ])
+        func notation(members: String) throws {
+            try ShellSession().run(
+                """
+                echo '{"data": "d", \(members)}' >c.json
+                RAST_ALLOW_ORIGIN='["https://a.test", "https://b.test"]' RAST_LOG_TAIL='1.5 GB' \\
+                    rast serve --config c.json --check --insecure-peers=False --idle-time 1m30s
+                """)
+        }
+
+        @Test("a flag with a false value overrides its variable")
+        func switchedOff() throws {
+            let line =
+                "RAST_INSECURE_PEERS=On rast serve --check --data d "
+                + "--peers 1=http://127.0.0.1:1,2=http://b.test"
+            try ShellSession().run(line)
+            try ShellSession().run(line + " --insecure-peers=no", 2, "--insecure-peers")
         }
 
         @Test("a configuration file may begin with a byte order mark, as some editors write it")

@@ -135,6 +135,7 @@ private final class Session {
         try files.createSymbolicLink(atPath: "\(folder.path)/data", withDestinationPath: cluster.folder.path)
         settings = [
             "cd '\(folder.path)'",
+            "export PATH='\(build)':\"$PATH\"",
             // Commands find the test's nodes by this variable.
             "export RAST_ENDPOINTS='\(cluster.urls.joined(separator: ","))'",
             // On a busy machine, an election may happen at any time, and a reader would try again.

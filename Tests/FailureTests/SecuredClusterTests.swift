@@ -202,7 +202,7 @@ extension Failures {
                 try files.issue("stranger", hosts: ["elsewhere.example"])
                 try "\u{FEFF}{}".write(toFile: files.path("marked"), atomically: true, encoding: .utf8)
                 let cases: [(flags: KeyValuePairs<String, String>, words: String)] = [
-                    (["tls-key": "client-key.pem"], "node.pem"), (["tokens": "marked"], "byte order mark"),
+                    (["tls-key": "client-key.pem"], "node.pem"), (["tokens": "marked"], "was expected"),
                     (["tls-cert": "stranger.pem", "tls-key": "stranger-key.pem"], "--host 127.0.0.1"),
                     (
                         ["peer-tls-cert": "stranger.pem", "peer-tls-key": "stranger-key.pem"],

@@ -42,6 +42,7 @@ import Testing
         try alone(contract)
         try tokens(contract)
         try history(contract)
+        try terraform(contract)
         try losses(contract, cluster, callers)
         #expect(try Set(contract.unused) == Self.unprovoked)
     }
@@ -57,6 +58,18 @@ import Testing
         try play.ask(
             "createToken", with: .example("application/json"), gives: 201, like: "", masked: ["token"])
         try play.ask("revokeToken", at: ["name": "@"], gives: 200, like: "")
+    }
+
+    private func terraform(_ contract: APIContract) throws {
+        let node = try TestNode()
+        let play = ExamplePlayer(contract: contract, caller: try TestClient(node.port))
+        let state = Content.example("application/json")
+        try play.ask("putTerraformState", at: ["key": "tf"], with: state, gives: 200, like: "")
+        try play.ask("getTerraformState", at: ["key": "tf"], gives: 200, like: "")
+        _ = try play.caller.ask("LOCK", "/terraform/tf", Array(#"{"ID":"run-1"}"#.utf8))
+        try play.ask("putTerraformState", at: ["key": "tf"], with: state, gives: 423, like: "")
+        try play.ask("deleteTerraformState", at: ["key": "tf"], gives: 423, like: "")
+        try play.ask("deleteTerraformState", at: ["key": "tf", "ID": "run-1"], gives: 200, like: "")
     }
 
     /// Versions and reverts, from revision 1 of a node of their own.

@@ -51,6 +51,8 @@ struct FileTests {
             ("sed -i 2d c.pem", "c.pem: certificate 1 is corrupted"),
             ("sed -i 2d c-key.pem", "c-key.pem: the key is corrupted"),
             ("iconv -t UTF-16 node.pem >c.pem", "c.pem: the file is in UTF-16"),
+            ("sed '1s/^/ca: /' ca.pem >>c.pem", "c.pem: a '-----BEGIN' shares its line"),
+            ("sed -i 's/^/# /' c.pem", "c.pem: it has no certificate"),
             ("echo hello >c.pem", "c.pem: it has no certificate"),
             ("rm c.pem; mkfifo c.pem", "c.pem: the file is empty"),
             ("truncate -s 5M c.pem", "c.pem: the file is larger"),
@@ -72,6 +74,9 @@ struct FileTests {
             "openssl x509 -text -in node.pem | head -c -1 >c.pem",
             "(openssl ecparam -name prime256v1; openssl ec -in node-key.pem) >c-key.pem",
             "cat old.pem ca.pem >both; mv both ca.pem",
+            "(head -c -1 old.pem; cat ca.pem) >both; mv both ca.pem",
+            "(cat old.pem; sed 's/^/  /' ca.pem) >both; mv both ca.pem",
+            "sed -i G c.pem c-key.pem",
             "openssl genrsa -traditional >c-key.pem; \(selfSigned) -key c-key.pem; cp c.pem ca.pem",
             "\(selfSigned) -newkey ed25519 -keyout c-key.pem; cp c.pem ca.pem",
         ])

@@ -38,6 +38,7 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case futureRevision = "future_revision"
     case notANumber = "not_a_number"
     case counterOverflow = "counter_overflow"
+    case lockNotHeld = "lock_not_held"
     case lengthRequired = "length_required"
     case conditionFailed = "condition_failed"
     case tooLarge = "too_large"

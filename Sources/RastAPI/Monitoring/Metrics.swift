@@ -77,6 +77,8 @@ public struct Metrics: Sendable {
     public var reserveBytes: UInt64 = 0
     public var logBytes: UInt64 = 0
     public var scrub = ScrubMetrics()
+    /// The end of the last complete backup, in seconds since 1970; 0 before the first one.
+    public var lastBackupSeconds: UInt64 = 0
     public var connections: UInt64 = 0
     public var connectionBytes: UInt64 = 0
     /// The end of the first certificate of this node, in seconds since 1970.
@@ -187,6 +189,9 @@ public struct Metrics: Sendable {
             reserveBytes)
         text.gauge("rast_disk_log_bytes", "Size of the log on disk.", logBytes)
         scrub.append(to: &text)
+        text.gauge(
+            "rast_last_backup_timestamp_seconds",
+            "Time at which this node last sent a complete backup; 0 before the first one.", lastBackupSeconds)
         text.gauge(
             "rast_certificate_expiry_timestamp_seconds",
             "Time at which a certificate of this node expires; 0 without one.", certificateExpiry)

@@ -18,7 +18,7 @@ public struct RequestCounts: Sendable {
         repeating: 0, count: RequestCounts.routesMax * RequestCounts.methodsMax * RequestCounts.statusesMax)
 
     private static let routesMax = Route.numberLimit
-    private static let methodsMax = 8
+    private static let methodsMax = Int(Method.other.rawValue) + 1
     private static let statusesMax = 32
 
     public init() {}
@@ -39,10 +39,10 @@ public struct RequestCounts: Sendable {
     var sorted: [Series] { seriesIndexes.filter { $0 > 0 }.map { series[Int($0) - 1] } }
 
     /// The statuses of the API, the most frequent ones first.
-    private static let statuses: InlineArray<29, Int16> = [
+    private static let statuses: InlineArray<30, Int16> = [
         200, 201, 204, 304, 307, 400, 401, 403, 404, 405, 408, 409, 410, 411, 412, 413, 414, 415, 417, 422,
         429,
-        431, 501, 503, 504, 505, 507, 202, 500,
+        431, 501, 503, 504, 505, 507, 202, 500, 423,
     ]
 
     private func number(of status: Int) -> Int {
@@ -62,6 +62,8 @@ extension Method {
         case .delete: "DELETE"
         case .options: "OPTIONS"
         case .patch: "PATCH"
+        case .lock: "LOCK"
+        case .unlock: "UNLOCK"
         case .other: "other"
         }
     }

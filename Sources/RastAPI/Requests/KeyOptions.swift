@@ -12,12 +12,14 @@ public final class KeyOptions: Sendable {
     let hasPrevious: Bool
     /// The number that is added to a counter (`add`).
     let amount: Int64?
+    /// The lock that a run of Terraform holds (`ID`).
+    let lockID: [UInt8]?
 
     /// Nil if the request has none. A failable initializer would allocate first.
     static func of(_ parameters: ListParameters) -> KeyOptions? {
         let hasAny =
             parameters.point != nil || parameters.isHistory || parameters.hasPrevious
-            || parameters.amount != nil
+            || parameters.amount != nil || parameters.lockID != nil
         return hasAny ? KeyOptions(parameters) : nil
     }
 
@@ -25,6 +27,7 @@ public final class KeyOptions: Sendable {
         (point, isHistory) = (parameters.point, parameters.isHistory)
         hasPrevious = parameters.hasPrevious
         amount = parameters.amount
+        lockID = parameters.lockID
     }
 }
 
@@ -55,7 +58,7 @@ extension Request {
     @inline(__always)
     public var isReadingWrite: Bool {
         switch details {
-        case .key(let options): options.point == nil && !options.isHistory
+        case .key(let options): options.hasPrevious || options.amount != nil
         case .listing(let listing): listing.parameters.hasPrevious
         case .nothing, .member, .watch, .wait: false
         }

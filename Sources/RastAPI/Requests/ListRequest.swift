@@ -87,6 +87,7 @@ struct ListParameters: Sendable, Equatable {
     var isHistory = false
     var hasPrevious = false
     var amount: Int64?
+    var lockID: [UInt8]?
     /// For a watch: whether a prefix was given, the watched key, and the last known event.
     var hasPrefix = false
     var watchedKey: [UInt8]?
@@ -95,8 +96,7 @@ struct ListParameters: Sendable, Equatable {
     var isInitial = false
     /// For a range delete: whether it may delete all keys.
     var isForAll = false
-    /// Whether prefix, start or end was given, and whether one of them is empty.
-    var hasBounds = false
+    /// Whether prefix, start or end is given, but empty.
     var hasEmptyBound = false
 
     /// Refuses a range delete that is probably a mistake.
@@ -104,7 +104,7 @@ struct ListParameters: Sendable, Equatable {
         guard end != [] else { throw Refusal.badRequest("end is empty, and no key lies before that.") }
         // A single bound may cover almost all keys, and an empty one may be an unset variable of a script.
         let isPart = !hasEmptyBound && (!prefix.isEmpty || !start.isEmpty && end != nil)
-        guard hasBounds && (isPart || isForAll) else {
+        guard isPart || isForAll else {
             throw Refusal.badRequest(
                 "A prefix, or start and end, says what is deleted, and none of them is empty; with less, "
                     + "all=true must be said too.")

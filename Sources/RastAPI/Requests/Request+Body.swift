@@ -7,7 +7,8 @@ extension Request {
     mutating func readContentFields(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
         guard head.framing != .none else {
             throw Refusal(
-                411, .lengthRequired, "A PUT needs a body, with Content-Length or chunked; it may be empty.")
+                411, .lengthRequired,
+                "A \(head.method.name) needs a body, with Content-Length or chunked; it may be empty.")
         }
         guard head[.contentEncoding] == nil else {
             throw Refusal(

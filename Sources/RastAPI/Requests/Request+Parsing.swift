@@ -23,12 +23,8 @@ extension Request {
             try OriginPolicy.checkOrigin(bytes.extracting(origin), head, in: bytes, limits.originPolicy)
         }
         let route = try Request.route(head, in: bytes)
-        guard head.method != .other else {
-            throw Refusal(501, .noMethod, "This server does not know the method.", allowing: route)
-        }
         if !route.takes(head.method), !Request.isAddition(route, head, in: bytes) {
-            throw Refusal(
-                405, .methodNotAllowed, "\(route.name) takes \(route.allow).", allowing: route)
+            throw Request.refusal(of: head.method, at: route)
         }
         if head.method == .options {
             self.init(.options(route), route)
@@ -38,6 +34,21 @@ extension Request {
             try read(head, in: bytes, limits: limits, scratch: &scratch)
         }
         try checkContent(head)
+    }
+
+    private static func refusal(of method: Method, at route: Route) -> Refusal {
+        if method == .other {
+            return Refusal(501, .noMethod, "This server does not know the method.", allowing: route)
+        }
+        if method == .lock || method == .unlock {
+            return Refusal(501, .noMethod, "Only /terraform/{key} takes LOCK and UNLOCK.", allowing: route)
+        }
+        var detail = "\(route.name) takes \(route.allow)."
+        if route == .key {
+            detail +=
+                " PUT stores a value. POST needs the parameter add, as in ?add=1, and adds to a counter."
+        }
+        return Refusal(405, .methodNotAllowed, detail, allowing: route)
     }
 
     /// Peers may know this node by any name. A web page cannot use their routes without an origin.
@@ -66,6 +77,8 @@ extension Request {
     ) throws(Refusal) {
         bodyBytesMax = limits.valueBytesMax
         switch action {
+        case .read where route == .terraform, .terraform:
+            try readTerraform(head, in: bytes, scratch: &scratch)
         case .read, .put, .delete:
             try readKey(head, after: "/kv/", in: bytes, scratch: &scratch)
             try readConditions(head, in: bytes)
@@ -149,6 +162,17 @@ extension Request {
         bodyBytesMax = Request.base64BodyBytesMax(limits)
         // The other routes need no token.
         if route != .etcd { bodyBytesMax = Request.objectBytesMax }
+    }
+
+    /// Followers forward these requests: Terraform may not reach the leader's own address.
+    private mutating func readTerraform(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>, scratch: inout [UInt8]
+    ) throws(Refusal) {
+        try readKey(head, after: "/terraform/", in: bytes, scratch: &scratch)
+        try readManyFields(head)
+        if head.method == .post { try readContentFields(head, in: bytes) }
+        mayRedirect = false
+        if head.method != .post { bodyBytesMax = min(bodyBytesMax, Request.objectBytesMax) }
     }
 
     private mutating func readKey(

@@ -9,7 +9,7 @@ private enum QueryParameter: UInt8, CaseIterable {
     case ttl, lease, wait, after, minRevision, maxStaleness, force
     case prefix, start, end, limit, keys, delimiter, reverse, cursor, all
     case key, since, initial
-    case at, previous, add, count, history
+    case at, previous, add, count, history, lockID
 
     var text: StaticString {
         switch self {
@@ -42,6 +42,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .add: "add"
         case .count: "count"
         case .history: "history"
+        case .lockID: "ID"
         }
     }
 
@@ -64,6 +65,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .limit, .cursor: action == .list || action == .leases
         case .keys, .delimiter, .reverse, .count: action == .list
         case .all: action == .deleteRange
+        case .lockID: action == .terraform
         }
     }
 
@@ -74,14 +76,14 @@ private enum QueryParameter: UInt8, CaseIterable {
             .force:
             true
         case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
-            .since, .initial, .at, .previous, .add, .count, .history:
+            .since, .initial, .at, .previous, .add, .count, .history, .lockID:
             false
         }
     }
 
     /// Whether its value is a byte string. A name without a value is then empty, not `true`.
     var isByteString: Bool {
-        [.prefix, .start, .end, .delimiter, .cursor, .key].contains(self)
+        [.prefix, .start, .end, .delimiter, .cursor, .key, .lockID].contains(self)
     }
 }
 
@@ -113,7 +115,7 @@ extension Request {
             switch name {
             case .cursor: cursor = value
             case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial,
-                .at, .previous, .add, .count, .history:
+                .at, .previous, .add, .count, .history, .lockID:
                 try read(name, value, into: &list)
             case .wait:
                 guard let time = milliseconds(value.span), time <= WaitRequest.millisecondsMax else {
@@ -233,7 +235,7 @@ extension Request {
             }
             try setExpiry(id)
         case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .wait, .after, .key,
-            .since, .initial, .at, .previous, .add, .count, .history:
+            .since, .initial, .at, .previous, .add, .count, .history, .lockID:
             break
         }
     }
@@ -242,7 +244,6 @@ extension Request {
         _ name: QueryParameter, _ value: [UInt8], into list: inout ListParameters
     ) throws(Refusal) {
         if name == .prefix || name == .start || name == .end {
-            list.hasBounds = true
             list.hasEmptyBound = list.hasEmptyBound || value.isEmpty
         }
         switch name {
@@ -270,6 +271,7 @@ extension Request {
             if list.amount == nil { throw Refusal.badRequest("add is an integer of 64 bits, as in add=-5.") }
         case .previous: list.hasPrevious = try flag(value.span, of: name)
         case .count: list.isCount = try flag(value.span, of: name)
+        case .lockID: list.lockID = value
         case .start: list.start = value
         case .end: list.end = value
         case .all:
@@ -307,12 +309,7 @@ extension Request {
     /// name without a value.
     private func flag(_ value: Span<UInt8>, of name: QueryParameter) throws(Refusal) -> Bool {
         if value.isEmpty { return true }
-        for yes in ["true", "yes", "1", "on"] as [StaticString] where value.equalsIgnoringCase(yes) {
-            return true
-        }
-        for no in ["false", "no", "0", "off"] as [StaticString] where value.equalsIgnoringCase(no) {
-            return false
-        }
+        if let isOn = Notation.isOn(value) { return isOn }
         throw Refusal.badRequest("\(name.text) is true, yes, on or 1, or else false, no, off or 0.")
     }
 
@@ -323,46 +320,9 @@ extension Request {
     }
 }
 
-/// Parses a duration to milliseconds: `30s`, `500ms`, `2m`, `1.5s`, or a number of seconds. Returns nil if it
-/// is malformed or longer than `most`, which is one day by default.
+/// Parses a duration to milliseconds. Returns nil if it is malformed or longer than `most`, which is one day
+/// by default.
 func milliseconds(_ text: Span<UInt8>, atMost most: UInt64 = 86_400_000) -> UInt64? {
-    var index = 0
-    var number: UInt64 = 0
-    // `number` is in units of 1/`scale`.
-    var scale: UInt64 = 1
-    while index < text.count, text[index] &- 0x30 < 10 {
-        number = number * 10 + UInt64(text[index] &- 0x30)
-        guard number < 1_000_000_000 else { return nil }
-        index += 1
-    }
-    guard index > 0 else { return nil }
-    if index < text.count, text[index] == UInt8(ascii: ".") {
-        let point = index
-        index += 1
-        while index < text.count, text[index] &- 0x30 < 10 {
-            number = number * 10 + UInt64(text[index] &- 0x30)
-            scale *= 10
-            guard scale <= 1_000_000 else { return nil }
-            index += 1
-        }
-        guard index > point + 1 else { return nil }
-    }
-    let unit = text.extracting(index..<text.count)
-    let factor: UInt64
-    if unit.isEmpty || unit.equals("s") {
-        factor = 1_000
-    } else if unit.equals("ms") {
-        factor = 1
-    } else if unit.equals("m") {
-        factor = 60_000
-    } else if unit.equals("h") {
-        factor = 3_600_000
-    } else if unit.equals("d") {
-        factor = 86_400_000
-    } else {
-        return nil
-    }
-    guard number <= UInt64.max / factor else { return nil }
-    let time = number * factor / scale
-    return time <= most ? time : nil
+    guard let time = Notation.nanoseconds(text, isStrict: true), time / 1_000_000 <= most else { return nil }
+    return time / 1_000_000
 }

@@ -15,6 +15,8 @@ public enum RequestAction: Sendable, Equatable {
     case revert
     /// `/import`: stores keys with the revisions of another store.
     case importKeys
+    /// `/terraform/{key}`, except for reads: changes a state or its lock.
+    case terraform
     /// GET or HEAD of a list of keys.
     case list
     /// `/leases`: lists all leases, or grants a new one.
@@ -63,6 +65,7 @@ extension RequestAction {
             case .transaction: .transaction
             case .revert: .revert
             case .importKeys: .importKeys
+            case .terraform: method == .get || method == .head ? .read : .terraform
             case .metrics: .metrics
             case .openapi: .openapi
             case .dashboard: .dashboard
@@ -91,7 +94,7 @@ extension RequestAction {
         case .leases, .lease, .keepAlive: [.read, .forLeader, .held, .timed]
         case .backup: [.read, .timed]
         case .watch: .read
-        case .changeTokens, .importKeys: [.forLeader, .held, .timed]
+        case .changeTokens, .importKeys, .terraform: [.forLeader, .held, .timed]
         case .transfer: [.forLeader, .timed]
         case .members: .timed
         case .etcd: .held

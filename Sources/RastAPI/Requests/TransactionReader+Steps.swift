@@ -133,7 +133,7 @@ extension TransactionReader {
                 let prefix = try blob(body)
                 guard !prefix.isEmpty else {
                     throw bad(
-                        "an empty prefix would delete all keys; use DELETE /kv?prefix=&all=true for that",
+                        "an empty prefix would delete all keys; use DELETE /kv?all=true for that",
                         .badRequest)
                 }
                 step = .deleteAll(prefix: prefix)

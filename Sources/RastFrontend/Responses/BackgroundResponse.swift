@@ -103,6 +103,8 @@ final class BackgroundResponse {
             calls.send(chunks: [chunk], id)
             calls.updateMemory(id)
         case (.backup, nil), (.list, nil):
+            // The last request for a chunk has waited until the kernel had all earlier ones.
+            if case .backup = kind { calls.identity.group.noteBackup(at: calls.clocks.wallClockMilliseconds) }
             end(id, &calls)
             calls.endStream(id)
         case (.compressed(let large), _):

@@ -18,8 +18,8 @@ final class BackupSource: ChunkSource, @unchecked Sendable {
     /// The size of a chunk that cannot be compressed.
     static let chunkBytes = 3 << 19
 
-    init(_ metadata: SnapshotMetadata, _ store: Store) {
-        encoder = BackupEncoder(metadata, of: store)
+    init(_ metadata: SnapshotMetadata, _ store: Store, at time: Timestamp) {
+        encoder = BackupEncoder(metadata, of: store, at: time)
     }
 
     func next() -> [UInt8]? { encoder?.next() }

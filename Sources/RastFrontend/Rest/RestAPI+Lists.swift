@@ -119,8 +119,9 @@ extension RestAPI {
             $0.appendBackupHead(storeRevision: store.revision, staleness: staleness, to: &$1)
         }
         guard hasChunks else { return }
+        let now = Timestamp(seconds: Int(calls.clocks.wallClockMilliseconds / 1_000))
         let response = BackgroundResponse(
-            BackupSource(metadata, store), .backup, bytesHeld: BackgroundResponse.deflaterBytes,
+            BackupSource(metadata, store, at: now), .backup, bytesHeld: BackgroundResponse.deflaterBytes,
             chunkBytes: reservedBytes(forChunks: BackupSource.chunkBytes, of: store, calls))
         response.begin(id, &calls)
     }

@@ -10,6 +10,8 @@ extension RestAPI {
         switch result {
         case .written(.none, _) where calls[id].request.action == .changeTokens:
             respondTokensChanged(id, &calls)
+        case .written(.transacted(let reply), _) where calls[id].request.action == .terraform:
+            respondTerraform(id, reply, &calls)
         case .written(let reply, let revision): respond(id, to: reply, revision, &calls)
         case .record(let record, let revision, let staleness):
             respond(id, record, revision, staleness, &calls)

@@ -17,7 +17,9 @@ public struct SourceText {
     /// - Throws: if the file is not such a text.
     public init(_ file: [UInt8], name: String) throws(EntryError) {
         self.name = name
-        let text = try Self.utf8(file, name: name)
+        guard let text = Notation.text(ofFile: file) else {
+            throw EntryError("this is not valid UTF-16: save the file as UTF-8", in: name, line: 0)
+        }
         let hasLineFeeds = text.contains(0x0A)
         var lines: [UInt8] = []
         lines.reserveCapacity(text.count)
@@ -32,20 +34,6 @@ public struct SourceText {
             return line.contains(0) || !isUTF8(line.span)
         }
         throw error("this is not text in UTF-8: save the file as UTF-8", line: (index ?? 0) + 1)
-    }
-
-    private static func utf8(_ file: [UInt8], name: String) throws(EntryError) -> [UInt8] {
-        if file.starts(with: [0xEF, 0xBB, 0xBF]) { return Array(file.dropFirst(3)) }
-        let isLittleEndian = file.starts(with: [0xFF, 0xFE])
-        guard isLittleEndian || file.starts(with: [0xFE, 0xFF]) else { return file }
-        let units = stride(from: 2, to: file.count - 1, by: 2).map { index in
-            let unit = UInt16(file[index]) << 8 | UInt16(file[index + 1])
-            return isLittleEndian ? unit.byteSwapped : unit
-        }
-        guard file.count % 2 == 0, let text = String(validating: units, as: UTF16.self) else {
-            throw EntryError("this is not valid UTF-16: save the file as UTF-8", in: name, line: 0)
-        }
-        return Array(text.utf8)
     }
 
     /// Parses the text.

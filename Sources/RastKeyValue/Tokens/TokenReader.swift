@@ -8,9 +8,6 @@ struct TokenReader {
     init(_ text: [UInt8]) { self.text = text }
 
     mutating func file() throws(TokenFileError) -> [AccessToken] {
-        if [[0xEF, 0xBB, 0xBF], [0xFF, 0xFE], [0xFE, 0xFF]].contains(where: { text.starts(with: $0) }) {
-            throw error("the file begins with a byte order mark: save it as UTF-8 without BOM")
-        }
         let expected = "{\"tokens\":[…]} was expected, as `rast token create` writes it"
         var seen: [String] = []
         guard !text.isEmpty, try next() == .objectStart, try nextName(of: ["tokens"], &seen) != nil,

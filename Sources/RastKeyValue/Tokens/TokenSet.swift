@@ -29,7 +29,7 @@ public final class TokenSet: Sendable {
 
     /// Parses and checks a file.
     public convenience init(_ bytes: [UInt8]) throws(TokenFileError) {
-        var reader = TokenReader(bytes)
+        var reader = TokenReader(Notation.text(ofFile: bytes) ?? bytes)
         self.init(tokens: try reader.file())
     }
 

@@ -2,6 +2,7 @@
 public import RaftCore
 internal import RastAPI
 internal import RastFrontend
+internal import RastJSON
 internal import RastJournal
 public import RastKeyValue
 public import RastNetwork
@@ -124,7 +125,7 @@ public struct NodeConfiguration: Sendable {
     /// Reads `1=http://…,2=http://…`.
     public static func peers(_ text: String) throws(UsageError) -> [Peer] {
         var peers: [Peer] = []
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) {
+        for part in Notation.list(text) {
             let sides = part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             guard sides.count == 2 else {
                 throw UsageError("--peers expects ID=URL,ID=URL,…, not \"\(part)\".")
@@ -220,20 +221,9 @@ public struct NodeConfiguration: Sendable {
     func peer(_ id: NodeID) -> Peer? { peers.first { $0.id == id } }
 }
 
-/// Reads a duration such as `500ms`, `2s`, `1.5s`, `10m` or `1h`, or a number of seconds; nil if the text is
-/// none.
+/// Reads a duration of less than 31 years, such as `500ms` or `7d`; nil if the text is none.
 public func interval(_ text: String) -> Interval? {
-    let units: [(String, Double)] = [
-        ("ms", 1e6), ("s", 1e9), ("m", 60e9), ("h", 3_600e9), ("d", 86_400e9), ("", 1e9),
-    ]
-    for (unit, nanoseconds) in units where text.hasSuffix(unit) {
-        let digits = text.dropLast(unit.count)
-        guard !digits.isEmpty, digits.allSatisfy({ $0.isASCII && ($0.isNumber || $0 == ".") }),
-            let number = Double(digits), number.isFinite, number * nanoseconds < 1e18
-        else { return nil }
-        return Interval(nanoseconds: UInt64(number * nanoseconds))
-    }
-    return nil
+    Notation.nanoseconds(text).flatMap { $0 < 1_000_000_000_000_000_000 ? Interval(nanoseconds: $0) : nil }
 }
 
 /// The version of this program.

@@ -79,9 +79,10 @@ struct StatusCommand: ParsableCommand {
         if view.rows.allSatisfy({ $0.status == nil }) {
             printError("no member answers: start one, or name others with --endpoints or RAST_ENDPOINTS.")
         } else {
-            let reason = view.reasonForNoLeader(timeoutNanoseconds: timeoutNanoseconds)
+            let reason = view.reasonForNoLeader(timeoutNanoseconds: timeoutNanoseconds)?
+                .statement(running: view.rows.compactMap(\.status?.id))
             printError(
-                "no member leads: \(reason?.statement ?? "one may have been elected just now. Try again").")
+                "no member leads: \(reason ?? "one may have been elected just now. Try again").")
         }
         throw ExitCode(3)
     }

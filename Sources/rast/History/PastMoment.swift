@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastKeyValue
 internal import RastServer
 
@@ -32,11 +33,7 @@ enum PastMoment {
 
     /// The seconds of a duration. It needs a unit, because a plain number is a revision.
     private static func seconds(_ text: String) -> Int? {
-        guard text.last?.isLetter == true else { return nil }
-        let isDays = text.hasSuffix("d")
-        return interval(isDays ? "\(text.dropLast())h" : text).map {
-            Int($0.nanoseconds / 1_000_000 * (isDays ? 24 : 1) / 1_000)
-        }
+        text.last?.isLetter == true ? Notation.nanoseconds(text).map { Int($0 / 1_000_000_000) } : nil
     }
 
     /// The value of the query parameter `at`.

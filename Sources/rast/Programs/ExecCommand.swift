@@ -2,6 +2,7 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastServer
 
 struct ExecCommand: ParsableCommand {
@@ -43,7 +44,8 @@ struct ExecCommand: ParsableCommand {
         var reader = KeyReader(try options.client(), prefix: prefix)
         let keys = try reader.read() ?? []
         if keys.isEmpty { printError("no key begins with \(quoted(prefix)): the command gets no values.") }
-        var builder = EnvironmentBuilder(prefix: prefix, allowed: allow, keepsToken: keepToken)
+        let allowed = allow.flatMap { Notation.list($0) }
+        var builder = EnvironmentBuilder(prefix: prefix, allowed: allowed, keepsToken: keepToken)
         var environment = builder.environment(with: keys)
         let follower = restart ? try KeyFollower(reader, after: keys) : nil
         // SIGHUP makes many servers reload, so it does not end the restarts.

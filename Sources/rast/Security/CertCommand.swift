@@ -1,5 +1,6 @@
 // `rast cert`: creates a CA, certificates for nodes and clients, and the peers' secret.
 internal import ArgumentParser
+internal import RastJSON
 internal import RastServer
 internal import RastTLS
 
@@ -113,9 +114,7 @@ struct CreateNodeCommand: ParsableCommand {
     var name: String?
 
     func run() throws {
-        var hosts = host.flatMap {
-            $0.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
-        }
+        var hosts = host.flatMap { Notation.list($0) }
         if hosts.isEmpty, options.force, let name {
             hosts = try Certificate.all(inFile: CertificateFolder(options.dir).certificate(name))[0].hosts
         }

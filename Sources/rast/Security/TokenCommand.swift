@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastServer
@@ -105,8 +106,7 @@ private struct CreateToken: ParsableCommand {
 
     private static func expiry(_ text: String) throws(UsageError) -> Timestamp {
         let now = Int(wallClockSeconds())
-        let days = text.hasSuffix("d") ? UInt16(text.dropLast()) : nil
-        let seconds = days.map { Int($0) * 86_400 } ?? interval(text).map { Int($0.milliseconds / 1_000) }
+        let seconds = Notation.nanoseconds(text).map { Int($0 / 1_000_000_000) }
         let time =
             seconds.map { Timestamp(seconds: now + $0) } ?? Timestamp(text) ?? Timestamp("\(text)T00:00:00Z")
         guard let time, time.seconds > now else {

@@ -4,6 +4,7 @@ internal import CRastLinux
 internal import Glibc
 internal import Logging
 internal import RaftCore
+internal import RastJSON
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastServer
@@ -54,45 +55,45 @@ struct ServeCommand: ParsableCommand {
     @Option(help: .time("A node campaigns after one to two times this time without a leader."))
     var electionTimeout = Self.text(NodeConfiguration.Defaults.electionTimeout)
     @Option(help: .bytes("The maximum size of a value."))
-    var maxValueSize = NodeConfiguration.Defaults.valueBytesMax
+    var maxValueSize = ByteCount(NodeConfiguration.Defaults.valueBytesMax)
     @Option(help: .bytes("The size of each log file."))
-    var segmentSize = NodeConfiguration.Defaults.segmentBytes
+    var segmentSize = ByteCount(NodeConfiguration.Defaults.segmentBytes)
     @Option(
         help: .bytes(
             "Take a snapshot after this much new log on disk. The default grows with the snapshot. "
                 + "(default: \(NodeConfiguration.Defaults.snapshotBytes))"))
-    var snapshotBytes: Int?
+    var snapshotBytes: ByteCount?
     @Option(
         help: .count(
             "Take a snapshot after this many new entries. The default grows with the snapshot. "
                 + "(default: \(NodeConfiguration.Defaults.snapshotEntries))"))
     var snapshotEntries: Int?
     @Option(help: .bytes("How much log to retain after a snapshot, for followers that are slightly behind."))
-    var logTail = NodeConfiguration.Defaults.logTailBytes
+    var logTail = ByteCount(NodeConfiguration.Defaults.logTailBytes)
     @Option(
         help: .bytes(
             "Free disk space to reserve for deletes and the next snapshot; more if that one is large."))
-    var diskReserve = NodeConfiguration.Defaults.diskReserveBytes
+    var diskReserve = ByteCount(NodeConfiguration.Defaults.diskReserveBytes)
     @Option(
         help: .time("How often to reread snapshot and log, and to replace bad files; off or 0 for never."))
     var scrubInterval = "\(NodeConfiguration.Defaults.scrubInterval.milliseconds / 3_600_000)h"
     @Option(help: .count("The number of events to retain for watches. The leader's value applies."))
     var historyEvents = Store.HistoryLimits.standard.historyEvents
     @Option(help: .bytes("The size of the keys and values in retained events. The leader's value applies."))
-    var historyBytes = Store.HistoryLimits.standard.historyBytes
+    var historyBytes = ByteCount(Store.HistoryLimits.standard.historyBytes)
     @Option(
         help: .bytes(
             "The memory for the last versions of keys. The leader's value applies. Without it: 64 MiB, "
                 + "or a 32nd of the memory."))
-    var versionsBytes: Int?
+    var versionsBytes: ByteCount?
     @Option(
         help: .bytes(
             "The memory limit for keys, leases and stored responses. Without it: the machine's limit."))
-    var maxStoreBytes: Int?
+    var maxStoreBytes: ByteCount?
     @Option(help: .count("The maximum number of client connections."))
     var maxConnections = NodeConfiguration.Defaults.connectionsMax
     @Option(help: .bytes("The memory limit for the request and response bodies of all connections."))
-    var maxConnectionMemory = NodeConfiguration.Defaults.connectionBytesMax
+    var maxConnectionMemory = ByteCount(NodeConfiguration.Defaults.connectionBytesMax)
     @Option(help: .time("The time limit for receiving a request."))
     var headTime = Self.text(NodeConfiguration.Defaults.headTime)
     @Option(help: .time("The time limit for an idle connection."))
@@ -196,25 +197,22 @@ struct ServeCommand: ParsableCommand {
         }
         configuration.headTime = try time(headTime, for: "--head-time")
         configuration.idleTime = try time(idleTime, for: "--idle-time")
-        configuration.valueBytesMax = maxValueSize
-        configuration.segmentBytes = segmentSize
-        configuration.snapshotBytes = snapshotBytes
+        configuration.valueBytesMax = maxValueSize.bytes
+        configuration.segmentBytes = segmentSize.bytes
+        configuration.snapshotBytes = snapshotBytes?.bytes
         configuration.snapshotEntries = snapshotEntries
-        configuration.logTailBytes = logTail
-        configuration.diskReserveBytes = diskReserve
+        configuration.logTailBytes = logTail.bytes
+        configuration.diskReserveBytes = diskReserve.bytes
         configuration.scrubInterval = try checkedScrubInterval()
         configuration.store.historyEvents = historyEvents
-        configuration.store.historyBytes = historyBytes
-        configuration.versionBytesMax = versionsBytes
-        configuration.storeBytesMax = maxStoreBytes
+        configuration.store.historyBytes = historyBytes.bytes
+        configuration.versionBytesMax = versionsBytes?.bytes
+        configuration.storeBytesMax = maxStoreBytes?.bytes
         configuration.connectionsMax = maxConnections
-        configuration.connectionBytesMax = maxConnectionMemory
-        configuration.allowedOrigins = list(allowOrigin)
-        configuration.allowedHosts = list(allowHost)
-        guard redirect == "yes" || redirect == "no" else {
-            throw UsageError("--redirect expects yes or no, not \"\(redirect)\".")
-        }
-        configuration.mayRedirect = redirect == "yes"
+        configuration.connectionBytesMax = maxConnectionMemory.bytes
+        configuration.allowedOrigins = allowOrigin.map { Notation.list($0) } ?? []
+        configuration.allowedHosts = allowHost.map { Notation.list($0) } ?? []
+        configuration.mayRedirect = try isOn(redirect, for: "--redirect")
         configuration.slowRequest = try time(slowRequest, for: "--slow-request")
         guard let level = Logger.Level(rawValue: logLevel) else {
             throw UsageError(
@@ -246,14 +244,9 @@ struct ServeCommand: ParsableCommand {
         return "\(number + 1)"
     }
 
-    /// Splits a comma-separated list. The user of each list rejects empty parts.
-    private func list(_ text: String?) -> [String] {
-        text?.split(separator: ",", omittingEmptySubsequences: false).map(String.init) ?? []
-    }
-
     private func checkedScrubInterval() throws(UsageError) -> Interval? {
         let time = interval(scrubInterval)
-        if scrubInterval == "off" || time?.nanoseconds == 0 { return nil }
+        if Notation.isOn(scrubInterval) == false || time?.nanoseconds == 0 { return nil }
         guard let time, time.milliseconds >= 100 else {
             throw UsageError(
                 "--scrub-interval expects off, or a time from 100ms on such as 24h, not \"\(scrubInterval)\"."

@@ -9,10 +9,7 @@ struct ServeEtcdOptions: ParsableArguments {
     var etcdListen: String?
 
     func apply(to settings: inout EtcdSettings) throws(UsageError) {
-        guard etcdApi == "yes" || etcdApi == "no" else {
-            throw UsageError("--etcd-api expects yes or no, not \"\(etcdApi)\".")
-        }
-        settings.isOnNormalPort = etcdApi == "yes"
+        settings.isOnNormalPort = try isOn(etcdApi, for: "--etcd-api")
         if let etcdListen {
             settings.listen = try ServeCommand.listenAddress(etcdListen, for: "--etcd-listen")
         }

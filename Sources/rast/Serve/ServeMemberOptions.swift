@@ -1,6 +1,7 @@
 // The options of `rast serve` for joining a cluster, and for upgrades.
 internal import ArgumentParser
 internal import RaftCore
+internal import RastJSON
 internal import RastServer
 
 struct ServeMemberOptions: ParsableArguments {
@@ -33,9 +34,7 @@ struct ServeMemberOptions: ParsableArguments {
             return
         }
         var urls: [BaseURL] = []
-        for text in join.split(separator: ",", omittingEmptySubsequences: false) {
-            urls.append(try BaseURL(String(text), for: "--join"))
-        }
+        for text in Notation.list(join) { urls.append(try BaseURL(text, for: "--join")) }
         configuration.join = JoinSettings(urls: urls, isVoter: role == "voter", hasID: hasID)
     }
 }

@@ -16,6 +16,9 @@ enum ServeOptions {
         "scrub-interval", "peer-allow-name",
     ]
     static let flags = ["insecure-peers", "allow-plain-http", "open-metrics"]
+    private static let lists = ["peers", "join", "allow-origin", "allow-host", "peer-allow-name"]
+    /// A node creates these paths, so a boolean must not become their name.
+    private static let createdPaths = ["data", "audit-log"]
 
     /// Completes the arguments of `serve`. The command line overrides the environment, which overrides the
     /// file.
@@ -28,9 +31,17 @@ enum ServeOptions {
             guard let value = environmentValue(variable) else { continue }
             try add(name, value, from: variable, to: &all)
         }
-        guard let path = value(of: "config", in: all) else { return all }
-        for (name, value) in try file(path) where !isGiven(name, in: all) {
-            try add(name, value, from: path, to: &all)
+        if let path = value(of: "config", in: all) {
+            for (name, value) in try file(path) where !isGiven(name, in: all) {
+                if let value { try add(name, value, from: path, to: &all) }
+            }
+        }
+        // The parser knows no value for a flag. Up to here, `--flag=no` has overridden the other sources.
+        for name in flags {
+            while let index = all.firstIndex(where: { $0.hasPrefix("--\(name)=") }) {
+                let isSet = try isOn(String(all[index].dropFirst(name.count + 3)), for: "--\(name)")
+                all.replaceSubrange(index...index, with: isSet ? ["--\(name)"] : [])
+            }
         }
         return all
     }
@@ -50,26 +61,19 @@ enum ServeOptions {
     private static func add(
         _ name: String, _ value: String, from source: String, to arguments: inout [String]
     ) throws(UsageError) {
-        guard flags.contains(name) else {
-            arguments.append("--\(name)=\(value)")
-            return
-        }
-        switch value {
-        case "true", "1", "yes": arguments.append("--\(name)")
-        case "false", "0", "no": return
-        default: throw UsageError("\(source): \(name) expects true or false, not \"\(value)\".")
-        }
+        if flags.contains(name) { _ = try isOn(value, for: "\(source): \(name)") }
+        arguments.append("--\(name)=\(value)")
     }
 
-    /// Reads the options from a JSON object of strings, numbers and booleans.
-    private static func file(_ path: String) throws(UsageError) -> [(name: String, value: String)] {
+    /// Reads the options from a JSON object. An empty list has no value.
+    private static func file(_ path: String) throws(UsageError) -> [(name: String, value: String?)] {
         let file = JSONFile(
             try contents(of: path, for: "--config", bytesMax: 64 << 10), name: "--config \(path)")
         if let error = file.syntaxError { throw UsageError(error) }
         guard let document = JSONValue(file.text), case .object(let members) = document.variant else {
             throw UsageError("--config \(path) expects a JSON object of options.")
         }
-        var found: [(name: String, value: String)] = []
+        var found: [(name: String, value: String?)] = []
         for member in members {
             func wrong(_ problem: String) -> UsageError {
                 UsageError(file.located("At byte \(member.value.range.lowerBound): \(problem)."))
@@ -80,16 +84,31 @@ enum ServeOptions {
             guard !found.contains(where: { $0.name == member.name }) else {
                 throw wrong("\"\(member.name)\" appears twice")
             }
-            guard let value = text(member.value) else {
-                throw wrong("\"\(member.name)\" expects a string, a number or a boolean")
+            let isList = lists.contains(member.name)
+            if isList, let items = items(member.value, hasIDs: member.name == "peers") {
+                found.append((member.name, items.isEmpty ? nil : items.joined(separator: ",")))
+            } else if let value = text(member.value, mayBeSwitch: !createdPaths.contains(member.name)) {
+                found.append((member.name, value))
+            } else {
+                let kinds = isList ? "a string, or an array of strings" : "a string, a number or a boolean"
+                throw wrong(
+                    "\"\(member.name)\" expects \(createdPaths.contains(member.name) ? "a path" : kinds)")
             }
-            found.append((member.name, value))
         }
         return found
     }
 
     /// The value as on the command line; nil for other types.
-    private static func text(_ value: JSONValue) -> String? {
-        value.string ?? value.digits ?? value.boolean.map { $0 ? "true" : "false" }
+    private static func text(_ value: JSONValue, mayBeSwitch: Bool) -> String? {
+        value.string ?? value.digits ?? (mayBeSwitch ? value.boolean.map { $0 ? "yes" : "no" } : nil)
+    }
+
+    /// The strings of an array, or with `hasIDs` also the members of `{"1":"URL"}`; nil for other values.
+    private static func items(_ value: JSONValue, hasIDs: Bool) -> [String]? {
+        var items = value.elements?.map(\.string)
+        if hasIDs, case .object(let members) = value.variant {
+            items = members.map { member in member.value.string.map { "\(member.name)=\($0)" } }
+        }
+        return items?.contains(nil) == false ? items?.compactMap { $0 } : nil
     }
 }

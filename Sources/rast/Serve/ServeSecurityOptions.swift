@@ -1,5 +1,6 @@
 // The options of `rast serve` for TLS, tokens and the proofs of peers.
 internal import ArgumentParser
+internal import RastJSON
 internal import RastNetwork
 internal import RastServer
 
@@ -42,9 +43,7 @@ struct ServeSecurityOptions: ParsableArguments {
             certificate: tlsCert, key: tlsKey, authority: tlsClientCa)
         settings.peerTLS = SecuritySettings.TLSFiles(
             certificate: peerTlsCert, key: peerTlsKey, authority: peerTlsCa)
-        settings.peerNames = peerAllowName.flatMap {
-            $0.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
-        }
+        settings.peerNames = peerAllowName.flatMap { Notation.list($0, itemsHaveSpaces: true) }
         settings.peerSecretFile = peerSecretFile
         settings.tokensFile = tokens
         settings.auditFile = auditLog

@@ -2,7 +2,6 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
-internal import RastJSON
 internal import RastServer
 internal import RastSnapshot
 internal import RastWire
@@ -10,7 +9,7 @@ internal import RastWire
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Write a consistent backup of the whole store to a file.",
+        abstract: "Write a consistent backup of the whole store to a file, or verify one.",
         discussion: """
             The backup is a consistent snapshot. Writes continue meanwhile. The format is gzip-compressed \
             NDJSON: a header, a line for each key, and a last line with a checksum. The data is verified as \
@@ -18,8 +17,12 @@ struct BackupCommand: ParsableCommand {
             creates a new cluster from it. The transfer may pause for --timeout, or by default \
             \(pauseSeconds) s.
 
+            In a folder, each backup gets a name with its time and its cluster. Once the new file is \
+            complete and on disk, --keep removes the oldest files of this cluster that have such a name.
+
             EXAMPLES:
-              rast backup rast-$(date +%F).ndjson.gz
+              rast backup /srv/backups --keep 14
+              rast backup --verify backup.gz                needs no cluster
               rast backup backup.gz --endpoints http://10.0.0.1:8001,http://10.0.0.2:8001
               rast backup backup.gz --consistency local     from any node; may be stale
               rast backup - | ssh backups 'cat > rast.gz'   status 0 only if it is complete
@@ -28,8 +31,12 @@ struct BackupCommand: ParsableCommand {
             EXIT STATUS: 0 done, 1 refused or incomplete, 2 usage, 3 no leader, unreachable or interrupted.
             """)
 
-    @Argument(help: .file("The backup file, or - for standard output."), completion: .file())
+    @Argument(help: .file("The backup file, a folder, or - for standard output."), completion: .file())
     var file: String
+    @Option(help: .count("Write into the folder FILE, and keep only this many of the cluster's backups."))
+    var keep: Int?
+    @Flag(help: "Only read FILE completely, check it, and print its time and cluster.")
+    var verify = false
     @Option(help: "local: accept the state of any node, which may be stale.")
     var consistency = ConsistencyOption.linearizable
     @Option(help: "text: a summary; json: the same as an object.")
@@ -41,17 +48,42 @@ struct BackupCommand: ParsableCommand {
 
     func run() throws {
         if file.isEmpty { throw UsageError("FILE expects a file name.") }
-        var client = try options.client()
-        if options.givenTimeout == nil { client.idleTimeoutNanoseconds = Self.pauseSeconds * 1_000_000_000 }
-        var request = ClientRequest.read("/backup".utf8)
-        if consistency == .local { request.add("consistency", "local") }
+        try refuse("--verify", with: "--keep", if: verify && keep != nil)
+        if verify { return try BackupFile.read(file, keepsRecords: false).report(as: file, in: output) }
         if file == "-" && isatty(1) == 1 {
             throw UsageError(
                 "A backup is binary data: name a file, or use a pipe: rast backup - | …")
         }
-        if file != "-" { try refuseOtherFile() }
-        let writer = BackupWriter(to: file == "-" ? nil : try AtomicFile(file))
+        var client = try options.client()
+        let folder = try folder()
+        if file != "-", folder == nil { try refuseOtherFile() }
+        let writer = BackupWriter(to: file == "-" ? nil : try AtomicFile(folder?.draft ?? file))
         defer { writer.end() }
+        let backup = try download(with: &client, to: writer)
+        let cluster = backup.content.head.cluster
+        let path = folder?.newPath(for: cluster)
+        try writer.commit(as: path)
+        if file == "-" { return }
+        var removed: [String]?
+        if let keep, let path { removed = try folder?.prune(to: keep, upTo: path, of: cluster) }
+        try backup.report(as: path ?? file, removed: removed, in: output)
+    }
+
+    /// The folder that FILE names; nil if it names a file.
+    private func folder() throws -> BackupFolder? {
+        let isFolder = file != "-" && (BackupFolder.isFolder(file) || file.hasSuffix("/"))
+        guard let keep else { return isFolder ? try BackupFolder(creating: file) : nil }
+        guard keep >= 1 else { throw UsageError("--keep expects a number from 1 on, not \(keep).") }
+        guard isFolder || file != "-" && !file.hasSuffix(".gz") && access(file, F_OK) != 0 else {
+            throw UsageError("--keep expects a folder, not \(file): rast backup FOLDER --keep \(keep)")
+        }
+        return try BackupFolder(creating: file)
+    }
+
+    private func download(with client: inout ClusterClient, to writer: BackupWriter) throws -> BackupFile {
+        if options.givenTimeout == nil { client.idleTimeoutNanoseconds = Self.pauseSeconds * 1_000_000_000 }
+        var request = ClientRequest.read("/backup".utf8)
+        if consistency == .local { request.add("consistency", "local") }
         let response: ClientResponse
         do throws(ClientError) {
             response = try client.send(request, to: writer)
@@ -61,23 +93,11 @@ struct BackupCommand: ParsableCommand {
             throw error
         }
         guard response.isSuccess else { throw refused(response) }
-        let backup: SnapshotDecoder.Decoded
         do throws(BackupError) {
-            backup = try writer.finish()
+            return try writer.finish()
         } catch {
             throw failed("\(response.endpoint): its response is not a complete backup: it is \(error).")
         }
-        try writer.commit()
-        if file == "-" { return }
-        let (revision, keys) = (backup.head.revision, backup.head.keys)
-        let summary = JSONWriter.line {
-            $0.field("keys", keys)
-            $0.field("revision", revision)
-            $0.field("bytes", writer.bytes)
-            $0.field("cluster", backup.head.cluster.description)
-        }
-        let size = readable(bytes: writer.bytes)
-        try output.write(text: "\(file): \(keyCount(keys)) at revision \(revision), \(size)", json: summary)
     }
 
     /// A mistaken argument must not replace a token file, a key or a node's data.
@@ -100,7 +120,7 @@ private final class BackupWriter: BodySink {
     private var decoder: BackupDecoder? = BackupDecoder(keepsRecords: false)
     private var isCommitted = false
     var bar = ProgressBar("backup")
-    private(set) var bytes: UInt64 = 0
+    private var bytes: UInt64 = 0
     /// Why the transfer was cancelled.
     private(set) var errorText: String?
 
@@ -127,15 +147,15 @@ private final class BackupWriter: BodySink {
     }
 
     /// Verifies the end of the backup.
-    func finish() throws(BackupError) -> SnapshotDecoder.Decoded {
+    func finish() throws(BackupError) -> BackupFile {
         bar.clear()
         guard let decoder = decoder.take() else { preconditionFailure("finish() must be called once") }
-        return try decoder.finish()
+        return try BackupFile(decoder)
     }
 
     /// Renames the file to its final name.
-    func commit() throws(StartFailure) {
-        try file?.commit()
+    func commit(as path: String?) throws(StartFailure) {
+        try file?.commit(as: path)
         isCommitted = true
     }
 

@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
 internal import RastImport
+internal import RastJSON
 internal import RastServer
 
 struct ImportCommand: ParsableCommand {
@@ -129,7 +130,10 @@ struct ImportSourceOptions: ParsableArguments {
             if etcdPasswordFile != nil { throw UsageError("--etcd-password-file needs --etcd-user.") }
             return nil
         }
-        let line = try etcdPasswordFile.map { try fileContents($0).prefix { $0 != 0x0A && $0 != 0x0D } }
+        let line = try etcdPasswordFile.map { path in
+            let file = try fileContents(path)
+            return (Notation.text(ofFile: file) ?? file).prefix { $0 != 0x0A && $0 != 0x0D }
+        }
         guard
             let password = line.map({ String(decoding: $0, as: UTF8.self) })
                 ?? environmentValue("ETCDCTL_PASSWORD")

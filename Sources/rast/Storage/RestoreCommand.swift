@@ -1,6 +1,5 @@
 // `rast restore`: creates the first node of a new cluster from a backup.
 internal import ArgumentParser
-internal import Glibc
 internal import RaftCore
 internal import RastKeyValue
 internal import RastNetwork
@@ -59,7 +58,8 @@ struct RestoreCommand: ParsableCommand {
         _ = try newRevision(after: .empty)
         // Keeps the directory locked until the end.
         let restoring = try RestoredDirectory(at: data)
-        let (backup, protection) = try read()
+        let source = try BackupFile.read(file, keepsRecords: true, consequence: " Nothing was restored.")
+        let (backup, protection) = (source.content, source.label.protection)
         let revision = try newRevision(after: backup.store.revision)
         // Cluster time has the same upper limit as revisions, and must be able to advance.
         guard backup.store.clusterTime.milliseconds <= maxSafeInteger / 2 else {
@@ -85,6 +85,7 @@ struct RestoreCommand: ParsableCommand {
                 "\(data): node \(node) of the new cluster \(cluster), "
                     + "\(keyCount(keys)) at revision \(revision)"
             )
+            try writeLine("It has the backup \(source.origin).")
             let hasTokens = backup.store.tokens != nil
             try writeLine(
                 RestoreInstructions(node: node, data: data, protection: protection, hasTokens: hasTokens).text
@@ -115,37 +116,5 @@ struct RestoreCommand: ParsableCommand {
     static func automaticBump(after backup: Revision, most: UInt64) -> UInt64 {
         RestoredRevision.bump(
             after: backup, most: most, microseconds: wallClockMicroseconds(), random: .random(in: 0 ... .max))
-    }
-
-    /// Reads and verifies the backup.
-    private func read() throws -> (SnapshotDecoder.Decoded, Protection) {
-        let raw = file == "-" ? 0 : open(file, O_RDONLY | O_CLOEXEC)
-        guard raw >= 0 else { throw failed("\(file): \(String(cString: strerror(errno))).") }
-        defer { if raw > 0 { close(raw) } }
-        var status = stat()
-        let isSized = fstat(raw, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && status.st_size > 0
-        var bar = ProgressBar("reading")
-        defer { bar.clear() }
-        var decoder = BackupDecoder()
-        var chunk = [UInt8](repeating: 0, count: 1 << 20)
-        do throws(BackupError) {
-            while true {
-                let count = Glibc.read(raw, &chunk, chunk.count)
-                if count == 0 {
-                    let protection = decoder.protection
-                    return (try decoder.finish(), protection)
-                }
-                if count < 0 {
-                    if errno == EINTR { continue }
-                    break
-                }
-                try decoder.feed(chunk.span.extracting(0..<count))
-                bar.show(isSized ? Double(decoder.bytes) / Double(status.st_size) : nil, bytes: decoder.bytes)
-            }
-        } catch {
-            bar.clear()
-            throw failed("\(file) is not a complete backup: it is \(error). Nothing was restored.")
-        }
-        throw failed("\(file): \(String(cString: strerror(errno))).")
     }
 }

@@ -62,7 +62,7 @@ struct BenchCommand: ParsableCommand {
     @Option(help: "uniform: all keys are equally frequent; zipfian: a few keys are very popular.")
     var distribution = KeyDistribution.uniform
     @Option(help: .bytes("The size of the values."))
-    var valueSize = 64
+    var valueSize = ByteCount(64)
     @Option(help: .value("prefix", "The prefix of the keys (default: bench/ and a random number)."))
     var prefix: String?
     @Flag(inversion: .prefixedNo, help: "Write all keys before the measurement.")
@@ -210,7 +210,7 @@ struct BenchCommand: ParsableCommand {
         plan.rate = try rate.map { try within(1...LoadPlan.rateMax, $0, "--rate") }
         plan.threads = try within(1...LoadPlan.threadsMax, threads, "--threads")
         plan.keys = try within(1...LoadPlan.keysMax, keys, "--keys")
-        plan.valueBytes = try within(0...LoadPlan.valueBytesMax, valueSize, "--value-size")
+        plan.valueBytes = try within(0...LoadPlan.valueBytesMax, valueSize.bytes, "--value-size")
         plan.distribution = distribution
         guard reads >= 0, reads <= 1 else {
             throw UsageError(

@@ -1478,7 +1478,7 @@ paths:
       summary: Read a state of Terraform's http backend
       description: |
         The path is `address`, `lock_address` and `unlock_address` of Terraform and OpenTofu. The state is the key, and
-        its lock is the key with `.lock` appended. No node redirects.
+        its lock is the key with `.lock` appended. No node redirects. Writes need format 4.
 
         The path also takes two methods that OpenAPI cannot describe. Their body is a JSON object with a string `ID`.
         `LOCK` takes the lock, and `UNLOCK` releases it. Both return `200`, or `423` with the body of the holder's

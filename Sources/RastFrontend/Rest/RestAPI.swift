@@ -17,7 +17,7 @@ enum RestAPI {
             return calls.ask(.requireFormat(format), for: id)
         }
         if calls.service.format < .tokens,
-            action == .changeTokens || action == .revert || action == .importKeys
+            action == .changeTokens || action == .revert || action == .importKeys || action == .terraform
                 || calls[id].request.isHistory && action.traits.contains(.forLeader)
         {
             return calls.ask(.requireFormat(.tokens), for: id)

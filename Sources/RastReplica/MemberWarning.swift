@@ -21,8 +21,11 @@ public struct MemberWarning: Hashable, Sendable {
 extension Replica {
     public var warnings: [MemberWarning] {
         if isRemoved {
-            let text = "Node \(settings.node) was removed from the cluster. Stop it, and delete its data."
-            return [MemberWarning("removed", settings.node, text)]
+            let (node, urls) = (settings.node, settings.urls)
+            let text = "Node \(node) was removed from the cluster. Stop it, or add it again."
+            let peer = urls.peer == urls.client ? "" : " --peer-url \(urls.peer)"
+            let command = "rast members add \(node) --url \(urls.client)\(peer) --role voter"
+            return [MemberWarning("removed", node, text, command: command)]
         }
         guard isRunning, knownConfiguration.index > .zero else { return [] }
         let survey = survey

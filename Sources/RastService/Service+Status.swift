@@ -102,10 +102,12 @@ extension Service {
         for member in view.members where member.id != node {
             guard let isHealthy = member.isHealthy else { continue }
             let lag = member.match.map { view.lastIndex > $0 ? view.lastIndex - $0 : 0 }
-            metrics.members.append(.init(id: member.id.rawValue, isHealthy: isHealthy, lag: lag))
+            metrics.members.append(
+                .init(id: member.id.rawValue, isVoter: member.isVoter, isHealthy: isHealthy, lag: lag))
         }
         metrics.access = access
         metrics.warnings = replica.warnings.map(\.code)
+        metrics.clusterID = view.cluster?.description
         metrics.term = view.term.rawValue
         metrics.isLeader = view.role == .leader
         metrics.hasLeader = view.leader != nil

@@ -72,6 +72,28 @@ extension Failures {
             }
         }
 
+        @Test("a removed node that returns names the command that adds it again", arguments: [false, true])
+        func returns(isEmpty: Bool) throws {
+            try withCluster(of: 4, isStarted: false) { cluster in
+                try startThree(cluster)
+                try cluster.completeChange(at: 1, "DELETE", "/3")
+                cluster.kill(3)
+                if isEmpty { try FileManager.default.removeItem(atPath: cluster[3].data) }
+                try cluster.start(3, only: ["--id", "3", "--peers", peers(cluster)])
+                let words = ["members", "add", "3", "--url", cluster[3].url, "--role", "voter"]
+                let command = "rast " + words.joined(separator: " ")
+                try #require(
+                    Clock.poll(seconds: 20) { cluster.get(3, "/status")?.text.contains(command) == true })
+                #expect(!cluster.log(3).contains("delete its data"))
+                let run = try ProgramRun(
+                    TestCluster.program, words + ["--endpoints", cluster[1].url, "--timeout", "30s"],
+                    seconds: 60)
+                try #require(run.end == 0, "\(run.output)")
+                try cluster.expectMembers("1 2 3", at: 1)
+                try cluster.ready([3])
+            }
+        }
+
         @Test("all members learn a new address, and keep it over a restart with their old --peers")
         func move() throws {
             try withCluster(of: 4, isStarted: false) { cluster in

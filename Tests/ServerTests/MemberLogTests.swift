@@ -41,11 +41,11 @@ import Testing
         try until { count("the quorum is back: node ", in: leader) == 1 }
     }
 
-    /// The values of a metric by its label `peer`.
+    /// The values of a metric by its only label.
     private func values(_ name: String, at node: TestNode) throws -> [String: String] {
         var found: [String: String] = [:]
         for line in try TestClient(node.port).ask("GET", "/metrics").text.split(separator: "\n")
-        where line.hasPrefix("\(name){peer=\"") {
+        where line.hasPrefix("\(name){") {
             let words = line.split(separator: "\"")
             found[String(words[1])] = words[2].split(separator: " ").last.map { String($0) }
         }
@@ -60,6 +60,10 @@ import Testing
         let ids = (1...3).filter { $0 != place + 1 }.map { "\($0)" }
         try until { try values("rast_member_lag", at: leader).count == 2 }
         #expect(try values("rast_member_healthy", at: leader) == [ids[0]: "1", ids[1]: "1"])
+        #expect(try values("rast_member_is_voter", at: leader) == [ids[0]: "1", ids[1]: "1"])
+        let clusters = try values("rast_cluster_info", at: leader)
+        #expect(clusters.count == 1)
+        try until { try values("rast_cluster_info", at: follower) == clusters }
         #expect(try values("rast_member_healthy", at: follower).isEmpty)
         #expect(try values("rast_member_lag", at: follower).isEmpty)
         _ = follower.end(SIGKILL)

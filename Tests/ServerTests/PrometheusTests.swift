@@ -28,6 +28,7 @@ private struct Family: Decodable {
         "rast_peer_round_trip_seconds": "histogram", "rast_member_healthy": "gauge",
         "rast_member_lag": "gauge", "rast_raft_term": "gauge", "rast_condition": "gauge",
         "rast_raft_states_differ": "gauge", "rast_ready": "gauge",
+        "rast_cluster_info": "gauge", "rast_member_is_voter": "gauge",
         "rast_check_failed": "gauge", "rast_scrub_last_pass_timestamp_seconds": "gauge",
         "rast_scrub_bad_files_total": "counter", "rast_scrub_repaired_files_total": "counter",
         "rast_raft_is_leader": "gauge", "rast_raft_has_leader": "gauge",

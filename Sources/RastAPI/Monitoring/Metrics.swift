@@ -16,11 +16,13 @@ public struct Metrics: Sendable {
     /// A member as the leader sees it.
     public struct MemberProgress: Sendable {
         public var id: UInt64
+        public var isVoter: Bool
         public var isHealthy: Bool
         /// The number of entries that it lacks; nil: unknown.
         public var lag: UInt64?
-        public init(id: UInt64, isHealthy: Bool, lag: UInt64?) {
+        public init(id: UInt64, isVoter: Bool, isHealthy: Bool, lag: UInt64?) {
             self.id = id
+            self.isVoter = isVoter
             self.isHealthy = isHealthy
             self.lag = lag
         }
@@ -52,6 +54,8 @@ public struct Metrics: Sendable {
 
     /// The checks of `/readyz` that fail.
     public var failedChecks: [String] = []
+    /// In hexadecimal digits; nil until the node belongs to a cluster.
+    public var clusterID: String?
     public var term: UInt64 = 0
     public var isLeader = false
     public var hasLeader = false
@@ -156,11 +160,15 @@ public struct Metrics: Sendable {
             "rast_member_healthy", "On the leader: 1 if the member has answered its last heartbeats.", "gauge"
         )
         for member in members { text.sample("peer=\"\(member.id)\"", member.isHealthy ? 1 : 0) }
+        text.family("rast_member_is_voter", "On the leader: 1 for a voter, 0 for a learner.", "gauge")
+        for member in members { text.sample("peer=\"\(member.id)\"", member.isVoter ? 1 : 0) }
         text.family("rast_member_lag", "On the leader: number of log entries that the member lacks.", "gauge")
         for member in members { if let lag = member.lag { text.sample("peer=\"\(member.id)\"", lag) } }
     }
 
     private func appendNumbers(to text: inout MetricsText) {
+        text.family("rast_cluster_info", "Id of this node's cluster, as a label.", "gauge")
+        if let clusterID { text.sample("id=\"\(clusterID)\"", 1) }
         text.gauge("rast_raft_term", "The term this node is in.", term)
         text.gauge("rast_raft_is_leader", "1 while this node leads.", isLeader ? 1 : 0)
         text.gauge("rast_raft_has_leader", "1 while this node knows a leader.", hasLeader ? 1 : 0)

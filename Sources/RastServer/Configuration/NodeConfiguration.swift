@@ -227,7 +227,7 @@ public func interval(_ text: String) -> Interval? {
 }
 
 /// The version of this program.
-public let version = "0.1.0"
+public let version = "0.3.0"
 
 extension NodeConfiguration {
     /// Takes the value of `--http2`.

@@ -171,7 +171,7 @@ extension MemberEvent {
         switch self {
         case .formatActive(let format):
             "format \(format) is active: versions of rast that do not read it refuse this data directory"
-        case .removed: "this node was removed from the cluster: stop it, and delete its data directory"
+        case .removed: "this node was removed from the cluster: stop it, or undo that with `rast members add`"
         }
     }
 }

@@ -5,7 +5,8 @@ import RastJSON
 import RastKeyValue
 
 extension FuzzTarget {
-    /// Takes one body per line, and parses it as a transaction, an import, a lease, a member, a lock and an option.
+    /// Takes one body per line, and parses it as a transaction, an import, a lease, a member, a lock and an
+    /// option.
     func feedBodies(_ bytes: [UInt8]) throws(Contradiction) {
         var one = Store()
         var other = Store()

@@ -95,6 +95,8 @@ struct RequestFields {
         } else if name.isEqual(to: "hasleader") {
             metadata.requiresLeader = value.isEqual(to: "true")
             return false
+        } else if isGRPC, name.isEqual(to: "user-agent") || name.isEqual(to: "client-api-version") {
+            return false
         } else if name.isEqual(to: "host") {
             guard let authority else { return true }
             hasFlaw =

@@ -276,6 +276,16 @@ public enum Mutant: String, CaseIterable, Sendable {
     case importKeepsRevision
     /// A compaction fails because the limits have dropped its events already (rule 24).
     case compactionRefusedBelowHistory
+    /// A request for progress is answered while a watch of the stream is behind (rule 42).
+    case progressBeforeEvents
+    /// An event is sent without the previous record that its watch wants (rule 42).
+    case previousRecordOmitted
+    /// A stream with `hasleader` outlasts the leader (rule 42).
+    case leaderlessStreamKept
+    /// The call of a canceled stream serves the next one, which gets its late reply (rule 42).
+    case canceledCallReused
+    /// A blocked stream does not continue when its window opens.
+    case windowIgnored
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

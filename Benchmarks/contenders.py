@@ -2,25 +2,27 @@
 import base64
 import json
 import os
+import re
 import shutil
-import socket
 import subprocess
-import time
 
-from cluster import NETWORK_ERRORS, Process, call, die_with_parent, free_port, missing, serve_command, wait_until
+from cluster import NETWORK_ERRORS, Process, call, free_port, missing, serve_command, wait_until
 
 
 def wait_for(what, is_true, seconds=30.0, every=0.005):
     """Polls often, because some benchmarks measure the time until the condition holds."""
-    wait_until(f"no {what}", is_true, seconds, every)
+    return wait_until(f"no {what}", is_true, seconds, every)
+
+
+def version_of(binary):
+    return subprocess.run([binary, "--version"], capture_output=True, text=True).stdout.split("\n")[0]
 
 
 class Contender:
     """A system with one or more nodes. Requests go to `port`, the leader if there is one."""
 
+    name: str
     nodes = 3
-    # The path that shows whether a node leads, and a text in its response. Without it, the first node is the leader.
-    LEADS = None
     scheme = "http"
     # The context of clients, for https.
     tls = None
@@ -69,17 +71,20 @@ class Contender:
         except NETWORK_ERRORS:
             return False
 
-    def find_leader(self):
-        def leads(index):
-            return self.LEADS is None or self.is_answering(index, *self.LEADS)
+    def leads(self, index):
+        return True
 
-        wait_for(f"leader of {self.name}", lambda: any(leads(index) for index in self.processes))
-        self.leader = next(index for index in self.processes if leads(index))
+    def find_leader(self):
+        found = wait_for(f"leader of {self.name}", lambda: [index for index in self.processes if self.leads(index)])
+        self.leader = found[0]
         self.port = self.ports[self.leader]
 
     def select_follower(self):
         """Sends the next requests to a follower, if there is one."""
         self.port = self.ports[(self.leader + 1) % self.nodes]
+
+    def http2_port(self):
+        return self.port
 
     def counter(self):
         """A counter that grows by one with each applied write; None if there is none."""
@@ -88,22 +93,17 @@ class Contender:
     # A request is (method, path, body, headers). In the path, %d stands for the number of the key.
 
     def write(self, value):
-        raise NotImplementedError
+        return "PUT", "/kv/k%d", value, {"Content-Type": "text/plain"}
 
     def read(self):
-        raise NotImplementedError
+        return "GET", "/kv/k%d", None, {}
 
     def local(self):
-        return None
-
-    def transaction(self, value):
-        """Writes a key if it exists."""
-        return None
+        return self.read()
 
 
 class Rast(Contender):
     name = "rast"
-    LEADS = "/status", b'"role":"leader"'
 
     def __init__(self, folder, binary, options=("--max-connections", "15000")):
         """With 10,000 client connections, some of the previous run are still closing, so the default is more."""
@@ -115,7 +115,7 @@ class Rast(Contender):
     missing = staticmethod(missing)
 
     def version(self):
-        return subprocess.run([self.binary, "--version"], capture_output=True, text=True).stdout.strip()
+        return version_of(self.binary)
 
     def run(self, index):
         urls = {node: f"{self.scheme}://127.0.0.1:{port}" for node, port in enumerate(self.ports, 1)}
@@ -126,166 +126,68 @@ class Rast(Contender):
         for index in self.processes:
             wait_for(f"ready node {index + 1} of rast", lambda: self.is_answering(index, "/readyz"))
 
+    def leads(self, index):
+        return self.is_answering(index, "/status", b'"role":"leader"')
+
     def counter(self):
         status = json.loads(call(self.port, "GET", "/status", tls=self.tls)[2])
         return status["store"]["revision"]
 
-    def write(self, value):
-        return "PUT", "/kv/k%d", value, {"Content-Type": "text/plain"}
-
-    def read(self):
-        return "GET", "/kv/k%d", None, {}
-
     def local(self):
         return "GET", "/kv/k%d?consistency=local", None, {}
 
-    def transaction(self, value):
-        body = '{"if":[{"key":"k%d","version":{"gt":0}}],"then":[{"put":{"key":"k%d","value":"' + value + '"}}]}'
-        return "POST", "/txn", body, {"Content-Type": "application/json"}
-
 
 class Etcd(Contender):
-    name = "etcd v2"
-    LEADS = "/v2/stats/self", b'"StateLeader"'
+    """Rates are measured over gRPC. Only the preload, the status and the writes during a failover use JSON."""
 
-    def __init__(self, folder):
+    name = "etcd"
+
+    def __init__(self, folder, binary):
         super().__init__(folder)
+        self.binary = os.path.abspath(shutil.which(binary))
         self.ports = [free_port() for _ in range(self.nodes)]
         self.peer_ports = [free_port() for _ in range(self.nodes)]
 
     @staticmethod
-    def missing():
-        return None if shutil.which("etcd") else "etcd is missing: apt-get install etcd-server"
+    def missing(binary):
+        advice = "name etcd 3.5 or later with --etcd PATH, or leave it out with --contenders rast,nginx"
+        if not shutil.which(binary):
+            return f"{binary} is missing: {advice}"
+        found = re.match(r"etcd Version: (\d+)\.(\d+)\S*", version_of(binary))
+        if not found:
+            return f"{binary} does not report a version of etcd: {advice}"
+        if (int(found[1]), int(found[2])) < (3, 5):
+            return f"{shutil.which(binary)} is too old ({found[0]}): {advice}"
+        return None
 
     def version(self):
-        return subprocess.run(["etcd", "--version"], capture_output=True, text=True).stdout.split("\n")[0]
+        return version_of(self.binary)
 
     def run(self, index):
         cluster = ",".join(f"n{i}=http://127.0.0.1:{port}" for i, port in enumerate(self.peer_ports))
         own, peer = f"http://127.0.0.1:{self.ports[index]}", f"http://127.0.0.1:{self.peer_ports[index]}"
         self.spawn(
             index,
-            ["etcd", "--name", f"n{index}", "--data-dir", os.path.join(self.folder, str(index))]
+            [self.binary, "--name", f"n{index}", "--data-dir", os.path.join(self.folder, str(index))]
             + ["--listen-client-urls", own, "--advertise-client-urls", own, "--listen-peer-urls", peer]
-            + ["--initial-advertise-peer-urls", peer, "--initial-cluster", cluster]
-            + ["--enable-v2=true", "--logger=zap", "--log-level=error"],
+            + ["--initial-advertise-peer-urls", peer, "--initial-cluster", cluster, "--log-level=error"],
         )
 
     def wait_until_ready(self):
         for index in self.processes:
             wait_for(f"healthy node {index} of etcd", lambda: self.is_answering(index, "/health", b'"true"'))
 
-    def counter(self):
-        return int(call(self.port, "GET", "/v2/keys/k0")[1]["X-Etcd-Index"])
-
-    def write(self, value):
-        form = {"Content-Type": "application/x-www-form-urlencoded"}
-        return "PUT", "/v2/keys/k%d", "value=" + value, form
-
-    def read(self):
-        return "GET", "/v2/keys/k%d?quorum=true", None, {}
-
-    def local(self):
-        return "GET", "/v2/keys/k%d", None, {}
-
-
-class EtcdGateway(Etcd):
-    name = "etcd v3 JSON"
+    def leads(self, index):
+        status = json.loads(call(self.ports[index], "POST", "/v3/maintenance/status", "{}")[2])
+        return "leader" in status and status["leader"] == status["header"]["member_id"]
 
     def counter(self):
-        body = json.dumps({"key": base64.b64encode(b"k0").decode()})
-        header = json.loads(call(self.port, "POST", "/v3/kv/range", body)[2])["header"]
-        return int(header["revision"])
+        return int(json.loads(call(self.port, "POST", "/v3/kv/range", '{"key":"AA=="}')[2])["header"]["revision"])
 
-    # Keys are base64-encoded, because the gateway requires it.
     def write(self, value):
+        """In the body, %s stands for the key's name in base64."""
         encoded = base64.b64encode(value.encode()).decode()
         return "POST", "/v3/kv/put", '{"key":"%s","value":"' + encoded + '"}', {"Content-Type": "application/json"}
-
-    def read(self):
-        return "POST", "/v3/kv/range", '{"key":"%s"}', {"Content-Type": "application/json"}
-
-    def local(self):
-        return "POST", "/v3/kv/range", '{"key":"%s","serializable":true}', {"Content-Type": "application/json"}
-
-    def transaction(self, value):
-        put = {"key": "%s", "value": base64.b64encode(value.encode()).decode()}
-        exists = {"key": "%s", "target": "VERSION", "result": "GREATER", "version": 0}
-        body = json.dumps({"compare": [exists], "success": [{"request_put": put}]}, separators=(",", ":"))
-        return "POST", "/v3/kv/txn", body, {"Content-Type": "application/json"}
-
-
-class RastGateway(Rast):
-    """rast, with the same requests as etcd."""
-
-    name = "rast /v3"
-    write, read, local, transaction = EtcdGateway.write, EtcdGateway.read, EtcdGateway.local, EtcdGateway.transaction
-
-
-class GoRaft(Contender):
-    """The server in Benchmarks/go. It is built into the results folder."""
-
-    name = "Go raft"
-    LEADS = "/status", b'"leads":true'
-    SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "go", "main.go")
-    LIBRARIES = "/usr/share/gocode"
-    PACKAGES = {
-        "golang-github-hashicorp-raft-dev": "hashicorp/raft",
-        "golang-github-hashicorp-raft-boltdb-dev": "hashicorp/raft-boltdb",
-        "golang-github-boltdb-bolt-dev": "boltdb/bolt",
-    }
-
-    def __init__(self, folder, output):
-        super().__init__(folder)
-        self.ports = [free_port() for _ in range(self.nodes)]
-        self.peers = [f"127.0.0.1:{free_port()}" for _ in range(self.nodes)]
-        self.binary = os.path.abspath(os.path.join(output, "go-raft"))
-        self.build(os.path.join(output, "go-cache"))
-
-    @staticmethod
-    def missing():
-        wanted = [] if shutil.which("go") else ["golang-go"]
-        for package, path in GoRaft.PACKAGES.items():
-            if not os.path.isdir(os.path.join(GoRaft.LIBRARIES, "src/github.com", path)):
-                wanted.append(package)
-        return f"build packages are missing: apt-get install {' '.join(wanted)}" if wanted else None
-
-    def build(self, cache):
-        """Builds the server. Go skips this if nothing has changed."""
-        version = subprocess.run(
-            ["dpkg-query", "-W", "-f", "${Version}", next(iter(self.PACKAGES))], capture_output=True, text=True
-        ).stdout
-        stamp = f"-X 'main.libraries=hashicorp/raft {version}'"
-        done = subprocess.run(
-            ["go", "build", "-ldflags", stamp, "-o", self.binary, self.SOURCE],
-            # Without cgo, so that no C compiler is needed.
-            env=os.environ
-            | {"GO111MODULE": "off", "GOPATH": self.LIBRARIES, "GOCACHE": cache, "GOFLAGS": "", "CGO_ENABLED": "0"},
-            capture_output=True,
-            text=True,
-        )
-        if done.returncode != 0:
-            raise SystemExit(f"compare: {self.SOURCE} does not build:\n{done.stderr}")
-
-    def version(self):
-        return subprocess.run([self.binary, "-version"], capture_output=True, text=True).stdout.strip()
-
-    def run(self, index):
-        self.spawn(
-            index,
-            [self.binary, "-listen", f"127.0.0.1:{self.ports[index]}", "-raft", self.peers[index]]
-            + ["-peers", ",".join(self.peers), "-data", os.path.join(self.folder, str(index))],
-        )
-
-    def wait_until_ready(self):
-        for index in self.processes:
-            wait_for(f"leader for node {index} of Go", lambda: self.is_answering(index, "/status", b'"leader":"1'))
-
-    def counter(self):
-        return json.loads(call(self.port, "GET", "/status")[2])["applied"]
-
-    # It has the same API as rast.
-    write, read, local = Rast.write, Rast.read, Rast.local
 
 
 class Nginx(Contender):
@@ -297,14 +199,15 @@ class Nginx(Contender):
     http {
         access_log off; keepalive_requests 100000000; client_body_temp_path %(folder)s/body;
         proxy_temp_path %(folder)s/p; fastcgi_temp_path %(folder)s/f; uwsgi_temp_path %(folder)s/u;
-        scgi_temp_path %(folder)s/s;
+        scgi_temp_path %(folder)s/s; http2_max_concurrent_streams 256;
+        server { listen 127.0.0.1:%(http2)d http2; location / { return 200 "ok"; } }
         server { listen 127.0.0.1:%(port)d reuseport; location / { return 200 "ok"; } }
     }
     """
 
     def __init__(self, folder):
         super().__init__(folder)
-        self.ports = [free_port()]
+        self.ports = [free_port(), free_port()]
 
     @staticmethod
     def binary():
@@ -319,72 +222,14 @@ class Nginx(Contender):
 
     def run(self, index):
         file = os.path.join(self.folder, "nginx.conf")
+        port, http2 = self.ports
         with open(file, "w") as configuration:
-            configuration.write(self.CONFIGURATION % {"folder": self.folder, "port": self.ports[0]})
+            configuration.write(self.CONFIGURATION % {"folder": self.folder, "port": port, "http2": http2})
         self.spawn(index, [self.binary(), "-c", file, "-p", self.folder])
 
     def wait_until_ready(self):
         wait_for("nginx", lambda: self.is_answering(0, "/"))
 
-    def write(self, value):
-        return "PUT", "/kv/k%d", value, {"Content-Type": "text/plain"}
-
-    def read(self):
-        return "GET", "/kv/k%d", None, {}
-
-    def local(self):
-        return self.read()
-
-
-class Redis(Contender):
-    """One node that syncs every write. It has no HTTP API, so redis-benchmark sends the requests."""
-
-    name = "redis"
-    nodes = 1
-
-    def __init__(self, folder):
-        super().__init__(folder)
-        self.ports = [free_port()]
-
-    @staticmethod
-    def missing():
-        found = shutil.which("redis-server") and shutil.which("redis-benchmark")
-        return None if found else "redis is missing: apt-get install redis-server redis-tools"
-
-    def version(self):
-        said = subprocess.run(["redis-server", "--version"], capture_output=True, text=True).stdout
-        return said.split(" sha=")[0]
-
-    def run(self, index):
-        self.spawn(
-            index,
-            ["redis-server", "--port", str(self.ports[0]), "--bind", "127.0.0.1", "--dir", self.folder]
-            + ["--appendonly", "yes", "--appendfsync", "always", "--save", ""],
-        )
-
-    def wait_until_ready(self):
-        def is_there():
-            with socket.socket() as probe:
-                return probe.connect_ex(("127.0.0.1", self.ports[0])) == 0
-
-        wait_for("redis", is_there)
-
-    def load(self, test, connections, count, keys, value):
-        """Runs redis-benchmark. Returns the same fields as `wrk`, or None if there is no such test."""
-        if test not in ("put", "get"):
-            return None
-        began = time.monotonic()
-        done = subprocess.run(
-            ["redis-benchmark", "-p", str(self.ports[0]), "-t", "set" if test == "put" else "get", "--csv"]
-            + ["-n", str(count), "-c", str(connections), "-d", str(value), "-r", str(keys)],
-            capture_output=True,
-            text=True,
-            check=True,
-            preexec_fn=die_with_parent,
-        )
-        seconds = time.monotonic() - began
-        names, values = (line.strip().strip('"').split('","') for line in done.stdout.strip().split("\n")[-2:])
-        row = dict(zip(names, values))
-        found = {"requests": count, "microseconds": count / float(row["rps"]) * 1e6, "seconds": seconds}
-        found |= {key: float(row[f"{key}_latency_ms"]) * 1e3 for key in ("p50", "p99", "max")}
-        return found | {"refused": 0, "broken": 0, "late": 0}
+    def http2_port(self):
+        """Before version 1.25, a port without TLS serves either HTTP/1.1 or HTTP/2."""
+        return self.ports[1]

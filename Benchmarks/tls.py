@@ -8,7 +8,6 @@ import contenders
 from cluster import die_with_parent
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-TESTS = ("new", "resumed")
 CIPHER, GROUP = "TLS_AES_128_GCM_SHA256", "X25519"
 DESCRIPTION = f"TLS 1.3, {CIPHER}, {GROUP}, one ECDSA P-256 certificate. nginx has one worker."
 # wrk has no options for TLS, so OpenSSL's own configuration limits the offer of all clients.

@@ -75,7 +75,7 @@ struct EncodingTests {
             try Endpoint.list("http://a:1, http://b:2,http://a:1").map(\.description) == [
                 "http://a:1", "http://b:2",
             ])
-        #expect(throws: Endpoint.InvalidURL.self) { try Endpoint.list("http://a:1,") }
+        #expect(throws: Endpoint.InvalidURL.self) { try Endpoint.list(" ,") }
         #expect(
             try Endpoint.list("https://a,http://a:443").map(\.description) == [
                 "https://a:443", "http://a:443",

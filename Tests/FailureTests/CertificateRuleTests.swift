@@ -37,7 +37,7 @@ extension Failures {
         func names() throws {
             for name in ["n2", "web"] { try issue(name) }
             try shell.run("\(serve) --peer-allow-name n1", 2, "needs --peer-tls-cert")
-            try shell.run("\(serve) \(peer("n1")) --peer-allow-name n1,", 2, "expects names")
+            try shell.run("\(serve) \(peer("n1")) --peer-allow-name ,", 2, "expects names")
             try shell.run("RAST_PEER_ALLOW_NAME='n*' \(serve) \(peer("web"))", 2, "--peer-tls-cert web: ")
             try write("options", #"{"peer-allow-name":"other,n*"}"#)
             try shell.start("\(serve) \(peer("n1")) --config options", until: LogMessage.becameLeader)

@@ -44,7 +44,7 @@ public struct Versions: Sendable {
     /// The slots in use, by the last change of their lists.
     private var order = SlotOrder()
     /// The slots of the lists above `largeBytes`, which is 1/128 of the budget.
-    private var large: Set<Int> = []
+    private var large = SlotOrder()
     private var largeBytes = 0
 
     private static let chunkLists = 256
@@ -60,7 +60,7 @@ public struct Versions: Sendable {
         let (before, after) = self[slot].bytes(around: body)
         bytes &+= after &- before
         guard (before > largeBytes) != (after > largeBytes) else { return }
-        if after > largeBytes { large.insert(slot) } else { large.remove(slot) }
+        if after > largeBytes { large.append(slot) } else { large.remove(slot) }
     }
 
     /// The time of a write in seconds since 1970; 0 if it is not known.
@@ -204,7 +204,8 @@ extension Versions {
 
     private mutating func findLargeLists() {
         largeBytes = (summary?.bytesMax ?? 0) / 128
-        large = Set((0..<slotCount).filter { self[$0].bytes > largeBytes })
+        large = SlotOrder()
+        for slot in 0..<slotCount where self[slot].bytes > largeBytes { large.append(slot) }
     }
 
     /// Frees a little more than necessary, so that few writes need this. Returns its effort.
@@ -239,9 +240,9 @@ extension Versions {
     /// Leaves half of the budget to the other keys, however large and busy some are.
     private mutating func cutLargeLists(to share: Int) {
         var limit = share
-        while limit > 0, large.reduce(0, { $0 + self[$1].bytes }) > share {
+        while limit > 0, large.newestFirst.reduce(0, { $0 + self[$1].bytes }) > share {
             let bytesMax = max(limit, largeBytes)
-            for slot in large.sorted() {
+            for slot in Array(large.newestFirst) {
                 change(slot) { while $0.bytes > bytesMax, $0.valueCount > 0 { $0.dropOldest() } }
             }
             limit /= 2

@@ -102,9 +102,8 @@ extension Permission {
 }
 
 extension JSONWriter {
-    /// The most bytes of one text. The longest key fits, and so does a short one with a percent-escape for
-    /// each byte.
-    private static let untrustedBytesMax = max(Command.keyBytesMax, 4 + 3 * Command.shortKeyBytesMax)
+    /// The most bytes of one text. A key of rast's own API fits with a percent-escape for each byte.
+    private static let untrustedBytesMax = 4 + 3 * Command.shortKeyBytesMax
 
     /// A client's text. Characters that a terminal would act on are escaped, and a long text ends with "…".
     mutating func field(_ name: StaticString, untrusted text: [UInt8]?) {

@@ -30,7 +30,7 @@ public struct Frontend: ~Copyable {
     var departing: [CallID] = []
     /// Peers' connections that are not registered with the urgent poller yet.
     var newPeers: [SlotToken] = []
-    /// The phase of the shutdown that connections of HTTP/2 were told about.
+    /// The phase of the shutdown that connections of HTTP/2 have announced.
     var announcedPhase: (isLeaving: Bool, isStopping: Bool) = (false, false)
 
     public init(

@@ -13,7 +13,7 @@ internal import CRastNghttp2
     public internal(set) var isWithinFields = false
     /// The number of complete frames so far.
     public internal(set) var frameCount = 0
-    /// Whether the client has been told which streams are the last.
+    /// Whether the GOAWAY is sent that names the last stream.
     public private(set) var hasGoneAway = false
 
     private(set) var raw: OpaquePointer?

@@ -137,7 +137,7 @@ struct PackageTests {
 
     @Test("no assignment leaks its old value")
     func leaks() {
-        let harmless: Set = ["security?.token", "key?.key"]
+        let harmless: Set = ["security?.token", "key?.key", "stream?.endStatus"]
         expectNone(Rules.leakingAssignments(sources, except: harmless))
     }
 

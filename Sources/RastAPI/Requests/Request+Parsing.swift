@@ -104,15 +104,12 @@ extension Request {
         case .changeMembers:
             if route != .members { try readMember(head, in: bytes) }
             fallthrough
-        case .transaction, .deleteRange, .revert:
+        case .transaction, .deleteRange, .revert, .importKeys:
             try readManyFields(head)
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
             let isTransaction = action == .transaction
             bodyBytesMax = isTransaction ? Request.transactionBytesMax : Request.objectBytesMax
-        case .importKeys:
-            try readManyFields(head)
-            mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
-            bodyBytesMax = Request.base64BodyBytesMax(limits)
+            if action == .importKeys { bodyBytesMax = Request.base64BodyBytesMax(limits) }
         case .tokens, .changeTokens:
             if route == .namedToken {
                 try readKey(head, after: "/cluster/tokens/", in: bytes, scratch: &scratch)

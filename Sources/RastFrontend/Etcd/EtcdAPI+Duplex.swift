@@ -143,3 +143,10 @@ extension EtcdAPI {
         calls.follow(id)
     }
 }
+
+extension NoLeader {
+    /// Whether this node's store and history are sound.
+    var lacksOnlyLeader: Bool {
+        [.noQuorum, .election, .unreachable, .notLeading].contains(reason)
+    }
+}

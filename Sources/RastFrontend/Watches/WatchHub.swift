@@ -396,10 +396,3 @@ final class WatchHub {
         }
     }
 }
-
-extension NoLeader {
-    /// Whether this node's store and history are sound.
-    fileprivate var lacksOnlyLeader: Bool {
-        [.noQuorum, .election, .unreachable, .notLeading].contains(reason)
-    }
-}

@@ -1,3 +1,4 @@
+# Generated from docker/chart by scripts/manifests.
 # Allows Kubernetes to evict one node at a time, because two of three are the majority.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -7,6 +8,8 @@ metadata:
     app.kubernetes.io/name: rast
 spec:
   maxUnavailable: 1
+  # Without a leader no pod is ready, and by default none could be evicted.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: rast

@@ -1,5 +1,5 @@
-# In addition to tokens, admits only the nodes, and pods of this namespace with the label rast-client. It needs a
-# cluster network that enforces policies.
+# Generated from docker/chart by scripts/manifests.
+# In addition to tokens, limits the pods that can connect. It needs a cluster network that enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -14,10 +14,14 @@ spec:
   ingress:
     - from:
         - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: rast
+            matchExpressions:
+              - {key: app.kubernetes.io/name, operator: In, values: [rast, rast-backup]}
         - podSelector:
             matchLabels:
               rast-client: "true"
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels:
+              app.kubernetes.io/name: prometheus
       ports:
         - port: https

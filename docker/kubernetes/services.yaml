@@ -1,3 +1,4 @@
+# Generated from docker/chart by scripts/manifests.
 # The service for clients: any node that is ready.
 apiVersion: v1
 kind: Service
@@ -13,13 +14,14 @@ spec:
       port: 8001
       targetPort: https
 ---
-# DNS names of the nodes for each other.
+# All nodes, also without a leader: for peers, Prometheus, `rast status` and local reads.
 apiVersion: v1
 kind: Service
 metadata:
   name: rast-peers
   labels:
     app.kubernetes.io/name: rast
+    app.kubernetes.io/component: peers
 spec:
   clusterIP: None
   # Nodes must find each other to become ready.

@@ -1,5 +1,5 @@
-# Three nodes: rast-0, rast-1 and rast-2 are nodes 1, 2 and 3. They need the secrets rast-tls and rast-tokens, which
-# docs/operations/containers.md creates.
+# Generated from docker/chart by scripts/manifests.
+# The nodes: pod 0 is node 1, and so on.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: rast
 spec:
-  # `kubectl scale` does not change the members of the cluster.
+  # At least 3. The members follow this number: see node.sh.
   replicas: 3
   serviceName: rast-peers
   # Start all nodes at once, because none is ready before a majority runs.
@@ -31,10 +31,18 @@ spec:
       automountServiceAccountToken: false
       # Otherwise Kubernetes sets variables such as RAST_PORT for the service, which conflict with rast's options.
       enableServiceLinks: false
-      # On SIGTERM, a node serves requests for --drain-time, then finishes the last ones for at most 5 s.
-      terminationGracePeriodSeconds: 30
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      # For `node.sh stop`, --drain-time, and the last requests.
+      terminationGracePeriodSeconds: 60
       affinity:
-        # If a machine with two nodes fails, the majority is lost.
+        # If a machine with two of three nodes fails, the majority is lost.
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
@@ -48,28 +56,26 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: rast
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
       containers:
         - name: rast
-          # Use the name in your registry with a version, not `latest`.
-          image: rast:0.1.0
+          image: "rast:0.3.0"
           imagePullPolicy: IfNotPresent
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          command: [bash, /scripts/node.sh, start]
           args:
-            - serve
-            - --id=hostname
             # All IPv4 and IPv6 addresses of the pod.
             - --listen=*:8001
             - --data=/data
-            # Names that end in `svc` resolve in all namespaces, with any cluster domain.
-            - >-
-              --peers=1=https://rast-0.rast-peers.$(NAMESPACE).svc:8001,2=https://rast-1.rast-peers.$(NAMESPACE).svc:8001,3=https://rast-2.rast-peers.$(NAMESPACE).svc:8001
             - --tls-cert=/tls/tls.crt
             - --tls-key=/tls/tls.key
             - --peer-tls-cert=/tls/tls.crt
@@ -80,16 +86,25 @@ spec:
             - --redirect=no
             # A pod gets new connections for a moment after SIGTERM, until the service no longer names it.
             - --drain-time=5s
+          lifecycle:
+            preStop:
+              exec:
+                command: [bash, /scripts/node.sh, stop]
           env:
             - name: NAMESPACE
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            # For client commands in the pod.
+            # Names that end in `svc` resolve in all namespaces, with any cluster domain.
+            - name: PEER_DOMAIN
+              value: rast-peers.$(NAMESPACE).svc
+            # For node.sh, and for `kubectl exec`.
             - name: RAST_ENDPOINTS
               value: https://localhost:8001
             - name: RAST_CACERT
               value: /tls/ca.crt
+            - name: RAST_TOKEN_FILE
+              value: /tokens/nodes
           ports:
             - name: https
               containerPort: 8001
@@ -120,21 +135,12 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          resources:
-            # All keys and values are in memory, so its size limits the data.
-            requests:
-              cpu: 250m
-              memory: 1Gi
-            limits:
-              memory: 1Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: scripts
+              mountPath: /scripts
+              readOnly: true
             # Without subPath, Kubernetes updates these files when a secret changes, and the node reloads them.
             - name: tls
               mountPath: /tls
@@ -143,6 +149,10 @@ spec:
               mountPath: /tokens
               readOnly: true
       volumes:
+        - name: scripts
+          configMap:
+            name: rast
+            items: [{key: node.sh, path: node.sh}]
         # Mode 288 is 0440: the files belong to root, and the node reads them through fsGroup.
         - name: tls
           secret:
@@ -152,11 +162,11 @@ spec:
           secret:
             secretName: rast-tokens
             defaultMode: 288
+            items: [{key: tokens.json, path: tokens.json}, {key: nodes, path: nodes}]
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
-        # Use a disk with fast syncs, because every write waits for them on a majority.
         accessModes: [ReadWriteOnce]
         resources:
           requests:

@@ -1,0 +1,29 @@
+{{- if .Values.backup.enabled }}
+{{- $name := include "rast.name" . -}}
+# Writes a verified backup, and then removes the oldest ones.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}-backup
+  labels:
+    app.kubernetes.io/name: {{ $name }}-backup
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      {{- include "rast.backupJob" . | nindent 6 }}
+{{- if not .Values.backup.storage.existingClaim }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ include "rast.backupClaim" . }}
+  labels:
+    app.kubernetes.io/name: {{ $name }}-backup
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  {{- include "rast.claim" .Values.backup.storage | nindent 2 }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,26 @@
+{{- $name := include "rast.name" . -}}
+# The script of the nodes, and the pods that an operator starts for a restore.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  labels:
+    app.kubernetes.io/name: {{ $name }}
+data:
+  node.sh: |
+    {{- .Files.Get "files/node.sh" | trim | nindent 4 }}
+  {{- if .Values.backup.enabled }}
+  backups: |
+    {{- include "rast.idlePod" (dict "root" . "name" (printf "%s-backups" $name) "claim" (include "rast.backupClaim" .) "folder" "/backups") | nindent 4 }}
+  {{- end }}
+  restore: |
+    apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
+      name: data-{{ $name }}-0
+      labels:
+        app.kubernetes.io/name: {{ $name }}
+    spec:
+      {{- include "rast.claim" .Values.storage | nindent 6 }}
+    ---
+    {{- include "rast.idlePod" (dict "root" . "name" (printf "%s-restore" $name) "claim" (printf "data-%s-0" $name) "folder" "/data") | nindent 4 }}

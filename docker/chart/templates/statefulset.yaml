@@ -1,0 +1,167 @@
+{{- $name := include "rast.name" . }}
+{{- if has (int .Values.replicas) (list 1 2) }}
+{{- fail "replicas must be 0 or at least 3: the first three pods are always members, and two of them must run." }}
+{{- end -}}
+# The nodes: pod 0 is node 1, and so on.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels:
+    app.kubernetes.io/name: {{ $name }}
+spec:
+  # At least 3. The members follow this number: see node.sh.
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-peers
+  # Start all nodes at once, because none is ready before a majority runs.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  minReadySeconds: 10
+  # Always keep the volumes: a lost one can be restored only while a majority has its data.
+  persistentVolumeClaimRetentionPolicy:
+    whenDeleted: Retain
+    whenScaled: Retain
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: {{ $name }}
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: {{ $name }}
+      {{- with .Values.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      {{- include "rast.pod" . | nindent 6 }}
+      # For `node.sh stop`, --drain-time, and the last requests.
+      terminationGracePeriodSeconds: 60
+      affinity:
+        # If a machine with two of three nodes fails, the majority is lost.
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: {{ $name }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: {{ $name }}
+          {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: {{ $name }}
+      containers:
+        - name: rast
+          {{- include "rast.container" . | nindent 10 }}
+          command: [bash, /scripts/node.sh, start]
+          args:
+            # All IPv4 and IPv6 addresses of the pod.
+            - --listen=*:8001
+            - --data=/data
+            - --tls-cert=/tls/tls.crt
+            - --tls-key=/tls/tls.key
+            - --peer-tls-cert=/tls/tls.crt
+            - --peer-tls-key=/tls/tls.key
+            - --peer-tls-ca=/tls/ca.crt
+            - --tokens=/tokens/tokens.json
+            # Clients outside, for example with `kubectl port-forward`, cannot resolve the leader's name.
+            - --redirect=no
+            # A pod gets new connections for a moment after SIGTERM, until the service no longer names it.
+            - --drain-time=5s
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          lifecycle:
+            preStop:
+              exec:
+                command: [bash, /scripts/node.sh, stop]
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            # Names that end in `svc` resolve in all namespaces, with any cluster domain.
+            - name: PEER_DOMAIN
+              value: {{ $name }}-peers.$(NAMESPACE).svc
+            # For node.sh, and for `kubectl exec`.
+            - name: RAST_ENDPOINTS
+              value: https://localhost:8001
+            - name: RAST_CACERT
+              value: /tls/ca.crt
+            - name: RAST_TOKEN_FILE
+              value: /tokens/nodes
+          ports:
+            - name: https
+              containerPort: 8001
+          # A node responds while it loads its data. The other probes start after the first success, within ten minutes.
+          startupProbe:
+            httpGet:
+              path: /livez
+              port: https
+              scheme: HTTPS
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          # Liveness does not depend on quorum, peers or disk.
+          livenessProbe:
+            httpGet:
+              path: /livez
+              port: https
+              scheme: HTTPS
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # Ready means that the node knows a leader and has applied nearly all entries.
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: https
+              scheme: HTTPS
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          volumeMounts:
+            - name: data
+              mountPath: /data
+            - name: scripts
+              mountPath: /scripts
+              readOnly: true
+            # Without subPath, Kubernetes updates these files when a secret changes, and the node reloads them.
+            - name: tls
+              mountPath: /tls
+              readOnly: true
+            - name: tokens
+              mountPath: /tokens
+              readOnly: true
+      volumes:
+        - name: scripts
+          configMap:
+            name: {{ $name }}
+            items: [{key: node.sh, path: node.sh}]
+        # Mode 288 is 0440: the files belong to root, and the node reads them through fsGroup.
+        - name: tls
+          secret:
+            secretName: {{ include "rast.tlsSecret" . }}
+            defaultMode: 288
+        - name: tokens
+          secret:
+            secretName: {{ include "rast.tokensSecret" . }}
+            defaultMode: 288
+            items: [{key: tokens.json, path: tokens.json}, {key: nodes, path: nodes}]
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        {{- include "rast.claim" .Values.storage | nindent 8 }}

@@ -1,0 +1,31 @@
+{{- /* The secrets outlive the release, as its volumes do. To renew the certificate, delete its secret and upgrade. */}}
+{{- if not (or .Values.tls.existingSecret .Values.tls.certManager.enabled) }}
+{{- $name := include "rast.name" . }}
+{{- $ca := (lookup "v1" "Secret" .Release.Namespace (printf "%s-ca" $name)).data }}
+{{- $node := (lookup "v1" "Secret" .Release.Namespace (include "rast.tlsSecret" .)).data }}
+{{- if not (or $ca $node) }}
+{{- $new := genCA (printf "%s CA" $name) 3650 }}
+{{- $ca = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) }}
+{{- end }}
+{{- if not $node }}
+{{- $signer := buildCustomCert (get $ca "tls.crt") (get $ca "tls.key") }}
+{{- $new := genSignedCert $name nil (include "rast.hosts" . | fromJsonArray) 825 $signer }}
+{{- $node = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) "ca.crt" (get $ca "tls.crt") }}
+{{- end }}
+{{- range $suffix, $data := dict "ca" $ca "tls" $node }}
+{{- if $data }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $name }}-{{ $suffix }}
+  labels:
+    app.kubernetes.io/name: {{ $name }}
+  annotations:
+    helm.sh/resource-policy: keep
+type: kubernetes.io/tls
+data:
+  {{- toYaml $data | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,90 @@
+# The values of the chart, which docs/operations/containers.md explains.
+
+# The number of nodes: 3, 5 or 7. Changing it changes the members. 0 stops the cluster, and keeps its data.
+replicas: 3
+
+image:
+  # The name in your registry.
+  repository: rast
+  # Empty: the chart's version.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Further options of `rast serve`, such as --election-timeout=1s.
+extraArgs: []
+
+# All keys and values are in memory, so its limit sets the size of the store.
+resources:
+  requests:
+    cpu: 250m
+    memory: 1Gi
+  limits:
+    memory: 1Gi
+
+# Use a class with fast syncs, because every write waits for them on a majority.
+storage:
+  size: 10Gi
+  className: ""
+
+# `required` gives each node its own machine. With `preferred`, the loss of one machine can stop the cluster.
+antiAffinity: required
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+
+# For all pods. On OpenShift, set the three ids to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+# By default, Helm makes a CA and a certificate at the installation, and keeps them.
+tls:
+  # Instead, a secret with tls.crt, tls.key and ca.crt.
+  existingSecret: ""
+  certManager:
+    enabled: false
+    # Empty: a CA for this cluster alone. Every certificate of another issuer's CA can act as a peer, unless
+    # extraArgs has --peer-allow-name.
+    issuerRef: {}
+  # Further DNS names for the certificate.
+  extraHosts: []
+
+# By default, Helm makes the tokens at the installation, and keeps them.
+tokens:
+  # Instead, a secret with tokens.json, and with the tokens `nodes` (an admin), `backup` and `metrics`.
+  existingSecret: ""
+
+backup:
+  enabled: true
+  schedule: "17 3 * * *"
+  keep: 14
+  # Choose storage that does not fail with that of the nodes.
+  storage:
+    size: 20Gi
+    className: ""
+    existingClaim: ""
+
+# Needs the Prometheus operator.
+serviceMonitor:
+  enabled: false
+  interval: 15s
+  labels: {}
+
+networkPolicy:
+  enabled: true
+  # The pods that may connect, besides those of the chart.
+  from:
+    - podSelector:
+        matchLabels:
+          rast-client: "true"
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: prometheus

@@ -1,0 +1,147 @@
+# Generated from docker/chart by scripts/manifests.
+# The script of the nodes, and the pods that an operator starts for a restore.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: rast
+  labels:
+    app.kubernetes.io/name: rast
+data:
+  node.sh: |
+    #!/bin/bash
+    # Makes the members follow the pods: `node.sh start OPTION…` runs a node, and `node.sh stop` precedes its SIGTERM.
+    #
+    # The first three pods found the cluster, and stay members. Each further one is a member only while it runs, because a
+    # pod cannot tell whether it will return. The leader refuses every change that would lose the quorum.
+    set -euo pipefail
+    founders=3
+    id=$((${HOSTNAME##*-} + 1))
+    url() { echo "https://${HOSTNAME%-*}-$(($1 - 1)).$PEER_DOMAIN:8001"; }
+    endpoints=$(url 1),$(url 2),$(url 3)
+
+    # Changes nothing if this node is a voter already.
+    add() { until rast members add $id --url "$(url $id)" --role voter --endpoints "$endpoints" >&2; do sleep 1; done; }
+
+    start() {
+        local members=(--join "$endpoints" --role voter)
+        [ $id -gt $founders ] || members=(--peers "1=$(url 1),2=$(url 2),3=$(url 3)")
+        if [ $id -gt $founders ] && [ ! -e /data/rast.json ]; then
+            # --join refuses an id that was removed.
+            add
+        else
+            # The quorum may need this node first.
+            add &
+        fi
+        exec rast serve --id $id --advertise "$(url $id)" "${members[@]}" "$@"
+    }
+
+    stop() {
+        # A removed node refuses requests, so the service must drop it first. Founders wait too: if all pods stop together,
+        # the removals need them.
+        sleep 3
+        [ $id -gt $founders ] || return 0
+        # The leader makes one change at a time.
+        for _ in {1..8}; do
+            if rast members remove $id --endpoints "$endpoints,$(url $id)"; then return; fi
+            sleep 0.5
+        done
+        return 1
+    }
+
+    "$@"
+  backups: |
+    apiVersion: v1
+    kind: Pod
+    metadata:
+      name: rast-backups
+    spec:
+      # rast never calls Kubernetes.
+      automountServiceAccountToken: false
+      # Otherwise Kubernetes sets variables such as RAST_PORT for the service, which conflict with rast's options.
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 1
+      containers:
+        - name: shell
+          image: "rast:0.3.0"
+          imagePullPolicy: IfNotPresent
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          command: [sleep, infinity]
+          volumeMounts:
+            - name: files
+              mountPath: /backups
+      volumes:
+        - name: files
+          persistentVolumeClaim:
+            claimName: rast-backups
+  restore: |
+    apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
+      name: data-rast-0
+      labels:
+        app.kubernetes.io/name: rast
+    spec:
+      accessModes: [ReadWriteOnce]
+      resources:
+        requests:
+          storage: 10Gi
+    ---
+    apiVersion: v1
+    kind: Pod
+    metadata:
+      name: rast-restore
+    spec:
+      # rast never calls Kubernetes.
+      automountServiceAccountToken: false
+      # Otherwise Kubernetes sets variables such as RAST_PORT for the service, which conflict with rast's options.
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 1
+      containers:
+        - name: shell
+          image: "rast:0.3.0"
+          imagePullPolicy: IfNotPresent
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          command: [sleep, infinity]
+          volumeMounts:
+            - name: files
+              mountPath: /data
+      volumes:
+        - name: files
+          persistentVolumeClaim:
+            claimName: data-rast-0

@@ -36,7 +36,6 @@ servers:
 security:
   - { bearer: [] }
   - { basic: [] }
-  - { clientCertificate: [] }
   - {}
 tags:
   - { name: keys, description: Keys and values. }
@@ -88,6 +87,10 @@ paths:
             Rast-Applied-Index: { $ref: '#/components/headers/Rast-Applied-Index' }
             Rast-Leader-Contact: { $ref: '#/components/headers/Rast-Leader-Contact' }
           content:
+            # Generators take the first type for the result.
+            application/octet-stream:
+              schema: { type: string, format: binary, maxLength: 1048576 }
+              example: any bytes
             application/json:
               schema:
                 description: An entry with `format=json`, or versions with `history`. Otherwise, the stored value, if its type is JSON.
@@ -169,14 +172,9 @@ paths:
         - $ref: '#/components/parameters/IfNoneMatch'
       requestBody:
         required: true
-        description: The value, which can be any bytes from 0 to 1 MiB (`--max-value-size`).
+        description: The value, which can be any bytes from 0 to 1 MiB (`--max-value-size`), with any type.
         content:
-          text/plain:
-            schema: { type: string, maxLength: 1048576 }
-            examples: { greeting: { value: hello } }
-          application/json:
-            schema: {}
-            examples: { setting: { summary: 'stored unchanged, without parsing it', value: { retries: 3 } } }
+          # With a second type here, generated clients would encode the value.
           application/octet-stream:
             schema: { type: string, format: binary, maxLength: 1048576 }
             example: any bytes
@@ -834,7 +832,7 @@ paths:
             Rast-Revision: { $ref: '#/components/headers/Rast-Revision' }
             Rast-Applied-Index: { $ref: '#/components/headers/Rast-Applied-Index' }
             Rast-Leader-Contact: { $ref: '#/components/headers/Rast-Leader-Contact' }
-          content: { application/gzip: {} }
+          content: { application/gzip: { schema: { type: string, format: binary } } }
         '307': { $ref: '#/components/responses/NotLeader' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/CrossOrigin' }
@@ -1547,7 +1545,6 @@ components:
   securitySchemes:
     bearer: { type: http, scheme: bearer, description: 'A token of `rast token create`, for nodes with `--tokens`.' }
     basic: { type: http, scheme: basic, description: The same token as the password. The user name is ignored. }
-    clientCertificate: { type: mutualTLS, description: 'For nodes with `--tls-client-ca`. It does not replace a token.' }
   links:
     Read:
       operationId: getKey
@@ -1600,7 +1597,7 @@ components:
       description: >-
         If this is `no` or `false`, a node that does not lead forwards the request, instead of redirecting the client to
         the leader with `307`.
-      schema: { type: boolean, default: true }
+      schema: { type: boolean }
     AcceptEncoding:
       name: Accept-Encoding
       in: header
@@ -1645,8 +1642,9 @@ components:
     Limit:
       name: limit
       in: query
-      description: The maximum number of entries on a page.
-      schema: { type: integer, minimum: 1, maximum: 10000, default: 1000 }
+      # Generated clients send each `default`, but `count` refuses a limit, and a stream would end at it.
+      description: The maximum number of entries on a page. The default is 1,000.
+      schema: { type: integer, minimum: 1, maximum: 10000 }
     Keys:
       name: keys
       in: query
@@ -1938,9 +1936,10 @@ components:
   schemas:
     Tags:
       description: An asterisk, or a list of entity tags (RFC 9110 §13.1.1).
-      anyOf:
-        - { const: '*' }
-        - { type: string, pattern: '^(W/)?"[!#-~]*"( *, *(W/)?"[!#-~]*")*$' }
+      type: string
+      pattern: '^(\*|(W/)?"[!#-~]*"( *, *(W/)?"[!#-~]*")*)$'
+    KeyText: { type: string, minLength: 1, maxLength: 4096 }
+    WrittenKey: { type: string, minLength: 1, maxLength: 1024 }
     Count: { type: integer, minimum: 0, maximum: 9007199254740991 }
     LeaseID:
       # 1 to 2^63-1, which JSON numbers cannot represent exactly.
@@ -2137,22 +2136,25 @@ components:
           minProperties: 1
           additionalProperties: false
           properties:
-            eq: &number { type: integer, minimum: 0, maximum: 9007199254740991 }
-            ne: *number
-            gt: *number
-            ge: *number
-            lt: *number
-            le: *number
+            eq: { $ref: '#/components/schemas/Count' }
+            ne: { $ref: '#/components/schemas/Count' }
+            gt: { $ref: '#/components/schemas/Count' }
+            ge: { $ref: '#/components/schemas/Count' }
+            lt: { $ref: '#/components/schemas/Count' }
+            le: { $ref: '#/components/schemas/Count' }
     Comparison:
       type: object
       description: One property of one key, or of each key of a range. An empty range counts as one absent key.
-      anyOf:
-        - { required: [key], maxProperties: 2 }
-        - { not: { required: [key] }, minProperties: 2 }
-      oneOf: [{ required: [exists] }, { required: [revision] }, { required: [createdRevision] }, { required: [version] }, { required: [value] }, { required: [lease] }]
+      # Without `if`, generators take these conditions for types, and lose the properties.
+      if: { type: object }
+      then:
+        anyOf:
+          - { required: [key], maxProperties: 2 }
+          - { not: { required: [key] }, minProperties: 2 }
+        oneOf: [{ required: [exists] }, { required: [revision] }, { required: [createdRevision] }, { required: [version] }, { required: [value] }, { required: [lease] }]
       additionalProperties: false
       properties:
-        key: &keyText { type: string, minLength: 1, maxLength: 4096 }
+        key: { $ref: '#/components/schemas/KeyText' }
         prefix: { $ref: '#/components/schemas/Bytes' }
         start: { $ref: '#/components/schemas/Bytes' }
         end: { $ref: '#/components/schemas/Bytes' }
@@ -2167,12 +2169,12 @@ components:
               minProperties: 1
               additionalProperties: false
               properties:
-                eq: &bytes { $ref: '#/components/schemas/Bytes' }
-                ne: *bytes
-                gt: *bytes
-                ge: *bytes
-                lt: *bytes
-                le: *bytes
+                eq: { $ref: '#/components/schemas/Bytes' }
+                ne: { $ref: '#/components/schemas/Bytes' }
+                gt: { $ref: '#/components/schemas/Bytes' }
+                ge: { $ref: '#/components/schemas/Bytes' }
+                lt: { $ref: '#/components/schemas/Bytes' }
+                le: { $ref: '#/components/schemas/Bytes' }
         lease:
           description: The id of the key's lease. `"0"` means no lease, and also matches absent keys.
           oneOf:
@@ -2188,10 +2190,12 @@ components:
           type: object
           description: An entry of a list is a valid put, unless its `ttl` is below one second.
           additionalProperties: false
-          anyOf: [{ required: [key] }, { required: [keyBase64] }]
-          oneOf: [{ required: [value] }, { required: [base64] }]
+          if: { type: object }
+          then:
+            anyOf: [{ required: [key] }, { required: [keyBase64] }]
+            oneOf: [{ required: [value] }, { required: [base64] }]
           properties:
-            key: &writtenKey { type: string, minLength: 1, maxLength: 1024 }
+            key: { $ref: '#/components/schemas/WrittenKey' }
             keyBase64: { type: string, description: 'Replaces `key`. A key that is not UTF-8 has no content type.' }
             value: { type: string }
             encoding: { type: string, enum: [utf-8, base64], description: The encoding of `value`. }
@@ -2215,13 +2219,13 @@ components:
           required: [key]
           additionalProperties: false
           properties:
-            key: *writtenKey
+            key: { $ref: '#/components/schemas/WrittenKey' }
             by: { type: integer, format: int64, default: 1 }
             ttl: *stepTTL
             lease: { $ref: '#/components/schemas/LeaseID' }
           not: { required: [ttl, lease] }
-        count: { type: object, additionalProperties: false, properties: { prefix: *bytes, start: *bytes, end: *bytes } }
-        get: { type: object, required: [key], additionalProperties: false, properties: { key: *keyText } }
+        count: { type: object, additionalProperties: false, properties: { prefix: { $ref: '#/components/schemas/Bytes' }, start: { $ref: '#/components/schemas/Bytes' }, end: { $ref: '#/components/schemas/Bytes' } } }
+        get: { type: object, required: [key], additionalProperties: false, properties: { key: { $ref: '#/components/schemas/KeyText' } } }
         list:
           type: object
           required: [prefix]
@@ -2231,7 +2235,7 @@ components:
             limit: { type: integer, minimum: 1, maximum: 10000, default: 1000 }
         delete:
           oneOf:
-            - { type: object, required: [key], additionalProperties: false, properties: { key: *keyText, previous: { type: boolean } } }
+            - { type: object, required: [key], additionalProperties: false, properties: { key: { $ref: '#/components/schemas/KeyText' }, previous: { type: boolean } } }
             - { type: object, required: [keyBase64], additionalProperties: false, properties: { keyBase64: { type: string }, previous: { type: boolean } } }
             - type: object
               required: [prefix]

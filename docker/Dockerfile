@@ -3,14 +3,14 @@
 #     docker build -f docker/Dockerfile -t rast --build-arg RAST_COMMIT=$(git rev-parse --short=12 HEAD) .
 #     docker run --rm -p 127.0.0.1:8001:8001 -v rast:/data rast        # one node, without security
 #
-# For a secured cluster of three: docker/compose.yaml, docker/kubernetes.
+# For a secured cluster of three: docker/compose.yaml, docker/chart.
 
 FROM swift:6.3-bookworm AS build
 
 # The packages of scripts/setup that the base image lacks.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends libdeflate-dev libssl-dev pkg-config zlib1g-dev \
+    && apt-get install --yes --no-install-recommends libdeflate-dev libnghttp2-dev libssl-dev pkg-config zlib1g-dev \
     && rm -rf /var/lib/apt/lists/*
 
 WORKDIR /rast

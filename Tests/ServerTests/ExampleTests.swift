@@ -91,16 +91,16 @@ import Testing
 
     /// Revisions 2 to 9: responses about one key.
     private func keys(_ play: ExamplePlayer) throws {
-        try play.ask(
-            "putKey", at: ["key": "@path", "ttl": "@"], with: .example("application/json", "setting"),
-            gives: 201)
+        let setting = Content.bytes("application/json", Array("{\"retries\":3}".utf8))
+        try play.ask("putKey", at: ["key": "@path", "ttl": "@"], with: setting, gives: 201)
         try play.ask("deleteKeys", at: ["prefix": "@"], gives: 200)
-        let text = Content.example("text/plain", "greeting")
+        let text = Content.bytes("text/plain", Array("hello".utf8))
         try play.ask(
             "putKey", at: ["key": "@word", "If-None-Match": "@absent"], with: text, gives: 201, like: "")
         try play.ask("putKey", at: ["key": "app/a"], with: .bytes("text/plain", Array("1".utf8)), gives: 201)
         let octets = Content.example("application/octet-stream")
         try play.ask("putKey", at: ["key": "app/b", "timeout": "@"], with: octets, gives: 201)
+        try play.ask("getKey", at: ["key": "app/b"], gives: 200, like: "", type: "application/octet-stream")
         // It is sent twice, and takes effect once.
         try play.ask(
             "putKey", at: ["key": "greeting", "Idempotency-Key": "@"], with: text, gives: 200, like: "")

@@ -7,6 +7,7 @@ tests:
   - name: a healthy cluster fires nothing, also when a node restarts and the leader changes
     interval: 15s
     input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
       - {series: 'up{job="rast", instance="a"}', values: "1x20 0x2 1x40"}
       - {series: 'rast_raft_has_leader{job="rast", instance="a"}', values: "1x20 _x2 1x40"}
       - {series: 'rast_raft_has_leader{job="rast", instance="b"}', values: "1x20 0 1x41"}
@@ -24,6 +25,13 @@ tests:
       - {series: 'rast_http_connections{job="rast", instance="a"}', values: "500x62"}
       - {series: 'rast_http_requests_total{job="rast", instance="a", route="/kv/{key}", status="503"}', values: "0x62"}
       - {series: 'rast_http_requests_total{job="rast", instance="a", route="/readyz", status="503"}', values: "0+1x62"}
+      - {series: 'rast_http_requests_total{job="rast", instance="a", route="/v3/{call}", status="500"}', values: "0+1x62"}
+      - {series: 'rast_cluster_info{job="rast", instance="a", id="1f"}', values: "1x62"}
+      - {series: 'rast_cluster_info{job="rast", instance="b", id="1f"}', values: "1x62"}
+      - {series: 'rast_cluster_info{job="rast-test", instance="c", id="2e"}', values: "1x62"}
+      - {series: 'rast_check_failed{job="rast", instance="a", check="commit"}', values: "0x20 1 0x40"}
+      - {series: 'rast_scrub_bad_files_total{job="rast", instance="a"}', values: "1x62"}
+      - {series: 'rast_scrub_repaired_files_total{job="rast", instance="a"}', values: "1x62"}
       - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="0.0512"}', values: "0+99x62"}
       - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="+Inf"}', values: "0+99x62"}
     promql_expr_test:
@@ -34,6 +42,7 @@ tests:
   - name: one of three nodes is dead
     interval: 15s
     input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
       - {series: 'up{job="rast", instance="c"}', values: "0x40"}
       - {series: 'rast_raft_has_leader{job="rast", instance="a"}', values: "1x40"}
       - {series: 'rast_member_healthy{job="rast", instance="a", peer="2"}', values: "1x40"}
@@ -50,6 +59,7 @@ tests:
   - name: five nodes can lose two, so the quorum is at risk from the second on
     interval: 15s
     input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
       - {series: 'rast_member_healthy{job="rast", instance="a", peer="2"}', values: "0x80"}
       - {series: 'rast_member_healthy{job="rast", instance="a", peer="3"}', values: "1x40 0x40"}
       - {series: 'rast_member_healthy{job="rast", instance="a", peer="4"}', values: "1x80"}
@@ -63,6 +73,7 @@ tests:
   - name: lost quorum, and the first errors of clients
     interval: 15s
     input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
       - {series: 'rast_raft_has_leader{job="rast", instance="a"}', values: "1x20 0x20"}
       - {series: 'rast_raft_has_leader{job="rast", instance="b"}', values: "1x20 0x20"}
       - {series: 'rast_http_requests_total{job="rast", instance="a", route="/kv/{key}", status="503"}', values: "0x20 3x20"}
@@ -78,6 +89,7 @@ tests:
   - name: nodes with all other problems
     interval: 15s
     input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
       - {series: 'rast_member_lag{job="rast", instance="a", peer="2"}', values: "50000x160"}
       - {series: 'rast_condition{job="rast", instance="b", condition="damaged"}', values: "1x160"}
       - {series: 'rast_condition{job="rast", instance="c", condition="disk_full"}', values: "1x160"}
@@ -110,6 +122,7 @@ tests:
   - name: certificates that end in 6 days, have ended, end in 8 days, and do not exist
     interval: 15s
     input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
       - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="a"}', values: "518400x8"}
       - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="b"}', values: "1x8"}
       - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="c"}', values: "691200x8"}
@@ -124,6 +137,7 @@ tests:
   - name: members differ in their protection and tokens files, and one file is not valid
     interval: 15s
     input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
       - {series: 'rast_members_less_protected{job="rast", instance="a"}', values: "1x80"}
       - {series: 'rast_tokens_files_differ{job="rast", instance="a"}', values: "1x80"}
       - {series: 'rast_tokens_file_reload_failed{job="rast", instance="a"}', values: "0x80"}
@@ -136,3 +150,105 @@ tests:
           - {labels: '{alertname="RastMemberLessProtected"}', value: 1}
           - {labels: '{alertname="RastTokensFilesDiffer"}', value: 1}
           - {labels: '{alertname="RastTokensFileReloadFailed", instance="b"}', value: 1}
+
+  - name: no node answers, and then the targets vanish
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="a"}', values: "1x4 0x20 stale"}
+      - {series: 'up{job="rast", instance="b"}', values: "1x4 0x20 stale"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m30s}
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RastClusterDown", severity="critical"}', value: 1}
+          - {labels: '{alertname="RastNodeDown", severity="warning"}', value: 2}
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="RastClusterDown", job="rast"}', value: 1}
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="RastClusterDown"}', value: 1}
+
+  - name: one of two clusters vanishes
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
+      - {series: 'up{job="rast-test", instance="a"}', values: "1x4 stale"}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RastClusterDown", job="rast-test"}', value: 1}
+
+  - name: writes do not commit
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
+      - {series: 'rast_check_failed{job="rast", instance="a", check="commit"}', values: "0x4 1x20"}
+      - {series: 'rast_raft_has_leader{job="rast", instance="a"}', values: "1x24"}
+      - {series: 'rast_raft_states_differ{job="rast", instance="a"}', values: "0x24"}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="RastWritesStalled", severity="critical"}', value: 1}
+
+  - name: two healthy clusters in one job, and a node that has found another cluster
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
+      - {series: 'rast_cluster_info{job="rast", instance="a", id="1f"}', values: "1x20"}
+      - {series: 'rast_cluster_info{job="rast", instance="b", id="2e"}', values: "1x20"}
+      - {series: 'rast_condition{job="rast-test", instance="c", condition="other_cluster"}', values: "1x20"}
+    promql_expr_test:
+      - expr: count by (alertname, job, severity) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="RastTwoClusters", job="rast", severity="critical"}', value: 1}
+          - {labels: '{alertname="RastTwoClusters", job="rast-test", severity="critical"}', value: 1}
+
+  - name: learners do not count for the quorum, and four voters can lose only one
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
+      - {series: 'rast_member_healthy{job="rast", instance="a", peer="2"}', values: "1x40"}
+      - {series: 'rast_member_is_voter{job="rast", instance="a", peer="2"}', values: "1x40"}
+      - {series: 'rast_member_healthy{job="rast", instance="a", peer="3"}', values: "1x40"}
+      - {series: 'rast_member_is_voter{job="rast", instance="a", peer="3"}', values: "1x40"}
+      - {series: 'rast_member_healthy{job="rast", instance="a", peer="4"}', values: "0x40"}
+      - {series: 'rast_member_is_voter{job="rast", instance="a", peer="4"}', values: "0x40"}
+      - {series: 'rast_member_healthy{job="rast", instance="a", peer="5"}', values: "0x40"}
+      - {series: 'rast_member_is_voter{job="rast", instance="a", peer="5"}', values: "0x40"}
+      - {series: 'rast_member_healthy{job="rast-four", instance="a", peer="2"}', values: "0x40"}
+      - {series: 'rast_member_is_voter{job="rast-four", instance="a", peer="2"}', values: "1x40"}
+      - {series: 'rast_member_healthy{job="rast-four", instance="a", peer="3"}', values: "1x40"}
+      - {series: 'rast_member_is_voter{job="rast-four", instance="a", peer="3"}', values: "1x40"}
+      - {series: 'rast_member_healthy{job="rast-four", instance="a", peer="4"}', values: "1x40"}
+      - {series: 'rast_member_is_voter{job="rast-four", instance="a", peer="4"}', values: "1x40"}
+      - {series: 'rast_member_healthy{job="rast-four", instance="a", peer="5"}', values: "1x40"}
+      - {series: 'rast_member_is_voter{job="rast-four", instance="a", peer="5"}', values: "0x40"}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="RastMemberUnhealthy", job="rast"}', value: 2}
+          - {labels: '{alertname="RastMemberUnhealthy", job="rast-four"}', value: 1}
+          - {labels: '{alertname="RastQuorumAtRisk", job="rast-four"}', value: 1}
+
+  - name: a scrub has replaced a file, and another one could not
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
+      - {series: 'rast_scrub_bad_files_total{job="rast", instance="a"}', values: "0x4 1x20"}
+      - {series: 'rast_scrub_repaired_files_total{job="rast", instance="a"}', values: "0x4 1x20"}
+      - {series: 'rast_scrub_bad_files_total{job="rast", instance="b"}', values: "1x24"}
+      - {series: 'rast_scrub_repaired_files_total{job="rast", instance="b"}', values: "0x24"}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RastScrubFailed", instance="a"}', value: 1}
+          - {labels: '{alertname="RastScrubFailed", instance="b"}', value: 1}

@@ -2,6 +2,36 @@
 groups:
   - name: rast
     rules:
+      # Service discovery drops the targets of deleted pods, so a job that has vanished counts too.
+      - alert: RastClusterDown
+        expr: >
+          (count by (job) (count_over_time(up{job=~"rast.*"}[1h])) unless count by (job) (up{job=~"rast.*"} == 1))
+          or on () absent(up{job=~"rast.*"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'No node of {{ or $labels.job "rast" }} answers Prometheus'
+          action: "Start the nodes. If they run, read the error on Prometheus' page of targets."
+
+      - alert: RastWritesStalled
+        expr: max by (job) (rast_check_failed{check="commit"}) > 0 unless max by (job) (rast_raft_states_differ) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has a leader, but its writes do not commit"
+          action: "Run `rast status`. Check the network and the disks of the members that lag."
+
+      # Two clusters that do not call each other both look healthy. Only their ids differ.
+      - alert: RastTwoClusters
+        expr: >
+          count by (job) (count by (job, id) (rast_cluster_info)) > 1
+          or max by (job) (rast_condition{condition="other_cluster"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The nodes of {{ $labels.job }} belong to different clusters"
+          action: "Run `rast status` with all endpoints, and see docs/operations/recovery.md."
+
       - alert: RastNoLeader
         expr: max by (job) (rast_raft_has_leader) == 0
         for: 10s
@@ -26,9 +56,11 @@ groups:
           summary: "Node {{ $labels.peer }} of {{ $labels.job }} does not answer the leader"
           action: "Restart the node, or repair the network between the nodes."
 
-      # The series are those of the leader, which does not list itself. So half of them is all that may be missing.
+      # The leader does not list itself. So half of the other voters, rounded down, is all that may be missing.
       - alert: RastQuorumAtRisk
-        expr: count by (job) (rast_member_healthy == 0) >= count by (job) (rast_member_healthy) / 2
+        expr: >
+          count by (job) (rast_member_healthy == 0 unless rast_member_is_voter == 0)
+          >= floor(count by (job) (rast_member_healthy unless rast_member_is_voter == 0) / 2)
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -51,7 +83,7 @@ groups:
           action: "Look for a slow network or disk, or raise --election-timeout."
 
       - alert: RastUnhealthyNode
-        expr: max by (job, instance, condition) (rast_condition{condition!~"whole|disk_full"}) > 0
+        expr: max by (job, instance, condition) (rast_condition{condition!~"whole|disk_full|other_cluster"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -121,6 +153,26 @@ groups:
           summary: "A certificate or CA of {{ $labels.instance }} of {{ $labels.job }} ends within 7 days, or has ended"
           action: "Find it with `rast cert list`, and renew it: see docs/operations/security.md."
 
+      # Only the node that sent a backup knows of it, until it restarts: 0 means none. A new cluster has 26 hours too.
+      - alert: RastNoRecentBackup
+        expr: >
+          time() - max by (job) (max_over_time(rast_last_backup_timestamp_seconds[26h])) > 26 * 3600
+          and count by (job) (count_over_time(rast_last_backup_timestamp_seconds[1d] offset 26h))
+          and count by (job) (rast_last_backup_timestamp_seconds)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has had no complete backup for 26 hours"
+          action: "Read the log of the timer or CronJob that runs `rast backup`."
+
+      - alert: RastScrubFailed
+        expr: >
+          increase(rast_scrub_bad_files_total[1d]) > 0
+          or rast_scrub_bad_files_total > rast_scrub_repaired_files_total
+        labels: {severity: warning}
+        annotations:
+          summary: "A scrub has found a bad file on {{ $labels.instance }} of {{ $labels.job }}"
+          action: "The node's log says whether it has replaced the file. Replace a disk that does this twice."
+
       # Members differ for a while when they are secured one at a time.
       - alert: RastMemberLessProtected
         expr: max by (job) (rast_members_less_protected) > 0
@@ -146,10 +198,11 @@ groups:
           summary: "{{ $labels.instance }} of {{ $labels.job }} cannot use its changed tokens file"
           action: "Correct the file: the node's log names the error. The old tokens stay valid until then."
 
+      # In etcd's API, 500 is an ordinary answer, for example about an election that has no leader.
       - alert: RastErrors
         expr: >
           sum by (job, instance, route, status)
-          (rate(rast_http_requests_total{status=~"5..", route!="/readyz"}[5m])) > 0
+          (rate(rast_http_requests_total{status=~"5..", status!="500", route!="/readyz"}[5m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} answers {{ $labels.route }} with {{ $labels.status }}"

@@ -1958,7 +1958,7 @@ components:
       additionalProperties: false
       properties:
         key: { type: string, minLength: 1, maxLength: 4096 }
-        keyBase64: &keyBase64 { type: string, description: 'The exact key, if a client of etcd has written one that is not UTF-8.' }
+        keyBase64: { type: string, description: 'The exact key, if a client of etcd has written one that is not UTF-8.' }
         value: { type: string, description: 'The value, as plain text if it is UTF-8, and in base64 otherwise.' }
         encoding: { type: string, enum: [utf-8, base64] }
         contentType: { type: string, maxLength: 255 }
@@ -2000,7 +2000,7 @@ components:
         version: { type: integer, minimum: 1 }
         lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
         ttl: { description: The remaining seconds when the event is sent., type: integer, minimum: 0 }
-        keyBase64: *keyBase64
+        keyBase64: { type: string, description: 'The exact key, if a client of etcd has written one that is not UTF-8.' }
         previous: { $ref: '#/components/schemas/Entry' }
         oldest: { description: '`lagging`: the oldest valid `since`.', $ref: '#/components/schemas/Revision' }
     Time: { type: string, format: date-time, description: 'A second of the leader''s clock (RFC 3339).' }
@@ -2116,7 +2116,7 @@ components:
         createdRevision: { $ref: '#/components/schemas/Revision' }
         version: { type: integer, minimum: 1 }
         value: { type: integer, description: The new number of a counter. }
-        previous: &previous { oneOf: [{ $ref: '#/components/schemas/Entry' }, { type: 'null' }] }
+        previous: { oneOf: [{ $ref: '#/components/schemas/Entry' }, { type: 'null' }] }
     DeletedKeys:
       type: object
       required: [deleted, revision]
@@ -2124,7 +2124,7 @@ components:
       properties:
         deleted: { type: integer, minimum: 0, description: 'The number of keys, at most 10,000, or of purged values.' }
         revision: { $ref: '#/components/schemas/Revision' }
-        previous: &previousEntries { type: array, items: { $ref: '#/components/schemas/Entry' } }
+        previous: { type: array, items: { $ref: '#/components/schemas/Entry' } }
     Bytes:
       oneOf:
         - { type: string }
@@ -2178,8 +2178,8 @@ components:
         lease:
           description: The id of the key's lease. `"0"` means no lease, and also matches absent keys.
           oneOf:
-            - &lease { type: string, pattern: '^(0|[1-9][0-9]{0,18})$' }
-            - { type: object, minProperties: 1, additionalProperties: false, properties: { eq: *lease, ne: *lease } }
+            - { type: string, pattern: '^(0|[1-9][0-9]{0,18})$' }
+            - { type: object, minProperties: 1, additionalProperties: false, properties: { eq: { type: string, pattern: '^(0|[1-9][0-9]{0,18})$' }, ne: { type: string, pattern: '^(0|[1-9][0-9]{0,18})$' } } }
     Step:
       type: object
       minProperties: 1
@@ -2281,7 +2281,7 @@ components:
                   count: { type: integer, minimum: 0 }
                   entries: { type: array, items: { $ref: '#/components/schemas/Entry' } }
                   more: { type: boolean }
-              delete: { type: object, required: [deleted], additionalProperties: false, properties: { deleted: { type: integer, minimum: 0 }, previous: *previousEntries } }
+              delete: { type: object, required: [deleted], additionalProperties: false, properties: { deleted: { type: integer, minimum: 0 }, previous: { type: array, items: { $ref: '#/components/schemas/Entry' } } } }
     Deleted:
       type: object
       required: [key, deleted, revision]
@@ -2289,7 +2289,7 @@ components:
       properties:
         key: { type: string }
         deleted: { type: integer, minimum: 0, description: '0 or 1, or the number of purged values.' }
-        previous: *previous
+        previous: { oneOf: [{ $ref: '#/components/schemas/Entry' }, { type: 'null' }] }
         revision: { $ref: '#/components/schemas/Revision' }
     Member:
       type: object

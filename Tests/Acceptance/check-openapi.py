@@ -111,15 +111,7 @@ def check_references():
         errors.extend(f"unused: {kind}/{name}" for name in parts if reference.format(name) not in text)
 
 
-def check_aliases():
-    """The parser of openapi-generator refuses more than 50 aliases."""
-    count = sum(isinstance(event, yaml.AliasEvent) for event in yaml.parse(text))
-    if count > 50:
-        errors.append(f"{count} aliases: replace some by $ref")
-
-
 validate(document)
-check_aliases()
 examples = check_examples()
 operations = check_routes()
 codes = check_codes()

@@ -10,6 +10,7 @@ import importlib
 import io
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -110,6 +111,8 @@ def main() -> None:
     parser.add_argument("--rast", default=ROOT / ".build/release/rast")
     parser.add_argument("--java", action="store_true")
     options = parser.parse_args()
+    aliases = re.findall(r"[:-] \*[a-z]\w+", (ROOT / "openapi.yaml").read_text())
+    assert len(aliases) <= 50, "openapi-generator refuses more than 50 aliases: replace some by $ref"
     with tempfile.TemporaryDirectory() as scratch:
         folder = pathlib.Path(scratch)
         sys.path.insert(0, scratch)

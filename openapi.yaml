@@ -89,7 +89,7 @@ paths:
           content:
             # Generators take the first type for the result.
             application/octet-stream:
-              schema: { type: string, format: binary, maxLength: 1048576 }
+              schema: { type: string, format: binary }
               example: any bytes
             application/json:
               schema:
@@ -110,7 +110,7 @@ paths:
                       - { event: delete, revision: 3, time: '2027-01-04T09:31:12Z' }
                       - { event: put, time: '2027-01-04T09:30:05Z', key: app/a, value: '1', encoding: utf-8, contentType: text/plain, revision: 2, createdRevision: 2, version: 1 }
             '*/*':
-              schema: { type: string, format: binary, maxLength: 1048576 }
+              schema: { type: string, format: binary }
               examples:
                 raw: { summary: 'the value itself, with its stored content type', value: hello }
         '304':
@@ -176,7 +176,7 @@ paths:
         content:
           # With a second type here, generated clients would encode the value.
           application/octet-stream:
-            schema: { type: string, format: binary, maxLength: 1048576 }
+            schema: { type: string, format: binary }
             example: any bytes
       responses:
         '200':
@@ -1173,7 +1173,7 @@ paths:
               required: [id, url]
               additionalProperties: false
               properties:
-                id: { type: integer, minimum: 1, maximum: 9007199254740991 }
+                id: { type: integer, format: int64, minimum: 1, maximum: 9007199254740991 }
                 url: { type: string, pattern: '^https?://[^/]+/?$', description: The URL for clients. }
                 peerUrl: { type: string, pattern: '^https?://[^/]+/?$', description: The URL for peers. The default is `url`. }
                 role: { type: string, enum: [learner, voter], default: learner }
@@ -1253,7 +1253,7 @@ paths:
               required: [url]
               additionalProperties: false
               properties:
-                id: { type: integer, minimum: 1, maximum: 9007199254740991 }
+                id: { type: integer, format: int64, minimum: 1, maximum: 9007199254740991 }
                 url: { type: string, pattern: '^https?://[^/]+/?$', description: The URL for clients. }
                 peerUrl: { type: string, pattern: '^https?://[^/]+/?$', description: The URL for peers. The default is `url`. }
             example: { url: 'http://127.0.0.1:8004' }
@@ -1295,7 +1295,7 @@ paths:
             schema:
               type: object
               additionalProperties: false
-              properties: { id: { type: integer, minimum: 1, maximum: 9007199254740991 } }
+              properties: { id: { type: integer, format: int64, minimum: 1, maximum: 9007199254740991 } }
             example: { id: 2 }
       responses:
         '200':
@@ -1368,7 +1368,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: { $ref: '#/components/schemas/NewToken' }
+            schema: { $ref: '#/components/schemas/CreatedToken' }
             example: { name: root, admin: true }
       responses:
         '201':
@@ -1674,7 +1674,7 @@ components:
       name: min-revision
       in: query
       description: The node waits until it has applied this revision of the store, for at most `timeout`.
-      schema: { type: integer, minimum: 0, maximum: 9007199254740991 }
+      schema: { type: integer, format: int64, minimum: 0, maximum: 9007199254740991 }
     Wait:
       name: wait
       in: query
@@ -1688,7 +1688,7 @@ components:
       in: query
       description: >-
         Waits for a change after this revision of the store. The default is the current one. Only with `wait`.
-      schema: { type: integer, minimum: 0, maximum: 9007199254740991 }
+      schema: { type: integer, format: int64, minimum: 0, maximum: 9007199254740991 }
     At:
       name: at
       in: query
@@ -1754,7 +1754,7 @@ components:
       name: id
       in: path
       required: true
-      schema: { type: integer, minimum: 1, maximum: 9007199254740991 }
+      schema: { type: integer, format: int64, minimum: 1, maximum: 9007199254740991 }
 
   headers:
     ETag: { description: The key's revision in quotes. It is weak (`W/"7"`) if the response is JSON., schema: { type: string, pattern: '^(W/)?"[0-9]+"$' }, example: '"7"' }
@@ -1762,18 +1762,18 @@ components:
     ReadCaching: { description: 'Caches must revalidate the response before each use. With `history`, they must not store it.', schema: { type: string, pattern: '^no-(cache|store)$' } }
     Content-Encoding: { description: Present if the body is compressed., schema: { type: string, const: gzip } }
     VaryEncoding: { description: Compression depends on the request., schema: { type: string, const: Accept-Encoding } }
-    Rast-Node: { description: The id of the node that has responded., schema: { type: integer, minimum: 1 }, example: 1 }
-    Rast-Revision: { description: The store's revision., schema: { type: integer, minimum: 1 }, example: 7 }
-    Rast-Created-Revision: { description: The revision at which the key was created., schema: { type: integer, minimum: 1 }, example: 4 }
-    Rast-Version: { description: 'The number of writes to the key since its creation, including the first.', schema: { type: integer, minimum: 1 }, example: 2 }
+    Rast-Node: { description: The id of the node that has responded., schema: { type: integer, format: int64, minimum: 1 }, example: 1 }
+    Rast-Revision: { description: The store's revision., schema: { type: integer, format: int64, minimum: 1 }, example: 7 }
+    Rast-Created-Revision: { description: The revision at which the key was created., schema: { type: integer, format: int64, minimum: 1 }, example: 4 }
+    Rast-Version: { description: 'The number of writes to the key since its creation, including the first.', schema: { type: integer, format: int64, minimum: 1 }, example: 2 }
     Rast-Lease: { description: The key's lease., schema: { type: string, pattern: '^[1-9][0-9]{0,18}$' }, example: '12' }
-    Rast-TTL: { description: 'The remaining seconds until the key expires, rounded up.', schema: { type: integer, minimum: 0 }, example: 30 }
+    Rast-TTL: { description: 'The remaining seconds until the key expires, rounded up.', schema: { type: integer, format: int64, minimum: 0 }, example: 30 }
     Idempotency-Replayed: { description: This response was stored when the write with this idempotency key was applied., schema: { type: string, const: 'true' } }
-    Rast-Applied-Index: { description: 'For local reads, the last log entry that this node has applied.', schema: { type: integer, minimum: 0 } }
-    Rast-Leader-Contact: { description: 'For local reads, the milliseconds since this node''s last contact with a leader. Omitted if it has had none.', schema: { type: integer, minimum: 0 } }
+    Rast-Applied-Index: { description: 'For local reads, the last log entry that this node has applied.', schema: { type: integer, format: int64, minimum: 0 } }
+    Rast-Leader-Contact: { description: 'For local reads, the milliseconds since this node''s last contact with a leader. Omitted if it has had none.', schema: { type: integer, format: int64, minimum: 0 } }
     Rast-Leader: { description: The id and the URL of the leader., schema: { type: string }, example: '2; url="http://127.0.0.1:8002"' }
     Location: { description: 'The received path and query, at the leader''s address.', schema: { type: string, format: uri }, example: 'http://127.0.0.1:8002/kv/greeting' }
-    Retry-After: { description: In seconds., schema: { type: integer, minimum: 0 }, example: 1 }
+    Retry-After: { description: In seconds., schema: { type: integer, format: int64, minimum: 0 }, example: 1 }
     Allow: { description: The methods that the path accepts., schema: { type: string }, example: 'GET, HEAD, PUT, DELETE, OPTIONS' }
 
   responses:
@@ -1940,7 +1940,7 @@ components:
       pattern: '^(\*|(W/)?"[!#-~]*"( *, *(W/)?"[!#-~]*")*)$'
     KeyText: { type: string, minLength: 1, maxLength: 4096 }
     WrittenKey: { type: string, minLength: 1, maxLength: 1024 }
-    Count: { type: integer, minimum: 0, maximum: 9007199254740991 }
+    Count: { type: integer, format: int64, minimum: 0, maximum: 9007199254740991 }
     LeaseID:
       # 1 to 2^63-1, which JSON numbers cannot represent exactly.
       type: string
@@ -1949,7 +1949,7 @@ components:
       # 1 s to ten years, in ms, s, m or h. A number without a unit is in seconds.
       type: string
       pattern: '^([1-9][0-9]{3,8}(\.[0-9]{1,6})?ms|(([1-9][0-9]{0,7}|[12][0-9]{8}|30[0-9]{7}|31[0-4][0-9]{6}|315[0-2][0-9]{5}|3153[0-5][0-9]{4})(\.[0-9]{1,6})?|315360000)s?|(([1-9][0-9]{0,5}|[1-4][0-9]{6}|5[01][0-9]{5}|52[0-4][0-9]{4}|525[0-5][0-9]{3})(\.[0-9]{1,6})?|5256000)m|(([1-9][0-9]{0,3}|[1-7][0-9]{4}|8[0-6][0-9]{3}|87[0-5][0-9]{2})(\.[0-9]{1,6})?|87600)h|(([1-9][0-9]{0,2}|[12][0-9]{3}|3[0-5][0-9]{2}|36[0-4][0-9])(\.[0-9]{1,6})?|3650)d|0\.[1-9][0-9]{0,5}[mhd])$'
-    Revision: { type: integer, minimum: 1, maximum: 9007199254740991, description: A revision of the store. }
+    Revision: { type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: A revision of the store. }
     Entry:
       type: object
       description: A key as JSON. Lists with `keys` omit `value` and `encoding`.
@@ -1964,7 +1964,7 @@ components:
         contentType: { type: string, maxLength: 255 }
         revision: { $ref: '#/components/schemas/Revision' }
         createdRevision: { $ref: '#/components/schemas/Revision' }
-        version: { type: integer, minimum: 1, description: 'The number of writes since the key''s creation, including the first.' }
+        version: { type: integer, format: int64, minimum: 1, description: 'The number of writes since the key''s creation, including the first.' }
         lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
         ttl: { type: number, minimum: 0, description: The remaining seconds until the key expires. }
     Lease:
@@ -1975,9 +1975,9 @@ components:
       properties:
         id: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
         ttl: { type: number, minimum: 1, description: The time in seconds after which the lease expires without a keepalive. }
-        remaining: { type: integer, minimum: 0, description: 'The remaining seconds, rounded up.' }
+        remaining: { type: integer, format: int64, minimum: 0, description: 'The remaining seconds, rounded up.' }
         keys: { type: array, maxItems: 10000, items: { type: string } }
-        hiddenKeys: { type: integer, minimum: 1, description: The number of further keys outside the grants of the token. }
+        hiddenKeys: { type: integer, format: int64, minimum: 1, description: The number of further keys outside the grants of the token. }
     EventID:
       description: A revision, or the id of an event that is not the last of its revision.
       type: string
@@ -1997,9 +1997,9 @@ components:
         encoding: { type: string, enum: [utf-8, base64] }
         contentType: { type: string, maxLength: 255 }
         createdRevision: { $ref: '#/components/schemas/Revision' }
-        version: { type: integer, minimum: 1 }
+        version: { type: integer, format: int64, minimum: 1 }
         lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
-        ttl: { description: The remaining seconds when the event is sent., type: integer, minimum: 0 }
+        ttl: { description: The remaining seconds when the event is sent., type: integer, format: int64, minimum: 0 }
         keyBase64: { type: string, description: 'The exact key, if a client of etcd has written one that is not UTF-8.' }
         previous: { $ref: '#/components/schemas/Entry' }
         oldest: { description: '`lagging`: the oldest valid `since`.', $ref: '#/components/schemas/Revision' }
@@ -2114,15 +2114,15 @@ components:
         key: { type: string }
         revision: { $ref: '#/components/schemas/Revision' }
         createdRevision: { $ref: '#/components/schemas/Revision' }
-        version: { type: integer, minimum: 1 }
-        value: { type: integer, description: The new number of a counter. }
+        version: { type: integer, format: int64, minimum: 1 }
+        value: { type: integer, format: int64, description: The new number of a counter. }
         previous: { oneOf: [{ $ref: '#/components/schemas/Entry' }, { type: 'null' }] }
     DeletedKeys:
       type: object
       required: [deleted, revision]
       additionalProperties: false
       properties:
-        deleted: { type: integer, minimum: 0, description: 'The number of keys, at most 10,000, or of purged values.' }
+        deleted: { type: integer, format: int64, minimum: 0, description: 'The number of keys, at most 10,000, or of purged values.' }
         revision: { $ref: '#/components/schemas/Revision' }
         previous: { type: array, items: { $ref: '#/components/schemas/Entry' } }
     Bytes:
@@ -2131,7 +2131,7 @@ components:
         - { type: object, required: [base64], additionalProperties: false, properties: { base64: { type: string } } }
     NumberBounds:
       oneOf:
-        - { type: integer, minimum: 0, maximum: 9007199254740991 }
+        - { type: integer, format: int64, minimum: 0, maximum: 9007199254740991 }
         - type: object
           minProperties: 1
           additionalProperties: false
@@ -2199,9 +2199,9 @@ components:
             keyBase64: { type: string, description: 'Replaces `key`. A key that is not UTF-8 has no content type.' }
             value: { type: string }
             encoding: { type: string, enum: [utf-8, base64], description: The encoding of `value`. }
-            revision: { type: integer, description: 'Ignored, and only valid with `createdRevision` and `version`.' }
-            createdRevision: { type: integer }
-            version: { type: integer }
+            revision: { type: integer, format: int64, description: 'Ignored, and only valid with `createdRevision` and `version`.' }
+            createdRevision: { type: integer, format: int64 }
+            version: { type: integer, format: int64 }
             base64: { type: string, contentEncoding: base64 }
             contentType: { type: string, maxLength: 255 }
             previous: { type: boolean }
@@ -2278,17 +2278,17 @@ components:
                 required: [count, entries, more]
                 additionalProperties: false
                 properties:
-                  count: { type: integer, minimum: 0 }
+                  count: { type: integer, format: int64, minimum: 0 }
                   entries: { type: array, items: { $ref: '#/components/schemas/Entry' } }
                   more: { type: boolean }
-              delete: { type: object, required: [deleted], additionalProperties: false, properties: { deleted: { type: integer, minimum: 0 }, previous: { type: array, items: { $ref: '#/components/schemas/Entry' } } } }
+              delete: { type: object, required: [deleted], additionalProperties: false, properties: { deleted: { type: integer, format: int64, minimum: 0 }, previous: { type: array, items: { $ref: '#/components/schemas/Entry' } } } }
     Deleted:
       type: object
       required: [key, deleted, revision]
       additionalProperties: false
       properties:
         key: { type: string }
-        deleted: { type: integer, minimum: 0, description: '0 or 1, or the number of purged values.' }
+        deleted: { type: integer, format: int64, minimum: 0, description: '0 or 1, or the number of purged values.' }
         previous: { oneOf: [{ $ref: '#/components/schemas/Entry' }, { type: 'null' }] }
         revision: { $ref: '#/components/schemas/Revision' }
     Member:
@@ -2299,7 +2299,7 @@ components:
       required: [id, url, peerUrl, role, self]
       additionalProperties: false
       properties:
-        id: { type: integer, minimum: 1 }
+        id: { type: integer, format: int64, minimum: 1 }
         url: { type: string }
         peerUrl: { type: string }
         role: { type: string, enum: [voter, learner] }
@@ -2310,9 +2310,9 @@ components:
         lag: { $ref: '#/components/schemas/Count', description: The number of entries that the member lacks. }
         rttMs: { type: number, minimum: 0 }
         rising: { type: boolean, description: A learner that becomes a voter when it has caught up. }
-        replaces: { type: integer, description: The member that is removed when this one becomes a voter. }
+        replaces: { type: integer, format: int64, description: The member that is removed when this one becomes a voter. }
         started: { type: boolean, description: '`false` if the member was added and has never answered.' }
-        format: { type: integer, description: The newest format that the member reads. }
+        format: { type: integer, format: int64, description: The newest format that the member reads. }
     Members:
       type: object
       required: [members]
@@ -2333,7 +2333,7 @@ components:
       type: object
       required: [id, url]
       properties:
-        id: { type: integer, minimum: 1 }
+        id: { type: integer, format: int64, minimum: 1 }
         url: { type: string, description: The address for clients. }
     Grant:
       type: object
@@ -2343,7 +2343,7 @@ components:
         exact: { type: boolean, description: Only the key that equals `prefix`. }
         read: { type: boolean }
         write: { type: boolean }
-    NewToken:
+    CreatedToken:
       type: object
       required: [name]
       additionalProperties: false
@@ -2376,7 +2376,7 @@ components:
           required: [id, url, version, uptimeSeconds, role, condition]
           additionalProperties: false
           properties:
-            id: { type: integer, minimum: 1 }
+            id: { type: integer, format: int64, minimum: 1 }
             url: { type: string }
             version: { type: string }
             uptimeSeconds: { $ref: '#/components/schemas/Count' }
@@ -2394,20 +2394,20 @@ components:
           properties:
             id: { type: string, description: 'The cluster''s id, if it has one already.' }
             leader: { $ref: '#/components/schemas/Place', description: Omitted if no leader is known. }
-            nextMemberId: { type: integer, description: An id that no member has or had. }
+            nextMemberId: { type: integer, format: int64, description: An id that no member has or had. }
             format:
               type: object
               required: [active, supported, heldBackBy]
               properties:
-                active: { type: integer, description: The format that the cluster uses. }
-                supported: { type: integer, description: The newest format that this node reads. }
+                active: { type: integer, format: int64, description: The format that the cluster uses. }
+                supported: { type: integer, format: int64, description: The newest format that this node reads. }
                 heldBackBy:
                   type: array
                   items:
                     type: object
                     required: [id, reason]
                     properties:
-                      id: { type: integer }
+                      id: { type: integer, format: int64 }
                       reason: { type: string, enum: [old_version, hold_format, unreachable] }
             term: { $ref: '#/components/schemas/Count' }
         raft:
@@ -2466,7 +2466,7 @@ components:
             required: [code, message]
             properties:
               code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, writes_stalled, behind, not_admitted, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed] }
-              member: { type: integer }
+              member: { type: integer, format: int64 }
               message: { type: string }
               command: { type: string, description: The command that helps. }
     Problem:
@@ -2545,20 +2545,20 @@ components:
           type: string
           description: '`no_leader`: the reason why no leader is known.'
           enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable, removed, outdated_disk, behind, stalled]
-        reachable: { type: array, items: { type: integer }, description: '`no_leader`: the members that this node can reach.' }
-        missing: { type: array, items: { type: integer }, description: '`no_leader`: the members that this node cannot reach.' }
-        blockers: { type: array, items: { type: integer }, description: The members that prevent a change of the members. }
+        reachable: { type: array, items: { type: integer, format: int64 }, description: '`no_leader`: the members that this node can reach.' }
+        missing: { type: array, items: { type: integer, format: int64 }, description: '`no_leader`: the members that this node cannot reach.' }
+        blockers: { type: array, items: { type: integer, format: int64 }, description: The members that prevent a change of the members. }
         command: { type: string, description: The safe alternative to a refused change of the members. }
-        lastLeader: { type: integer, description: '`no_leader`: the last known leader.' }
-        oldest: { type: integer, description: '`compacted`: the oldest valid `since` or `at`.' }
+        lastLeader: { type: integer, format: int64, description: '`no_leader`: the last known leader.' }
+        oldest: { type: integer, format: int64, description: '`compacted`: the oldest valid `since` or `at`.' }
         count:
           type: integer
           minimum: 10001
           description: >-
             `too_many_keys`: the number of keys that would change at once, or that the lease would have. For a
             transaction, it includes the keys up to the operation that `detail` names.
-        memoryBytes: { type: integer, description: '`store_full`: the memory that the store uses.' }
-        maxBytes: { type: integer, description: '`store_full`: the memory limit of the store.' }
+        memoryBytes: { type: integer, format: int64, description: '`store_full`: the memory that the store uses.' }
+        maxBytes: { type: integer, format: int64, description: '`store_full`: the memory limit of the store.' }
         outcome: { type: string, enum: [unknown, not_applied], description: '`timeout` of a write: whether it may still take effect.' }
         checks:
           type: array

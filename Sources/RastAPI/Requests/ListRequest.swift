@@ -96,6 +96,8 @@ struct ListParameters: Sendable, Equatable {
     var isInitial = false
     /// For a range delete: whether it may delete all keys.
     var isForAll = false
+    /// Without any bound, `all` counts only with its value.
+    var isAllSpelledOut = false
     /// Whether prefix, start or end is given, but empty.
     var hasEmptyBound = false
 
@@ -104,7 +106,8 @@ struct ListParameters: Sendable, Equatable {
         guard end != [] else { throw Refusal.badRequest("end is empty, and no key lies before that.") }
         // A single bound may cover almost all keys, and an empty one may be an unset variable of a script.
         let isPart = !hasEmptyBound && (!prefix.isEmpty || !start.isEmpty && end != nil)
-        guard isPart || isForAll else {
+        let hasBound = hasEmptyBound || !prefix.isEmpty || !start.isEmpty || end != nil
+        guard isPart || isForAll && (hasBound || isAllSpelledOut) else {
             throw Refusal.badRequest(
                 "A prefix, or start and end, says what is deleted, and none of them is empty; with less, "
                     + "all=true must be said too.")

@@ -112,6 +112,7 @@ extension Request {
                 continue
             }
             let value = try decodedValue(parameter, of: name, in: bytes)
+            if name == .all { list.isAllSpelledOut = parameter.value != nil }
             switch name {
             case .cursor: cursor = value
             case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial,

@@ -108,7 +108,7 @@ public struct RecoveredNode {
         var replay = Replay(salvage?.store ?? Store(), in: head.configuration.membership.roster.format)
         salvage = nil
         var node = try RecoveredNode(options, from: storage, (head, 0, bytes), corrupted: [], replay: &replay)
-        // Such a transaction may have succeeded, with the history.
+        // Such an entry may have had another result, with the history.
         guard !node.hasMissedHistory, !node.applyingTail().hasMissedHistory else { return nil }
         node.log.unneededCorruption.append(position)
         return node
@@ -142,12 +142,14 @@ public struct RecoveredNode {
 }
 
 extension Replay {
-    /// Applies an entry. Returns whether it is a transaction that has failed because the history does not
-    /// reach back to its revision.
+    /// Applies an entry. Returns whether its result may be another one with the history: that of a revert,
+    /// which also needs the times of writes, or of a transaction that cannot reach its revision.
     fileprivate mutating func missesHistory(applying bytes: Span<UInt8>, _ line: EntryLine) -> Bool {
-        guard case .failed(.compacted, _) = apply(bytes, line) else { return false }
+        switch apply(bytes, line) {
+        case .reverted: true
         // A compaction fails in the same way, and changes no key.
-        let afterTime = line.command.prefix(64).map { bytes[$0] }.drop { $0 != UInt8(ascii: ",") }
-        return !afterTime.starts(with: #","compact":"#.utf8)
+        case .failed(.compacted, _): !Command.isCompaction(bytes.extracting(line.command))
+        default: false
+        }
     }
 }

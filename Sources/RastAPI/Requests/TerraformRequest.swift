@@ -25,7 +25,8 @@ public struct TerraformRequest: Sendable {
     /// - Throws: `400` for an invalid key, ID or body.
     public init(_ request: Request, _ method: Method, key: [UInt8], body: [UInt8]) throws(Refusal) {
         let lock = key + Self.lockSuffix
-        guard lock.count <= Command.shortKeyBytesMax, Array(key.suffix(Self.lockSuffix.count)) != Self.lockSuffix
+        guard lock.count <= Command.shortKeyBytesMax,
+            Array(key.suffix(Self.lockSuffix.count)) != Self.lockSuffix
         else {
             let most = Command.shortKeyBytesMax - Self.lockSuffix.count
             throw Refusal(400, .badKey, "A state's key has at most \(most) bytes, and does not end in .lock.")

@@ -28,12 +28,21 @@ final class Checkers: SimulationPart {
         guard through <= node.log.count else {
             throw Violation("apply: node \(node.id) applied \(through), which its journal never received")
         }
+        // A node may leave committed entries to its next iteration, and announces them already.
+        var committed = through
+        while process.replica.hasUnappliedEntries,
+            committed < min(Int(process.replica.raft.commit.rawValue), node.log.count),
+            process.replica.raft.log.term(at: LogIndex(UInt64(committed + 1)))?.rawValue
+                == node.log[committed].term
+        {
+            committed += 1
+        }
+        for index in stride(from: node.checkedIndex + 1, through: committed, by: 1) {
+            try table.applied(
+                node.log[index - 1], at: index, on: node.index, in: term.rawValue,
+                under: process.replica.raft.configurations.map(\.membership))
+        }
         if node.checkedIndex < through {
-            for index in node.checkedIndex + 1...through {
-                try table.applied(
-                    node.log[index - 1], at: index, on: node.index, in: term.rawValue,
-                    under: process.replica.raft.configurations.map(\.membership))
-            }
             node.checkedIndex = through
             model.advance(through: table)
             if let problem = model.problem ?? model.leases.problem(in: table) { throw Violation(problem) }

@@ -32,7 +32,7 @@ struct EtcdKeys {
     }
 
     /// Whether it is one key that the shorter forms of commands can name.
-    var isTextKey: Bool { end.isEmpty && key.count <= Command.keyBytesMax && isUTF8(key.span) }
+    var isTextKey: Bool { end.isEmpty && key.count <= Command.shortKeyBytesMax && isUTF8(key.span) }
 
     var deletion: Transaction.Step { isTextKey ? .delete(key: key) : .deleteRange(range) }
 }

@@ -67,7 +67,7 @@ final class ImportTarget {
     /// Applies changes of distinct keys and records the position, all or nothing.
     func commit(_ changes: [ImportedKey], reaching new: ImportPosition) throws(ImportError) {
         let after = keepsRevisions ? max(new.revision ?? 0, changes.map(\.modified).max() ?? 0) : 0
-        let expected = max(knownRevision, after) + 1
+        let expected = max(knownRevision + (keepsRevisions ? 1 : 0), after) + 1
         let value = ImportCheckpoint(
             source: source, owner: owner, targetRevision: expected, position: new,
             keepsRevisions: keepsRevisions

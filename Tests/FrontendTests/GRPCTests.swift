@@ -106,6 +106,15 @@ struct GRPCTests {
         #expect(found.last?.message(11)?.message(3)?.number(3) == 3)
     }
 
+    @Test("a watch that resumes after an import is canceled as compacted")
+    func imported() throws {
+        for _ in 0..<4 { http.call("KV/Put", [1: "a"]) }
+        let key = #"{"key":"a","value":"new","createdRevision":2,"revision":3,"version":1}"#
+        #expect(http.ask("POST", "/import", #"{"after":3,"put":[\#(key)]}"#).status == 200)
+        #expect(
+            try http.send([[1: [1: "a", 3: 6]]], on: http.call("Watch/Watch")).map { $0.number(5) } == [0, 8])
+    }
+
     @Test("each keepalive gets one response, and the stream ends with the client's half")
     func keepAlives() throws {
         http.call("Lease/LeaseGrant", [1: 100, 2: 7])

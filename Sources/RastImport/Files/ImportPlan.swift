@@ -45,12 +45,14 @@ public struct ImportPlan {
     public private(set) var leasedKeys: [[UInt8]] = []
 
     private static let keyBytesMax = 1_024
+    /// An export can have such keys, which only etcd's clients can write.
+    private static let exportedKeyBytesMax = 4_096
 
     /// Refuses keys that are invalid or given twice. `file` names the source in the error.
     public static func check(_ entries: [FileEntry], from file: String) throws(EntryError) {
         var lines: [[UInt8]: Int] = [:]
         for entry in entries {
-            guard (1...keyBytesMax).contains(entry.key.count) else {
+            guard (1...exportedKeyBytesMax).contains(entry.key.count) else {
                 throw EntryError(
                     "the key \(quotedKey(entry.key)) has \(entry.key.count) bytes, not 1 to \(keyBytesMax)",
                     in: file, line: entry.line)
@@ -76,6 +78,12 @@ public struct ImportPlan {
         let found = try store.entries(of: wanted.map(\.key)[...])
         let present = Dictionary(found.map { ($0.key, $0) }) { first, _ in first }
         for entry in wanted { try compare(entry, with: present[entry.key]) }
+        if let long = changes.first(where: { $0.entry.key.count > Self.keyBytesMax })?.entry {
+            throw EntryError(
+                "the key \(quotedKey(long.key)) has \(long.key.count) bytes, not 1 to \(Self.keyBytesMax). Only "
+                    + "etcd's clients and `rast restore` write longer ones", in: "the source", line: long.line
+            )
+        }
         guard let prefix else { return }
         let keys = Set(entries.map(\.key))
         for entry in try store.entries(below: prefix, hasValues: false) where !keys.contains(entry.key) {

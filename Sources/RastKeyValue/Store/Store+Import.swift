@@ -4,14 +4,15 @@ internal import RastJSON
 extension Store {
     /// Changes all keys or none.
     mutating func apply(_ keyImport: KeyImport, _ at: ClusterTime) -> Reply {
-        guard revision < .largest else { return malformed() }
+        guard revision.rawValue + 1 < Revision.largest.rawValue else { return malformed() }
         advance(to: at)
         guard keyImport.condition ?? revision == revision else {
             return finish(.conditionFailed, .conditionFailed(current: revision))
         }
         effort += keyImport.keys.count
         var changed = self
-        changed.revision = max(revision, keyImport.after).next
+        // A watch may begin at the present revision, so no client may hold the one before it.
+        changed.revision = max(revision.next, keyImport.after).next
         var deletedCount = 0
         for key in keyImport.keys {
             if let value = key.value {

@@ -232,7 +232,7 @@ public let version = "0.3.0"
 extension NodeConfiguration {
     /// Takes the value of `--http2`.
     public mutating func setHTTP2(_ text: String) throws(UsageError) {
-        guard let mode = HTTP2Mode(rawValue: text) else {
+        guard let mode = Notation.isOn(text).map({ $0 ? .yes : .no }) ?? HTTP2Mode(rawValue: text) else {
             throw UsageError("--http2 expects yes, prefer or no, not \"\(text)\".")
         }
         http2 = mode

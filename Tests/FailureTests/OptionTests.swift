@@ -52,11 +52,17 @@ extension Failures {
             #expect(said.end == 2 && said.output.contains(word), "\(said)")
         }
 
+        @Test("an empty list of peers is refused", arguments: ["peers", "join", "peer-allow-name"])
+        func emptyList(name: String) throws {
+            let command = #"echo '{"data": "d", "\#(name)": []}' >c.json; rast serve --check --config c.json"#
+            try ShellSession().run(command, 2, "is empty")
+        }
+
         @Test(
             "sizes, switches and lists have the same notation in the file, in variables and in flags",
             arguments: [
                 #""peers": "1=http://127.0.0.1:8001, 2=http://127.0.0.1:8002,""#,
-                #""peers": ["1=http://127.0.0.1:8001"], "join": [], "allow-host": ["a.test", "b.test"]"#,
+                #""peers": ["1=http://127.0.0.1:8001"], "allow-origin": [], "allow-host": ["a.test", "b.test"]"#,
                 #""peers": {"1": "http://127.0.0.1:8001"}"#,
                 #""redirect": false, "etcd-api": true, "scrub-interval": false, "max-store-bytes": "512Mi""#,
             ])

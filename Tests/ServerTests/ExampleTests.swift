@@ -43,6 +43,7 @@ import Testing
         try tokens(contract)
         try history(contract)
         try terraform(contract)
+        try imports(contract)
         try losses(contract, cluster, callers)
         #expect(try Set(contract.unused) == Self.unprovoked)
     }
@@ -58,6 +59,12 @@ import Testing
         try play.ask(
             "createToken", with: .example("application/json"), gives: 201, like: "", masked: ["token"])
         try play.ask("revokeToken", at: ["name": "@"], gives: 200, like: "")
+    }
+
+    private func imports(_ contract: APIContract) throws {
+        let node = try TestNode()
+        let play = ExamplePlayer(contract: contract, caller: try TestClient(node.port))
+        try play.ask("importKeys", with: .example("application/json", "key"), gives: 200, like: "key")
     }
 
     private func terraform(_ contract: APIContract) throws {

@@ -133,6 +133,10 @@ public struct Refusal: Error, Equatable, Sendable {
     /// The disk is full. The write was refused before it was proposed.
     public static let diskFull = Refusal(507, .diskFull, "The disk is full; nothing was applied.")
 
+    public static func keyTooLong(_ count: Int) -> Refusal {
+        Refusal(400, .badKey, "The key has \(count) bytes; at most \(Command.shortKeyBytesMax) are taken.")
+    }
+
     /// A range delete or a transaction would change too many keys.
     public static func tooManyKeys(_ count: Int) -> Refusal {
         let most = Transaction.changesMax

@@ -193,9 +193,7 @@ extension Request {
         guard count > 0 else { throw Refusal(400, .badKey, "The key is empty.") }
         // The longer keys of etcd's clients can be read and deleted.
         let bytesMax = action == .put ? Command.shortKeyBytesMax : Command.keyBytesMax
-        guard count <= bytesMax else {
-            throw Refusal(400, .badKey, "The key has \(count) bytes; at most \(bytesMax) are taken.")
-        }
+        guard count <= bytesMax else { throw .keyTooLong(count) }
     }
 
     private mutating func readConditions(

@@ -77,6 +77,9 @@ extension RestAPI {
             }
         }
         let key = calls[id].key
+        if key.count > Command.shortKeyBytesMax, case .deleted(0, _) = reply, route == .key {
+            return calls.refuse(id, .keyTooLong(key.count))
+        }
         calls.acknowledge(id) { writer, out in
             let bytes = key.bytes
             writer.appendReply(
@@ -90,6 +93,10 @@ extension RestAPI {
         _ id: CallID, _ record: Record?, _ revision: Revision, _ staleness: Staleness?,
         _ calls: inout CallTable
     ) {
+        // The longer keys of etcd's clients are valid here only while they exist.
+        if record == nil, calls[id].key.count > Command.shortKeyBytesMax {
+            return calls.refuse(id, .keyTooLong(calls[id].key.count))
+        }
         let count = record?.valueCount ?? 0
         if calls.lacksMemory(forLarge: count, id) { return calls.refuse(id, .bodyMemoryFull) }
         if count >= TimeBudget.largeBytes {

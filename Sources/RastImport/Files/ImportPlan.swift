@@ -80,9 +80,9 @@ public struct ImportPlan {
         for entry in wanted { try compare(entry, with: present[entry.key]) }
         if let long = changes.first(where: { $0.entry.key.count > Self.keyBytesMax })?.entry {
             throw EntryError(
-                "the key \(quotedKey(long.key)) has \(long.key.count) bytes, not 1 to \(Self.keyBytesMax). Only "
-                    + "etcd's clients and `rast restore` write longer ones", in: "the source", line: long.line
-            )
+                "the key \(quotedKey(long.key)) has \(long.key.count) bytes, not 1 to \(Self.keyBytesMax). "
+                    + "Only etcd's clients and `rast restore` write longer ones",
+                in: "the source", line: long.line)
         }
         guard let prefix else { return }
         let keys = Set(entries.map(\.key))

@@ -9,14 +9,8 @@ public enum EtcdWatchCommand: Sendable {
     case cancel(id: Int64)
     case progress
 
-    /// Whether its response tells the client that the store is at a certain revision now.
-    public var asksForPresent: Bool {
-        switch self {
-        case .create(let watch): watch.start == 0
-        case .cancel: false
-        case .progress: true
-        }
-    }
+    /// Whether its response depends on the latest writes and compactions.
+    public var needsCurrentStore: Bool { if case .cancel = self { false } else { true } }
 
     var permission: Permission? { if case .create(let watch) = self { watch.permission } else { nil } }
 }

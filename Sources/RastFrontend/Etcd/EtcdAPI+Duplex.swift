@@ -116,7 +116,7 @@ extension EtcdAPI {
             stream.add(commands, isFull: !calls.holdRequest(parsedBytes: bytes, isLasting: true, id))
             exchange.progress = .streaming(stream)
             // A follower's store may lack writes that were acknowledged. Without a leader it is all there is.
-            exchange.awaitsLeader = calls.service.hasLeader && commands.contains(where: \.asksForPresent)
+            exchange.awaitsLeader = calls.service.hasLeader && commands.contains(where: \.needsCurrentStore)
         }
         calls.ask(.read(.store, exchange.awaitsLeader ? .current : .confirmed(isLocal: false)), for: id)
     }

@@ -93,7 +93,7 @@ extension Checkers {
     /// Rule 31: a leader reports its commit index as current only while no successor can have been elected.
     func checkUnopposed(_ node: SimulatedNode) {
         guard let process = node.process, !faults.changesMembers, !cluster.startsWithOneNode else { return }
-        let clock = process.replica.time
+        let clock = process.iterationBeganAt
         let isUnopposed = process.replica.raft.membership.isQuorum { id in
             let heard = process.heardAt[Int(id.rawValue) - 1]
             return id == node.id || heard.map { $0 + .milliseconds(400) >= clock } ?? false

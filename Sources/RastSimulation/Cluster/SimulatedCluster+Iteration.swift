@@ -38,6 +38,7 @@ extension SimulatedCluster {
         workloads.noteLeader(node)
         guard let process = node.process else { return }
         process.beginIteration(at: node.clock(at: now))
+        if !node.isIterationDue { process.iterationBeganAt = process.replica.time }
         workloads.noteLeader(node)
         checkers.checkClusterTime(node)
     }

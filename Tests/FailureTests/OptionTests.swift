@@ -62,7 +62,7 @@ extension Failures {
             "sizes, switches and lists have the same notation in the file, in variables and in flags",
             arguments: [
                 #""peers": "1=http://127.0.0.1:8001, 2=http://127.0.0.1:8002,""#,
-                #""peers": ["1=http://127.0.0.1:8001"], "allow-origin": [], "allow-host": ["a.test", "b.test"]"#,
+                #""peers": ["1=http://127.0.0.1:8001"], "allow-origin": [], "allow-host": ["a.io", "b.io"]"#,
                 #""peers": {"1": "http://127.0.0.1:8001"}"#,
                 #""redirect": false, "etcd-api": true, "scrub-interval": false, "max-store-bytes": "512Mi""#,
             ])

@@ -38,7 +38,9 @@ extension Failures {
             }
             try #require(
                 answer.status == 503 && answer.object?["reason"] as? String == "other_cluster", "\(answer)")
-            try #require(cluster.logs(id, LogMessage.otherClusters))
+            // A working cluster may call the node before the node has checked its peers.
+            let solutions = [LogMessage.otherClusters, LogMessage.claimedByCluster]
+            try #require(Clock.poll(seconds: 10) { solutions.contains { cluster.log(id).contains($0) } })
         }
 
         @Test(

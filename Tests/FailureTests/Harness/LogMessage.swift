@@ -8,6 +8,7 @@ enum LogMessage {
     static let transfersLeadership = "transferring leadership to node"
     static let lostData = "this node is new or has lost its data"
     static let otherClusters = "hold data of different clusters"
+    static let claimedByCluster = "To join that cluster, move its data directory away"
     static let olderDisk = "started from an older state of its disk"
     static let dataKeptAside = "this node's data are kept in"
 

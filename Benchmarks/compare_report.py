@@ -62,6 +62,16 @@ def memory_table(versions: dict[str, str], resident: dict[str, list[int]]) -> st
     return report.markdown(["contender", "version", "nodes", "memory of all nodes, MB", "of the largest, MB"], rows)
 
 
+def errors(results: Results) -> list[str]:
+    return [
+        f"- ERROR: {test.title}: {target.name}: {problem}"
+        for test, targets in results.items()
+        for target, rounds in targets.items()
+        for one in rounds
+        for problem in one["problems"]
+    ]
+
+
 def as_json(results: Results) -> dict[str, Any]:
     return {
         "results": [

@@ -1,5 +1,6 @@
 # The tests of `compare`: their requests, their targets, and the measurement of one round.
 import argparse
+from collections.abc import Callable
 from typing import Any, Literal, NamedTuple
 
 import contenders
@@ -111,14 +112,20 @@ def send_load(
 
 
 def measure(contender: contenders.Contender, test: Test, target: Target, arguments: argparse.Namespace) -> Figures:
+    def load() -> dict[str, int]:
+        if target.is_follower:
+            contender.select_follower()
+        return send_load(contender, test, target.transport, arguments)
+    return measure_load(contender, load, is_write=test.operation == "put")
+
+
+def measure_load(contender: contenders.Contender, load: Callable[[], dict[str, int]], is_write: bool) -> Figures:
     """Returns the rate, latencies in ms, the CPU time of all nodes in µs per request, and any `problems`."""
     contender.find_leader()
     leader = contender.leader
-    before = contender.counter() if test.operation == "put" else None
-    if target.is_follower:
-        contender.select_follower()
+    before = contender.counter() if is_write else None
     cpu = contender.cpu_seconds()
-    result = send_load(contender, test, target.transport, arguments)
+    result = load()
     cpu = contender.cpu_seconds() - cpu
     requests = result["requests"]
     errors = ("refused", "broken", "late", "without the value", "unexpected handshakes")

@@ -149,8 +149,8 @@ class Etcd(Contender):
         self.peer_ports = [free_port() for _ in range(self.nodes)]
 
     @staticmethod
-    def missing(binary):
-        advice = "name etcd 3.5 or later with --etcd PATH, or leave it out with --contenders rast,nginx"
+    def missing(binary, alternative=""):
+        advice = f"name etcd 3.5 or later with --etcd PATH{alternative}"
         if not shutil.which(binary):
             return f"{binary} is missing: {advice}"
         found = re.match(r"etcd Version: (\d+)\.(\d+)\S*", version_of(binary))

@@ -25,7 +25,7 @@ def grpc_call(method: str, *fields: bytes) -> Request:
     return "POST", f"/etcdserverpb.KV/{method}", b"\0" + len(message).to_bytes(4, "big") + message, headers
 
 
-def run(port: int, request: Request, options: list[str], seconds: float) -> tuple[str, list[int]]:
+def run(port: int, request: Request, options: list[str], seconds: float, scheme: str = "http") -> tuple[str, list[int]]:
     """Returns the report of h2load, and the sorted latencies in microseconds."""
     method, path, body, headers = request
     # The log is in memory, because a file would share the disk with the servers' syncs.
@@ -38,7 +38,7 @@ def run(port: int, request: Request, options: list[str], seconds: float) -> tupl
             command.append(f"--data={data.name}")
         try:
             done = subprocess.run(
-                [*command, f"http://127.0.0.1:{port}{path}"], capture_output=True, text=True, timeout=seconds + 30,
+                [*command, f"{scheme}://127.0.0.1:{port}{path}"], capture_output=True, text=True, timeout=seconds + 30,
                 pass_fds=[log.fileno()], preexec_fn=die_with_parent)
         except subprocess.TimeoutExpired:
             raise SystemExit(f"h2load did not finish: {method} {path} at port {port}")
@@ -62,7 +62,8 @@ def response_bytes(port: int, request: Request, is_http1: bool) -> int:
 
 
 def load(
-    port: int, request: Request, is_http1: bool, connections: int, in_flight: int, seconds: float, threads: int
+    port: int, request: Request, is_http1: bool, connections: int, in_flight: int, seconds: float, threads: int,
+    scheme: str = "http",
 ) -> dict[str, int]:
     """Repeats one request. Returns the same fields as `wrk`, and the `bytes` of all response bodies.
 
@@ -71,7 +72,7 @@ def load(
     milliseconds = max(1, round(seconds * 1e3))
     options = [f"--clients={connections}", f"--threads={min(threads, connections)}", f"--duration={milliseconds}ms"]
     options.append("--h1" if is_http1 else f"--max-concurrent-streams={in_flight // connections}")
-    report, latencies = run(port, request, options, seconds)
+    report, latencies = run(port, request, options, seconds, scheme)
     return {
         "requests": count(report, r"(\d+) succeeded"),
         "microseconds": milliseconds * 1_000,

@@ -180,28 +180,6 @@ extension Route {
 }
 
 extension Span<UInt8> {
-    /// Whether the bytes are equal to `literal`.
-    func equals(_ literal: StaticString) -> Bool {
-        count == literal.utf8CodeUnitCount && begins(with: literal)
-    }
-
-    /// Whether the bytes begin with `literal`.
-    func begins(with literal: StaticString) -> Bool {
-        guard count >= literal.utf8CodeUnitCount else { return false }
-        for index in 0..<literal.utf8CodeUnitCount {
-            guard unsafe self[index] == literal.utf8Start[index] else { return false }
-        }
-        return true
-    }
-
-    /// Whether the bytes are equal to `literal`, ignoring the case of ASCII letters. `literal` must be
-    /// lowercase.
-    func equalsIgnoringCase(_ literal: StaticString) -> Bool { matches(literal, 0..<count, in: self) }
-
     /// The number of bytes before the first slash, or of all bytes.
-    var prefixWithoutSlash: Int {
-        var index = 0
-        while index < count, self[index] != UInt8(ascii: "/") { index += 1 }
-        return index
-    }
+    var prefixWithoutSlash: Int { firstOffset(of: UInt8(ascii: "/")) }
 }

@@ -1,48 +1,42 @@
-// Character classes (RFC 9110 §5.6), and a scanner for lines that reads eight bytes at a time.
-
-/// The eight bytes at `offset` as a little-endian number.
-@inlinable @inline(__always)
-func word(_ bytes: Span<UInt8>, at offset: Int) -> UInt64 {
-    // The callers have checked offset + 8 <= count.
-    UInt64(
-        littleEndian: unsafe bytes.bytes.unsafeLoadUnaligned(
-            fromUncheckedByteOffset: offset, as: UInt64.self))
-}
+// Character classes (RFC 9110 §5.6), and a scanner for lines.
 
 /// The first offset from `start` on of a control character (0 to 31, 127), or the count.
-@inlinable
-func controlOffset(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    var offset = start
-    while offset &+ 8 <= bytes.count {
-        let next = word(bytes, at: offset)
-        let delete = next ^ 0x7F7F_7F7F_7F7F_7F7F
-        // Only the lowest set bit is reliable, because the subtractions borrow from higher bytes.
-        let mask =
-            (((next &- 0x2020_2020_2020_2020) & ~next) | ((delete &- 0x0101_0101_0101_0101) & ~delete))
-            & 0x8080_8080_8080_8080
-        if mask != 0 { return offset &+ mask.trailingZeroBitCount &>> 3 }
-        offset &+= 8
+@inlinable @inline(__always)
+public func controlOffset(_ bytes: Span<UInt8>, from start: Int) -> Int {
+    bytes.firstOffset(from: start) { $0.marks(below: 0x20) | $0.marks(of: 0x7F) }
+}
+
+/// The first offset from `start` on that ends a path: a question mark, or a byte that no target may have.
+@inline(__always)
+func pathEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
+    bytes.firstOffset(from: start) { $0.marksOutsideTargets | $0.marks(of: UInt8(ascii: "?")) }
+}
+
+/// The first offset from `start` on of a byte that no target may have.
+@inline(__always)
+func targetEnd(_ bytes: Span<UInt8>, from start: Int) -> Int {
+    bytes.firstOffset(from: start) { $0.marksOutsideTargets }
+}
+
+extension UInt64 {
+    /// A request target is visible ASCII without `#`, because a fragment is never sent (RFC 9110 §7.1).
+    @inline(__always)
+    fileprivate var marksOutsideTargets: UInt64 {
+        marks(below: 0x21) | marks(of: 0x7F) | marks(of: UInt8(ascii: "#")) | self & Self.highBits
     }
-    while offset < bytes.count {
-        let byte = bytes[offset]
-        if byte < 0x20 || byte == 0x7F { break }
-        offset &+= 1
-    }
-    return offset
 }
 
 /// The classes of a character. Bit 0: tokens (RFC 9110 §5.6.2). Bit 1: the Host field, with its name, IP
-/// literal and port (RFC 3986 §3.2.2). Bit 2: request targets, which are visible ASCII without `#`, because a
-/// fragment is never sent (RFC 9110 §7.1).
+/// literal and port (RFC 3986 §3.2.2). Bit 2: all but capitals.
 ///
 /// The table is a string literal, because that needs no initialization.
 @inlinable @inline(__always)
 func characterClass(_ byte: UInt8) -> UInt8 {
     let classes: StaticString = """
-        @@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@GDAGGGGFFGGFGGDGGGGGGGGGGFFDFDD\
-        DGGGGGGGGGGGGGGGGGGGGGGGGGGFDFEGEGGGGGGGGGGGGGGGGGGGGGGGGGGDEDG@\
-        @@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@\
-        @@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@
+        DDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDGDEGGGGFFGGFGGDGGGGGGGGGGFFDFDD\
+        DCCCCCCCCCCCCCCCCCCCCCCCCCCFDFEGEGGGGGGGGGGGGGGGGGGGGGGGGGGDEDGD\
+        DDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDD\
+        DDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDDD
         """
     // The literal has 256 characters.
     return unsafe classes.utf8Start[Int(byte)]
@@ -52,13 +46,19 @@ func characterClass(_ byte: UInt8) -> UInt8 {
 @inlinable @inline(__always)
 func isTokenCharacter(_ byte: UInt8) -> Bool { characterClass(byte) & 1 != 0 }
 
-/// Whether the byte may be in the Host field.
-@inlinable @inline(__always)
-func isHostCharacter(_ byte: UInt8) -> Bool { characterClass(byte) & 2 != 0 }
+/// Whether all bytes have these classes. Without a branch for each byte, a valid text takes half the time.
+@inline(__always)
+private func all(_ bytes: Span<UInt8>, have classes: UInt8) -> Bool {
+    var shared = classes
+    for index in bytes.indices { shared &= characterClass(bytes[index]) }
+    return shared == classes
+}
 
-/// Whether the byte may be in a request target.
-@inlinable @inline(__always)
-func isTargetCharacter(_ byte: UInt8) -> Bool { characterClass(byte) & 4 != 0 }
+/// Whether the bytes may be the value of a Host field.
+func isHost(_ range: Range<Int>, in bytes: Span<UInt8>) -> Bool { all(bytes.extracting(range), have: 2) }
+
+/// Whether the bytes may be the name of a field in HTTP/2 (RFC 9113 §8.2.1).
+public func isLowercaseToken(_ bytes: Span<UInt8>) -> Bool { !bytes.isEmpty && all(bytes, have: 1 | 4) }
 
 /// The end of the token that begins at `start` (RFC 9110 §5.6.2).
 @inlinable
@@ -78,36 +78,19 @@ func hexadecimalValue(_ byte: UInt8) -> UInt8? {
 
 /// Whether the bytes of `range` are equal to `literal`, ignoring the case of ASCII letters. `literal` must be
 /// lowercase.
-@inlinable
+@inlinable @inline(__always)
 public func matches(_ literal: StaticString, _ range: Range<Int>, in bytes: Span<UInt8>) -> Bool {
-    let count = literal.utf8CodeUnitCount
-    guard range.count == count else { return false }
-    var index = 0
-    while index < count {
-        let byte = bytes[range.lowerBound &+ index]
-        let lower = byte &- 0x41 < 26 ? byte | 0x20 : byte
-        guard unsafe lower == literal.utf8Start[index] else { return false }
-        index &+= 1
-    }
-    return true
+    bytes.extracting(range).equalsIgnoringCase(literal)
 }
 
 /// The first offset of a colon in the range, or its end.
-@inlinable
+@inlinable @inline(__always)
 func colonOffset(_ range: Range<Int>, in bytes: Span<UInt8>) -> Int {
-    var offset = range.lowerBound
-    while offset &+ 8 <= range.upperBound {
-        let colon = word(bytes, at: offset) ^ 0x3A3A_3A3A_3A3A_3A3A
-        let mask = (colon &- 0x0101_0101_0101_0101) & ~colon & 0x8080_8080_8080_8080
-        if mask != 0 { return offset &+ mask.trailingZeroBitCount &>> 3 }
-        offset &+= 8
-    }
-    while offset < range.upperBound, bytes[offset] != UInt8(ascii: ":") { offset &+= 1 }
-    return offset
+    bytes.extracting(first: range.upperBound).firstOffset(of: UInt8(ascii: ":"), from: range.lowerBound)
 }
 
 /// The range without spaces and tabs at its ends.
-@inlinable
+@inlinable @inline(__always)
 func trimmed(_ range: Range<Int>, in bytes: Span<UInt8>) -> Range<Int> {
     var start = range.lowerBound
     var end = range.upperBound
@@ -127,7 +110,7 @@ struct LineScanner: Sendable {
     @inlinable init() {}
 
     /// The next line without its CR LF, or nil if its end has not arrived.
-    @inlinable
+    @inlinable @inline(__always)
     mutating func next(in bytes: Span<UInt8>) throws(MessageError) -> Range<Int>? {
         while true {
             scanned = controlOffset(bytes, from: scanned)

@@ -16,52 +16,27 @@ public enum Field: UInt8, Sendable, CaseIterable {
     }
 
     /// The field of this name, if it is known.
-    @inlinable
-    static func named(_ name: Range<Int>, in bytes: Span<UInt8>) -> Field? {
-        switch name.count {
-        case 4: return matches("host", name, in: bytes) ? .host : nil
-        case 6:
-            if matches("accept", name, in: bytes) { return .accept }
-            if matches("expect", name, in: bytes) { return .expect }
-            return matches("origin", name, in: bytes) ? .origin : nil
-        case 8...17: return namedByWords(name, in: bytes)
-        default: return nil
-        }
-    }
-
-    /// As ``named(_:in:)`` for names of 8 to 17 bytes, by their first and last eight bytes.
-    ///
-    /// It sets the bit that distinguishes small letters from capitals. Lines have no control characters, so
-    /// this maps no other characters to letters or hyphens.
-    @inlinable
-    static func namedByWords(_ name: Range<Int>, in bytes: Span<UInt8>) -> Field? {
-        let first = word(bytes, at: name.lowerBound) | 0x2020_2020_2020_2020
-        let last = word(bytes, at: name.upperBound &- 8) | 0x2020_2020_2020_2020
-        switch name.count {
-        case 8:
-            if first == packed("if-match") { return .ifMatch }
-            return first == packed("location") ? .location : nil
-        case 10: return first == packed("connecti") && last == packed("nnection") ? .connection : nil
-        case 12: return first == packed("content-") && last == packed("ent-type") ? .contentType : nil
-        case 13:
-            if first == packed("authoriz"), last == packed("rization") { return .authorization }
-            if first == packed("if-none-"), last == packed("ne-match") { return .ifNoneMatch }
-            if first == packed("content-"), last == packed("nt-range") { return .contentRange }
-            return first == packed("last-eve") && last == packed("event-id") ? .lastEventID : nil
-        case 14: return first == packed("content-") && last == packed("t-length") ? .contentLength : nil
-        case 15: return first == packed("idempote") && last == packed("ency-key") ? .idempotencyKey : nil
-        case 16: return first == packed("content-") && last == packed("encoding") ? .contentEncoding : nil
-        case 17:
-            let isCoding = first == packed("transfer") && last == packed("encoding")
-            return isCoding && bytes[name.lowerBound &+ 8] == UInt8(ascii: "-") ? .transferEncoding : nil
-        default: return nil
-        }
-    }
-
-    /// The eight bytes of the literal.
     @inlinable @inline(__always)
-    static func packed(_ literal: StaticString) -> UInt64 {
-        UInt64(littleEndian: unsafe UnsafeRawPointer(literal.utf8Start).loadUnaligned(as: UInt64.self))
+    static func named(_ name: Span<UInt8>) -> Field? {
+        switch name.count {
+        case 4: name.equalsIgnoringCase("host") ? .host : nil
+        case 6 where name.equalsIgnoringCase("accept"): .accept
+        case 6 where name.equalsIgnoringCase("expect"): .expect
+        case 6 where name.equalsIgnoringCase("origin"): .origin
+        case 8 where name.equalsIgnoringCase("if-match"): .ifMatch
+        case 8 where name.equalsIgnoringCase("location"): .location
+        case 10 where name.equalsIgnoringCase("connection"): .connection
+        case 12 where name.equalsIgnoringCase("content-type"): .contentType
+        case 13 where name.equalsIgnoringCase("authorization"): .authorization
+        case 13 where name.equalsIgnoringCase("if-none-match"): .ifNoneMatch
+        case 13 where name.equalsIgnoringCase("content-range"): .contentRange
+        case 13 where name.equalsIgnoringCase("last-event-id"): .lastEventID
+        case 14 where name.equalsIgnoringCase("content-length"): .contentLength
+        case 15 where name.equalsIgnoringCase("idempotency-key"): .idempotencyKey
+        case 16 where name.equalsIgnoringCase("content-encoding"): .contentEncoding
+        case 17 where name.equalsIgnoringCase("transfer-encoding"): .transferEncoding
+        default: nil
+        }
     }
 }
 
@@ -165,11 +140,11 @@ struct FieldLine {
     /// Without whitespace around it.
     @usableFromInline let value: Range<Int>
 
-    @inlinable
+    @inlinable @inline(__always)
     init(_ line: Range<Int>, in bytes: Span<UInt8>) throws(MessageError) {
         let colon = colonOffset(line, in: bytes)
         let name = line.lowerBound..<colon
-        field = Field.named(name, in: bytes)
+        field = Field.named(bytes.extracting(name))
         if field == nil {
             // Known names are tokens. Other names must be checked.
             var offset = line.lowerBound

@@ -3,8 +3,8 @@
 /// Whether the range has a percent sign.
 @inlinable
 public func hasEscape(_ range: Range<Int>, in bytes: Span<UInt8>) -> Bool {
-    for offset in range where bytes[offset] == UInt8(ascii: "%") { return true }
-    return false
+    let text = bytes.extracting(first: range.upperBound)
+    return text.firstOffset(of: UInt8(ascii: "%"), from: range.lowerBound) < text.count
 }
 
 /// Appends a part of a path or a query, with its percent-escapes decoded once. `%2F` becomes a slash.
@@ -40,7 +40,8 @@ public struct Parameter: Sendable, Equatable {
     /// Whether the decoded name is equal to `literal`.
     public func isNamed(_ literal: StaticString, in bytes: Span<UInt8>) -> Bool {
         if equals(literal, name, in: bytes) { return true }
-        guard hasEscape(name, in: bytes) else { return false }
+        // An escape is longer than its byte.
+        guard name.count > literal.utf8CodeUnitCount, hasEscape(name, in: bytes) else { return false }
         var decoded: [UInt8] = []
         guard (try? appendDecoded(name, in: bytes, plusIsSpace: true, to: &decoded)) != nil else {
             return false
@@ -64,15 +65,11 @@ public struct Parameters: Sendable {
     public mutating func next(in bytes: Span<UInt8>) -> Parameter? {
         while offset < end {
             let start = offset
-            var equalsSign: Int?
-            while offset < end, bytes[offset] != UInt8(ascii: "&") {
-                if equalsSign == nil, bytes[offset] == UInt8(ascii: "=") { equalsSign = offset }
-                offset += 1
-            }
-            let stop = offset
-            offset += 1
+            let stop = bytes.extracting(first: end).firstOffset(of: UInt8(ascii: "&"), from: start)
+            offset = stop + 1
             guard stop > start else { continue }
-            return Parameter(name: start..<(equalsSign ?? stop), value: equalsSign.map { $0 + 1..<stop })
+            let nameEnd = bytes.extracting(first: stop).firstOffset(of: UInt8(ascii: "="), from: start)
+            return Parameter(name: start..<nameEnd, value: nameEnd < stop ? nameEnd + 1..<stop : nil)
         }
         return nil
     }

@@ -23,21 +23,15 @@ extension Method {
 }
 
 /// Whether the bytes of `range` are equal to `literal`.
-@inlinable
+@inlinable @inline(__always)
 func equals(_ literal: StaticString, _ range: Range<Int>, in bytes: Span<UInt8>) -> Bool {
-    guard range.count == literal.utf8CodeUnitCount else { return false }
-    var index = 0
-    while index < range.count {
-        guard unsafe bytes[range.lowerBound &+ index] == literal.utf8Start[index] else { return false }
-        index &+= 1
-    }
-    return true
+    bytes.extracting(range).equals(literal)
 }
 
 /// Returns whether the version is 1.0. Higher minor versions count as 1.1 (RFC 9110 §2.5).
 func readVersion(_ range: Range<Int>, in bytes: Span<UInt8>) throws(MessageError) -> Bool {
     let start = range.lowerBound
-    if range.count == 8, word(bytes, at: start) == Field.packed("HTTP/1.1") { return false }
+    if equals("HTTP/1.1", range, in: bytes) { return false }
     guard range.count == 8, equals("HTTP/", start..<start + 5, in: bytes),
         bytes[start + 6] == UInt8(ascii: "."),
         bytes[start + 5] &- 0x30 < 10, bytes[start + 7] &- 0x30 < 10
@@ -58,14 +52,12 @@ extension RequestHead {
         offset &+= 1
 
         let start = offset
-        var questionMark = -1
-        while offset < line.upperBound, bytes[offset] != 0x20 {
-            let byte = bytes[offset]
-            guard isTargetCharacter(byte) else {
-                throw MessageError(byte < 0x80 ? .badTarget : .unencodedTarget, at: offset)
-            }
-            if byte == UInt8(ascii: "?"), questionMark < 0 { questionMark = offset }
-            offset &+= 1
+        // The line's end stops both searches.
+        offset = pathEnd(bytes, from: start)
+        let questionMark = bytes[offset] == UInt8(ascii: "?") ? offset : -1
+        if questionMark >= 0 { offset = targetEnd(bytes, from: offset) }
+        guard offset == line.upperBound || bytes[offset] == 0x20 else {
+            throw MessageError(bytes[offset] < 0x80 ? .badTarget : .unencodedTarget, at: offset)
         }
         guard offset > start, offset < line.upperBound else {
             throw MessageError(.badRequestLine, at: line.lowerBound)
@@ -117,11 +109,6 @@ extension RequestHead {
         return end + 3
     }
 
-    private func isHost(_ range: Range<Int>, in bytes: Span<UInt8>) -> Bool {
-        for offset in range where !isHostCharacter(bytes[offset]) { return false }
-        return true
-    }
-
     /// Derives host, framing, keep-alive and expectation from the fields.
     mutating func interpretFields(in bytes: Span<UInt8>) throws(MessageError) {
         if let value = fields[.host] {
@@ -143,6 +130,7 @@ extension RequestHead {
 
 extension Fields {
     /// How the end of the body is determined, from Content-Length and Transfer-Encoding (RFC 9112 §6.3).
+    @inline(__always)
     func framing(isVersion10: Bool, in bytes: Span<UInt8>) throws(MessageError) -> Framing {
         if let coding = self[.transferEncoding] {
             if let length = self[.contentLength] {
@@ -158,13 +146,14 @@ extension Fields {
         for offset in value {
             let digit = bytes[offset] &- 0x30
             guard digit < 10, length <= (1 << 53) / 10 else { throw MessageError(.badLength, at: offset) }
-            length = length * 10 + Int(digit)
+            length = length &* 10 &+ Int(digit)
         }
         guard !value.isEmpty else { throw MessageError(.badLength, at: value.lowerBound) }
         return .length(length)
     }
 
     /// Whether the connection stays open after this message (RFC 9112 §9.3).
+    @inline(__always)
     func keepAlive(isVersion10: Bool, in bytes: Span<UInt8>) -> Bool {
         var closes = false
         var keeps = false

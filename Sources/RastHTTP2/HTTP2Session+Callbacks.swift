@@ -2,52 +2,48 @@
 internal import CRastNghttp2
 
 extension HTTP2Session {
-    private static func owner(_ pointer: UnsafeMutableRawPointer?) -> HTTP2Session {
-        guard let pointer = unsafe pointer else { preconditionFailure("every session has its owner") }
-        return unsafe Unmanaged<HTTP2Session>.fromOpaque(pointer).takeUnretainedValue()
+    /// Runs a callback. The caller of the library holds the session, so its references need not be counted.
+    @inline(__always)
+    private static func with(_ owner: UnsafeMutableRawPointer?, _ body: (HTTP2Session) -> Void) -> Int32 {
+        guard let owner = unsafe owner else { preconditionFailure("every session has its owner") }
+        unsafe Unmanaged<HTTP2Session>.fromOpaque(owner)._withUnsafeGuaranteedRef(body)
+        return 0
     }
 
     static func makeCallbacks() -> OpaquePointer? {
         var callbacks: OpaquePointer?
         guard unsafe nghttp2_session_callbacks_new(&callbacks) == 0 else { return nil }
         unsafe nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks) { _, header, owner in
-            if let header = unsafe header?.pointee { unsafe HTTP2Session.owner(owner).begin(header) }
-            return 0
+            unsafe HTTP2Session.with(owner) { if let header = unsafe header?.pointee { $0.begin(header) } }
         }
         unsafe nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks) { _, _, owner in
-            let session = unsafe HTTP2Session.owner(owner)
-            session.fields.clear()
-            session.isWithinFields = true
-            return 0
+            unsafe HTTP2Session.with(owner) {
+                $0.fields.clear()
+                $0.isWithinFields = true
+            }
         }
         unsafe nghttp2_session_callbacks_set_on_header_callback(callbacks) {
             _, _, name, nameCount, value, valueCount, _, owner in
             let name = unsafe UnsafeBufferPointer(start: name, count: nameCount)
             let value = unsafe UnsafeBufferPointer(start: value, count: valueCount)
-            unsafe HTTP2Session.owner(owner).fields.add(name.span, value.span)
-            return 0
+            return unsafe HTTP2Session.with(owner) { unsafe $0.fields.add(name.span, value.span) }
         }
         unsafe nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks) {
             _, _, id, bytes, count, owner in
-            unsafe HTTP2Session.owner(owner).received(bytes, count, on: id)
-            return 0
+            unsafe HTTP2Session.with(owner) { unsafe $0.received(bytes, count, on: id) }
         }
         unsafe nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks) { _, frame, owner in
-            if let frame = unsafe frame { unsafe HTTP2Session.owner(owner).received(frame) }
-            return 0
+            unsafe HTTP2Session.with(owner) { if let frame = unsafe frame { unsafe $0.received(frame) } }
         }
         // The library resets the stream, so such frames are a way around the limit of resets.
         unsafe nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(callbacks) { _, _, _, owner in
-            unsafe HTTP2Session.owner(owner).resets.spend()
-            return 0
+            unsafe HTTP2Session.with(owner) { $0.resets.spend() }
         }
         unsafe nghttp2_session_callbacks_set_on_stream_close_callback(callbacks) { _, id, _, owner in
-            unsafe HTTP2Session.owner(owner).closed(id)
-            return 0
+            unsafe HTTP2Session.with(owner) { $0.closed(id) }
         }
         unsafe nghttp2_session_callbacks_set_send_data_callback(callbacks) { _, _, header, count, _, owner in
-            unsafe HTTP2Session.owner(owner).appendOffered(count, after: header)
-            return 0
+            unsafe HTTP2Session.with(owner) { unsafe $0.appendOffered(count, after: header) }
         }
         return unsafe callbacks
     }
@@ -55,7 +51,8 @@ extension HTTP2Session {
     /// The source of all bodies. It announces the offered bytes, which the library then has copied.
     static var offer: nghttp2_data_provider {
         unsafe nghttp2_data_provider(source: nghttp2_data_source()) { _, _, _, bytesMax, flags, _, owner in
-            let count = unsafe HTTP2Session.owner(owner).offered.count
+            var count = 0
+            _ = unsafe HTTP2Session.with(owner) { count = unsafe $0.offered.count }
             let end = count <= bytesMax ? NGHTTP2_DATA_FLAG_EOF.rawValue : 0
             unsafe flags?.pointee = NGHTTP2_DATA_FLAG_NO_COPY.rawValue | end
             return min(count, bytesMax)
@@ -93,7 +90,7 @@ extension HTTP2Session {
             } else {
                 refuseMalformed(header.stream_id)
             }
-            fields.clear()
+            if fields.isLarge { fields.clear() }
         case NGHTTP2_DATA.rawValue where header.endsStream: end(header.stream_id)
         case NGHTTP2_WINDOW_UPDATE.rawValue where header.stream_id != 0:
             if let slot = slot(of: header.stream_id) { events.append(.window(slot: slot)) }

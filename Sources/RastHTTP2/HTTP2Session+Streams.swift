@@ -26,49 +26,58 @@ extension HTTP2Session {
         writeFrames()
     }
 
-    /// Sends a head, or without a status a trailer. `lines` are fields of HTTP/1.1, each with its line end.
-    func send(status: Int?, _ lines: Span<UInt8>, on id: Int32, isLast: Bool) {
-        guard isUsable else { return }
-        if status != nil { resets.earn() }
+    /// Sends the fields of ``written``, which are in `bytes`: as a head, or without a status as a trailer.
+    func sendWritten(status: Int?, in bytes: Span<UInt8>, on id: Int32, isLast: Bool) {
         let code = status ?? 0
         let digits = (UInt8(0x30 + code / 100), UInt8(0x30 + code / 10 % 10), UInt8(0x30 + code % 10))
         unsafe responseFields.removeAll(keepingCapacity: true)
         unsafe withUnsafeBytes(of: digits) { digits in
-            unsafe lines.withUnsafeBufferPointer { lines in
-                let name: StaticString = ":status"
+            unsafe bytes.withUnsafeBufferPointer { bytes in
+                guard let start = unsafe UnsafeMutablePointer(mutating: bytes.baseAddress) else { return }
                 if status != nil {
-                    unsafe addField(
-                        .init(start: name.utf8Start, count: 7), digits.assumingMemoryBound(to: UInt8.self))
+                    var field = unsafe nghttp2_nv(":status", "000")
+                    unsafe field.value = .init(
+                        mutating: digits.assumingMemoryBound(to: UInt8.self).baseAddress)
+                    unsafe field.flags = UInt8(NGHTTP2_NV_FLAG_NO_COPY_NAME.rawValue)
+                    unsafe responseFields.append(field)
                 }
-                unsafe addFields(lines)
-                // The library copies the fields, and lowercases their names.
-                let flags = UInt8(isLast ? NGHTTP2_FLAG_END_STREAM.rawValue : 0)
-                check(
-                    unsafe nghttp2_submit_headers(
-                        raw, flags, id, nil, responseFields, responseFields.count, nil))
+                // The library copies these, and lowercases their names.
+                for (name, value) in written.fields {
+                    // Revisions rarely repeat. In HPACK's table they would slow down every search.
+                    let isNumber = unsafe value.count > 1 && bytes[value.lowerBound] &- 0x30 < 10
+                    unsafe responseFields.append(
+                        nghttp2_nv(
+                            name: start + name.lowerBound, value: start + value.lowerBound,
+                            namelen: name.count, valuelen: value.count,
+                            flags: isNumber ? UInt8(NGHTTP2_NV_FLAG_NO_INDEX.rawValue) : 0))
+                }
+                unsafe send(responseFields, count: responseFields.count, on: id, isLast: isLast)
             }
         }
+        if status != nil { resets.earn() }
+    }
+
+    /// Sends the head that all successful calls of gRPC have.
+    func sendGRPCHead(on id: Int32) {
+        let fields = unsafe (nghttp2_nv(":status", "200"), nghttp2_nv("content-type", "application/grpc"))
+        unsafe withUnsafePointer(to: fields) {
+            let first = unsafe UnsafeRawPointer($0).assumingMemoryBound(to: nghttp2_nv.self)
+            unsafe send(first, count: 2, on: id, isLast: false)
+        }
+        resets.earn()
+    }
+
+    func sendGRPCSuccess(on id: Int32) {
+        unsafe withUnsafePointer(to: nghttp2_nv("grpc-status", "0")) {
+            unsafe send($0, count: 1, on: id, isLast: true)
+        }
+    }
+
+    private func send(_ fields: UnsafePointer<nghttp2_nv>, count: Int, on id: Int32, isLast: Bool) {
+        guard isUsable else { return }
+        let flags = UInt8(isLast ? NGHTTP2_FLAG_END_STREAM.rawValue : 0)
+        check(unsafe nghttp2_submit_headers(raw, flags, id, nil, fields, count, nil))
         writeFrames()
-    }
-
-    private func addFields(_ lines: UnsafeBufferPointer<UInt8>) {
-        var rest = unsafe lines[...]
-        while let colon = unsafe rest.firstIndex(of: UInt8(ascii: ":")),
-            let end = unsafe rest[colon...].firstIndex(of: 0x0D)
-        {
-            let name = unsafe UnsafeBufferPointer(rebasing: rest[..<colon])
-            if unsafe !name.span.isConnectionSpecific {
-                unsafe addField(name, UnsafeBufferPointer(rebasing: rest[min(colon + 2, end)..<end]))
-            }
-            unsafe rest = rest[end...].dropFirst(2)
-        }
-    }
-
-    private func addField(_ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>) {
-        unsafe responseFields.append(
-            nghttp2_nv(
-                name: .init(mutating: name.baseAddress), value: .init(mutating: value.baseAddress),
-                namelen: name.count, valuelen: value.count, flags: 0))
     }
 
     /// Sends a part of a body, which must fit into the windows.
@@ -85,5 +94,15 @@ extension HTTP2Session {
                 reset(id, .internalError)
             }
         }
+    }
+}
+
+extension nghttp2_nv {
+    /// A field that the library need not copy. The name must be lowercase.
+    fileprivate init(_ name: StaticString, _ value: StaticString) {
+        unsafe self.init(
+            name: .init(mutating: name.utf8Start), value: .init(mutating: value.utf8Start),
+            namelen: name.utf8CodeUnitCount, valuelen: value.utf8CodeUnitCount,
+            flags: UInt8(NGHTTP2_NV_FLAG_NO_COPY_NAME.rawValue | NGHTTP2_NV_FLAG_NO_COPY_VALUE.rawValue))
     }
 }

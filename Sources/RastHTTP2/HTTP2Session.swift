@@ -1,5 +1,6 @@
 // The server's side of one HTTP/2 connection, by libnghttp2: bytes become events, and calls become bytes.
 internal import CRastNghttp2
+internal import RastHTTP
 
 /// Has no socket and no clock. Every function leaves all frames that it causes in ``output``.
 @safe public final class HTTP2Session {
@@ -28,6 +29,7 @@ internal import CRastNghttp2
     /// The bytes that the library is reading, and those that it is to send.
     var input: UnsafePointer<UInt8>?
     var offered = unsafe UnsafeBufferPointer<UInt8>(start: nil, count: 0)
+    var written = WrittenHead()
     var responseFields: [nghttp2_nv] = unsafe []
     /// The library has failed, and may only be released.
     private var hasFailed = false
@@ -159,7 +161,7 @@ internal import CRastNghttp2
     }
 
     func append(_ bytes: UnsafePointer<UInt8>?, _ count: Int) {
-        if output.isEmpty { output.reserveCapacity(1 << 10) }
-        unsafe output.append(contentsOf: UnsafeBufferPointer(start: bytes, count: count))
+        let bytes = unsafe UnsafeBufferPointer(start: bytes, count: count)
+        output.append(capacity: count) { unsafe $0.write(bytes: bytes.span) }
     }
 }

@@ -15,39 +15,38 @@ struct RequestFields {
     /// The offset of the first line.
     private var linesStart: Int?
     private var hasFlaw = false
+    private var hasContentType = false
     private var isGRPC = false
     private var metadata = GRPCMetadata()
     private(set) var contentLength: Int?
 
     /// Further fields are dropped, and the head is refused.
-    private static let bytesMax = HeadLimits().requestLineBytesMax + HeadLimits().fieldBytesMax
+    private static var bytesMax: Int { HeadLimits().requestLineBytesMax + HeadLimits().fieldBytesMax }
     private static let keptBytesMax = 2 << 10
 
     var grpc: GRPCMetadata? { isGRPC ? metadata : nil }
     var bytesHeld: Int { bytes.capacity }
+    /// Whether its memory is not kept for the next block.
+    var isLarge: Bool { bytes.capacity > Self.keptBytesMax }
     var isValidTrailer: Bool { !hasFlaw && method == nil && scheme == nil && authority == nil && path == nil }
 
     /// Prepares for the next block.
     mutating func clear() {
-        bytes.removeAll(keepingCapacity: bytes.capacity <= Self.keptBytesMax)
+        bytes.removeAll(keepingCapacity: !isLarge)
         (method, scheme, authority, path, linesStart, contentLength) = (nil, nil, nil, nil, nil, nil)
-        (hasFlaw, isGRPC, metadata) = (false, false, GRPCMetadata())
+        (hasFlaw, hasContentType, isGRPC, metadata) = (false, false, false, GRPCMetadata())
     }
 
     // Reading ---------------------------------------------------------------------------------------------
 
     mutating func add(_ name: Span<UInt8>, _ value: Span<UInt8>) {
         if hasFlaw || bytes.count > Self.bytesMax { return }
-        guard !name.isEmpty, Self.isValid(value: value) else {
+        guard Self.isValid(value: value) else {
             hasFlaw = true
             return
         }
-        if name[0] == UInt8(ascii: ":") { return addPseudoField(name, value) }
+        if name.begins(with: ":") { return addPseudoField(name, value) }
         if linesStart == nil { linesStart = bytes.count }
-        guard Self.isValid(name: name) else {
-            hasFlaw = true
-            return
-        }
         guard interpret(name, value) else { return }
         bytes.append(capacity: name.count + value.count + 4) {
             $0.write(bytes: name)
@@ -60,13 +59,13 @@ struct RequestFields {
     private mutating func addPseudoField(_ name: Span<UInt8>, _ value: Span<UInt8>) {
         let range = bytes.count..<bytes.count + value.count
         let earlier: Range<Int>? =
-            if name.isEqual(to: ":method") {
+            if name.equals(":method") {
                 exchange(&method, with: range)
-            } else if name.isEqual(to: ":path") {
+            } else if name.equals(":path") {
                 exchange(&path, with: range)
-            } else if name.isEqual(to: ":scheme") {
+            } else if name.equals(":scheme") {
                 exchange(&scheme, with: range)
-            } else if name.isEqual(to: ":authority") {
+            } else if name.equals(":authority") {
                 exchange(&authority, with: range)
             } else {
                 range
@@ -80,62 +79,54 @@ struct RequestFields {
 
     /// Returns whether the field belongs in the head.
     private mutating func interpret(_ name: Span<UInt8>, _ value: Span<UInt8>) -> Bool {
-        if name.isEqual(to: "content-type") {
+        if name.equals("content-type") {
+            // The parser refuses a second one, but does not get that of gRPC.
+            let (wasGRPC, isSecond) = (isGRPC, exchange(&hasContentType, with: true))
             isGRPC = isGRPCContentType(value)
-        } else if name.isEqual(to: "content-length") {
+            hasFlaw = isSecond && (isGRPC || wasGRPC)
+            return !isGRPC
+        } else if name.equals("content-length") {
             hasFlaw = contentLength != nil
-            contentLength = Self.number(value, digitsMax: 18)
+            contentLength = value.number(digitsMax: 18)
             if contentLength == nil { hasFlaw = true }
-        } else if name.isEqual(to: "te") {
-            hasFlaw = !matches("trailers", value.indices, in: value)
+        } else if name.equals("te") {
+            hasFlaw = !value.equalsIgnoringCase("trailers")
             return false
-        } else if name.isEqual(to: "grpc-timeout") {
+        } else if name.equals("grpc-timeout") {
             metadata.timeoutNanoseconds = Self.nanoseconds(value)
             return false
-        } else if name.isEqual(to: "hasleader") {
-            metadata.requiresLeader = value.isEqual(to: "true")
+        } else if name.equals("hasleader") {
+            metadata.requiresLeader = value.equals("true")
             return false
-        } else if isGRPC, name.isEqual(to: "user-agent") || name.isEqual(to: "client-api-version") {
+        } else if isGRPC, name.isUnusedByGRPC {
             return false
-        } else if name.isEqual(to: "host") {
+        } else if name.equals("host") {
             guard let authority else { return true }
             hasFlaw =
                 authority.count != value.count
                 || value.indices.contains { value[$0] | 0x20 != bytes[authority.lowerBound + $0] | 0x20 }
             return false
-        } else if name.isConnectionSpecific {
-            hasFlaw = true
+        } else {
+            hasFlaw = name.isConnectionSpecific || !isLowercaseToken(name)
         }
         return true
-    }
-
-    private static func isValid(name: Span<UInt8>) -> Bool {
-        for index in name.indices where name[index] &- UInt8(ascii: "A") < 26 { return false }
-        return tokenEnd(name, from: 0) == name.count
     }
 
     private static func isValid(value: Span<UInt8>) -> Bool {
-        for index in value.indices where value[index] <= 0x20 {
-            let byte = value[index]
-            if byte == 0 || byte == 0x0A || byte == 0x0D { return false }
-            if byte == 0x20 || byte == 0x09, index == 0 || index == value.count - 1 { return false }
+        if value.isEmpty { return true }
+        func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 }
+        if isBlank(value[0]) || isBlank(value[value.count - 1]) { return false }
+        var offset = controlOffset(value, from: 0)
+        while offset < value.count {
+            if value[offset] == 0 || value[offset] == 0x0A || value[offset] == 0x0D { return false }
+            offset = controlOffset(value, from: offset + 1)
         }
         return true
-    }
-
-    private static func number(_ digits: Span<UInt8>, digitsMax: Int) -> Int? {
-        guard (1...digitsMax).contains(digits.count) else { return nil }
-        var number = 0
-        for index in digits.indices {
-            guard digits[index] &- 0x30 < 10 else { return nil }
-            number = number * 10 + Int(digits[index] - 0x30)
-        }
-        return number
     }
 
     /// A timeout of gRPC; nil if it is malformed, or longer than a century.
     private static func nanoseconds(_ value: Span<UInt8>) -> UInt64? {
-        guard let count = number(value.extracting(droppingLast: 1), digitsMax: 8) else { return nil }
+        guard let count = value.extracting(droppingLast: 1).number(digitsMax: 8) else { return nil }
         let unit: UInt64? =
             switch Unicode.Scalar(value[value.count - 1]) {
             case "H": 3_600_000_000_000
@@ -180,37 +171,41 @@ struct RequestFields {
     }
 
     private func target(of method: Range<Int>) -> Range<Int>? {
-        if bytes.span.extracting(method).isEqual(to: "CONNECT") {
+        if bytes.span.extracting(method).equals("CONNECT") {
             return scheme == nil && path == nil ? authority : nil
         }
-        guard scheme?.isEmpty == false, let path, let first = bytes[path].first else { return nil }
+        guard scheme?.isEmpty == false, let path, !path.isEmpty else { return nil }
+        let first = bytes[path.lowerBound]
         return first == UInt8(ascii: "/") || first == UInt8(ascii: "*") ? path : nil
     }
 }
 
 /// Whether a content type is that of gRPC with Protocol Buffers.
 private func isGRPCContentType(_ value: Span<UInt8>) -> Bool {
-    value.isEqual(to: "application/grpc") || value.isEqual(to: "application/grpc+proto")
-        || value.extracting(first: 17).isEqual(to: "application/grpc;")
+    value.equals("application/grpc") || value.equals("application/grpc+proto")
+        || value.begins(with: "application/grpc;")
 }
 
 extension Span<UInt8> {
-    /// Ignores the case of ASCII letters.
-    @inline(__always)
-    fileprivate func isNamed(_ literal: StaticString) -> Bool {
-        count == literal.utf8CodeUnitCount && matches(literal, indices, in: self)
+    func number(digitsMax: Int) -> Int? {
+        guard count >= 1, count <= digitsMax else { return nil }
+        var number = 0
+        for index in indices {
+            guard self[index] &- 0x30 < 10 else { return nil }
+            number = number * 10 + Int(self[index] - 0x30)
+        }
+        return number
     }
 
-    @inline(__always)
-    fileprivate func isEqual(to literal: StaticString) -> Bool {
-        guard count == literal.utf8CodeUnitCount else { return false }
-        for index in indices where unsafe self[index] != literal.utf8Start[index] { return false }
-        return true
+    fileprivate var isUnusedByGRPC: Bool {
+        equals("user-agent") || equals("client-api-version") || equals("grpc-accept-encoding")
     }
 
     /// Whether a field of this name exists only in HTTP/1.1 (RFC 9113 §8.2.2).
+    @inline(__always)
     var isConnectionSpecific: Bool {
-        isNamed("connection") || isNamed("transfer-encoding") || isNamed("keep-alive") || isNamed("upgrade")
-            || isNamed("proxy-connection")
+        equalsIgnoringCase("connection") || equalsIgnoringCase("transfer-encoding")
+            || equalsIgnoringCase("keep-alive") || equalsIgnoringCase("upgrade")
+            || equalsIgnoringCase("proxy-connection")
     }
 }

@@ -19,7 +19,6 @@ public struct ResponseFramer {
     private var part = ResponsePart.head
 
     private static let grpcType = Array("content-type: application/grpc\r\n".utf8)
-    private static let grpcSuccess = Array("grpc-status: 0\r\n".utf8)
 
     public init(_ id: Int32, isHead: Bool = false, isGRPC: Bool = false) {
         self.id = id
@@ -36,7 +35,7 @@ public struct ResponseFramer {
         var offset = 0
         while offset < bytes.count {
             guard let window = session.window(of: id) else { return nil }
-            let count = min(bytes.count - offset, bytesMax - offset, window, session.allowance)
+            let count = min(min(bytes.count, bytesMax) - offset, min(window, session.allowance))
             switch part {
             case .head:
                 guard let count = sendHead(bytes.extracting(droppingFirst: offset), session) else {
@@ -68,36 +67,34 @@ public struct ResponseFramer {
     }
 
     private mutating func sendHead(_ bytes: Span<UInt8>, _ session: HTTP2Session) -> Int? {
-        var parser = ResponseParser()
-        guard case .head(let head)? = try? parser.parse(bytes, limits: HeadLimits(fieldBytesMax: 1 << 20))
-        else { return nil }
-        let lines = bytes.extracting(head.fieldLines)
-        if head.isInterim {
-            session.send(status: head.status, lines, on: id, isLast: false)
-        } else if isGRPC, head.status != 200 {
-            session.send(status: 200, lines, on: id, isLast: true)
+        guard session.written.read(response: bytes) else { return nil }
+        let (status, count) = (session.written.status, session.written.count)
+        if status < 200 {
+            session.sendWritten(status: status, in: bytes, on: id, isLast: false)
+        } else if isGRPC, status != 200 {
+            session.sendWritten(status: 200, in: bytes, on: id, isLast: true)
             endCall(session)
         } else {
             part =
-                switch head.framing {
+                switch session.written.framing {
                 case _ where isHead, .none, .length(0): .complete
                 case .length(let count): .body(bytesLeft: count)
                 case .chunked: .chunks(BodyDecoder(.chunked, bodyBytesMax: .max))
                 }
             guard isGRPC else {
-                session.send(status: head.status, lines, on: id, isLast: isComplete)
-                return head.count
+                session.sendWritten(status: status, in: bytes, on: id, isLast: isComplete)
+                return count
             }
-            session.send(status: 200, Self.grpcType.span, on: id, isLast: false)
+            session.sendGRPCHead(on: id)
             if isComplete { complete(session) }
         }
-        return head.count
+        return count
     }
 
     private mutating func complete(_ session: HTTP2Session) {
         part = .complete
         guard isGRPC else { return }
-        session.send(status: nil, Self.grpcSuccess.span, on: id, isLast: true)
+        session.sendGRPCSuccess(on: id)
         endCall(session)
     }
 
@@ -105,6 +102,12 @@ public struct ResponseFramer {
     private mutating func endCall(_ session: HTTP2Session) {
         part = .complete
         session.reset(id, .none)
+    }
+
+    private mutating func endCall(status: Int?, _ lines: [UInt8], _ session: HTTP2Session) {
+        session.written.read(lines: lines.span)
+        session.sendWritten(status: status, in: lines.span, on: id, isLast: true)
+        endCall(session)
     }
 
     /// Ends the stream before its response or its request is complete.
@@ -115,12 +118,8 @@ public struct ResponseFramer {
         switch (part, isGRPC ? status : nil) {
         case (.complete, _): session.reset(id, .none)
         case (.head, let status?):
-            let lines = Self.grpcType + status
-            session.send(status: 200, lines.span, on: id, isLast: true)
-            endCall(session)
-        case (.chunks, let status?):
-            session.send(status: nil, status.span, on: id, isLast: true)
-            endCall(session)
+            endCall(status: 200, Self.grpcType + status, session)
+        case (.chunks, let status?): endCall(status: nil, status, session)
         // etcd's clients resume their watches after this code, and not after CANCEL.
         case (.head, nil), (.chunks, nil), (.body, _): session.reset(id, .internalError)
         }

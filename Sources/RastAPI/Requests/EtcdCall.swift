@@ -1,4 +1,5 @@
 // The paths of etcd's API, in JSON and in gRPC.
+internal import RastHTTP
 
 /// A procedure of etcd's API.
 public enum EtcdCall: UInt8, CaseIterable, Sendable {

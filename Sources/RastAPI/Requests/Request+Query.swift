@@ -160,7 +160,7 @@ extension Request {
 
     private func find(_ parameter: Parameter, in bytes: Span<UInt8>) -> QueryParameter? {
         for name in QueryParameter.allCases
-        where name.belongs(to: action) && parameter.isNamed(name.text, in: bytes) {
+        where parameter.isNamed(name.text, in: bytes) && name.belongs(to: action) {
             return name
         }
         return nil

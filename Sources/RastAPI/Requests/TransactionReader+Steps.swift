@@ -1,4 +1,5 @@
 // Parses the operations of a transaction (http-api.md §2, POST /txn).
+internal import RastHTTP
 internal import RastJSON
 internal import RastKeyValue
 

@@ -1,4 +1,5 @@
 // Passes on the leader's responses to forwarded requests (http-api.md §5).
+internal import RastHTTP
 internal import RastJSON
 
 extension CommonFields {

@@ -1,0 +1,40 @@
+// Finds the fields in a response that this node has written, or whose head it has parsed before.
+internal import RastHTTP
+
+/// The positions of a head's fields. It checks nothing, and so takes a fifth of the time of a parser.
+struct WrittenHead {
+    /// Without the fields that HTTP/2 does not have.
+    private(set) var fields: [(name: Range<Int>, value: Range<Int>)] = []
+    private(set) var status = 0
+    private(set) var framing = Framing.none
+    /// Its length, with the empty line.
+    private(set) var count = 0
+
+    /// Returns false if the bytes do not begin with a complete head.
+    mutating func read(response bytes: Span<UInt8>) -> Bool {
+        guard bytes.count > 12, let code = bytes.extracting(9..<12).number(digitsMax: 3) else { return false }
+        status = code
+        read(lines: bytes, from: bytes.firstOffset(of: 0x0A, from: 12) + 1)
+        if status < 200 || status == 204 || status == 304 { framing = .none }
+        return count <= bytes.count
+    }
+
+    /// Reads fields up to an empty line, or to the end of the bytes.
+    mutating func read(lines bytes: Span<UInt8>, from first: Int = 0) {
+        fields.removeAll(keepingCapacity: true)
+        framing = .none
+        var start = first
+        while start < bytes.count, bytes[start] != 0x0D {
+            let colon = bytes.firstOffset(of: UInt8(ascii: ":"), from: start)
+            let end = bytes.firstOffset(of: 0x0D, from: colon)
+            let (name, value) = (bytes.extracting(start..<colon), min(colon + 2, end)..<end)
+            if name.equalsIgnoringCase("transfer-encoding") { framing = .chunked }
+            if name.equalsIgnoringCase("content-length") {
+                framing = bytes.extracting(value).number(digitsMax: 18).map { .length($0) } ?? .none
+            }
+            if !name.isConnectionSpecific { fields.append((start..<colon, value)) }
+            start = end + 2
+        }
+        count = start + 2
+    }
+}

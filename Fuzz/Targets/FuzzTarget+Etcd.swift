@@ -39,6 +39,11 @@ extension FuzzTarget {
             expected = store.evaluate(
                 transaction, answerBytesMax: Transaction.answerBytesMax, scansMax: Transaction.scansMax)
             Command.append(transaction, at: .zero, to: &command)
+        case .put(let key, let value, let lifetime):
+            Command.appendPut(
+                key: key.span, value: value.span, contentType: Span(), precondition: .none,
+                lifetime: lifetime,
+                at: .zero, to: &command)
         case .enqueue(let candidate) where candidate.lease != 0:
             Command.append(candidate.entry, at: .zero, to: &command)
         case .compact(let revision): Command.appendCompact(before: revision, at: .zero, to: &command)

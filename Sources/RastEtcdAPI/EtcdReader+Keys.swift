@@ -53,6 +53,32 @@ struct EtcdRange {
     }
 }
 
+/// A request to store a value, alone or in a transaction.
+struct EtcdPut {
+    var key: [UInt8] = []
+    var value: [UInt8] = []
+    var lifetime = Lifetime.unbounded
+    var hasPrevious = false
+    var keepsValue = false
+    var keepsLease = false
+
+    /// Whether the command `put` can express it.
+    private var isPlain: Bool { !keepsValue && !keepsLease && isUTF8(key.span) }
+
+    var step: Transaction.Step {
+        let step: Transaction.Step =
+            isPlain
+            ? .put(key: key, value: value, contentType: [], lifetime: lifetime)
+            : .update(key: key, value: keepsValue ? nil : value, lifetime: keepsLease ? nil : lifetime)
+        return hasPrevious ? .withPrevious(step) : step
+    }
+
+    var request: EtcdRequest {
+        let isAlone = isPlain && !hasPrevious && key.count <= Command.shortKeyBytesMax
+        return isAlone ? .put(key: key, value: value, lifetime) : .write(Transaction(then: [step]))
+    }
+}
+
 extension EtcdReader {
     private static let orders: [(StaticString, Bool?)] = [
         ("NONE", nil), ("ASCEND", false), ("DESCEND", true),
@@ -118,36 +144,34 @@ extension EtcdReader {
         return true
     }
 
-    mutating func put(_ body: Span<UInt8>) throws(EtcdError) -> Transaction.Step {
-        var (key, value, lease): ([UInt8], [UInt8], Int64) = ([], [], 0)
-        var (hasPrevious, keepsValue, keepsLease) = (false, false, false)
+    mutating func put(_ body: Span<UInt8>) throws(EtcdError) -> EtcdPut {
+        var put = EtcdPut()
+        var lease: Int64 = 0
         try message(body) { reader throws(EtcdError) in
             if reader.isField(1, "key", in: body) {
-                key = try reader.bytes(body)
+                put.key = try reader.bytes(body)
             } else if reader.isField(2, "value", in: body) {
-                value = try reader.bytes(body)
+                put.value = try reader.bytes(body)
             } else if reader.isField(3, "lease", in: body) {
                 lease = try reader.integer(body)
             } else if reader.isField(4, "prev_kv", "prevKv", in: body) {
-                hasPrevious = try reader.boolean()
+                put.hasPrevious = try reader.boolean()
             } else if reader.isField(5, "ignore_value", "ignoreValue", in: body) {
-                keepsValue = try reader.boolean()
+                put.keepsValue = try reader.boolean()
             } else if reader.isField(6, "ignore_lease", "ignoreLease", in: body) {
-                keepsLease = try reader.boolean()
+                put.keepsLease = try reader.boolean()
             } else {
                 return false
             }
             return true
         }
-        try limits.check(key: key, value: value)
-        if keepsValue, !value.isEmpty { throw EtcdError(.invalidArgument, "etcdserver: value is provided") }
-        if keepsLease, lease != 0 { throw EtcdError(.invalidArgument, "etcdserver: lease is provided") }
-        let lifetime = try Lifetime(etcdLease: lease)
-        let step: Transaction.Step =
-            keepsValue || keepsLease || !isUTF8(key.span)
-            ? .update(key: key, value: keepsValue ? nil : value, lifetime: keepsLease ? nil : lifetime)
-            : .put(key: key, value: value, contentType: [], lifetime: lifetime)
-        return hasPrevious ? .withPrevious(step) : step
+        try limits.check(key: put.key, value: put.value)
+        if put.keepsValue, !put.value.isEmpty {
+            throw EtcdError(.invalidArgument, "etcdserver: value is provided")
+        }
+        if put.keepsLease, lease != 0 { throw EtcdError(.invalidArgument, "etcdserver: lease is provided") }
+        put.lifetime = try Lifetime(etcdLease: lease)
+        return put
     }
 
     mutating func deleteRange(_ body: Span<UInt8>) throws(EtcdError) -> Transaction.Step {

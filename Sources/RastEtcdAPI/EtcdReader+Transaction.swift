@@ -45,7 +45,7 @@ extension EtcdReader {
         try message(body) { reader throws(EtcdError) in
             let isSecond = step != nil
             if reader.isField(2, "request_put", "requestPut", in: body) {
-                step = try reader.put(body)
+                step = try reader.put(body).step
             } else if reader.isField(1, "request_range", "requestRange", in: body) {
                 step = try reader.range(body).step
             } else if reader.isField(3, "request_delete_range", "requestDeleteRange", in: body) {

@@ -13,7 +13,8 @@ extension EtcdRequest {
             case .query(let transaction, _), .write(let transaction): transaction.itemCount
             case .keepAlive(let leases): leases.count
             case .watch(let commands): commands.count
-            case .get, .compact, .grant, .revoke, .timeToLive, .enqueue, .observe, .authenticate, .nodeStatus,
+            case .get, .put, .compact, .grant, .revoke, .timeToLive, .enqueue, .observe, .authenticate,
+                .nodeStatus,
                 .leases, .hash:
                 1
             }
@@ -24,7 +25,7 @@ extension EtcdRequest {
     public var isLasting: Bool {
         switch self {
         case .watch, .enqueue, .observe: true
-        case .get, .query, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .authenticate,
+        case .get, .query, .put, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .authenticate,
             .nodeStatus, .leases, .hash:
             false
         }
@@ -33,9 +34,10 @@ extension EtcdRequest {
 
 extension Transaction {
     fileprivate var itemCount: Int {
-        (then + otherwise).reduce(comparisons.count) { count, step in
+        func add(_ count: Int, _ step: Step) -> Int {
             if case .nested(let inner) = step { count + 1 + inner.itemCount } else { count + 1 }
         }
+        return otherwise.reduce(then.reduce(comparisons.count, add), add)
     }
 
     /// The oldest past revision that it may read.

@@ -7,6 +7,8 @@ public enum EtcdRequest: Sendable {
     case get(key: [UInt8], isSerializable: Bool)
     /// A transaction that only reads, and so needs no entry in the log.
     case query(Transaction, isSerializable: Bool)
+    /// A put that needs no transaction, and so takes a third of the time to apply.
+    case put(key: [UInt8], value: [UInt8], Lifetime)
     case write(Transaction)
     case compact(before: Revision)
     case grant(lease: UInt64?, ttlMilliseconds: UInt64)
@@ -38,7 +40,7 @@ public enum EtcdRequest: Sendable {
     /// Whether only the leader can execute it.
     public var isForLeader: Bool {
         switch self {
-        case .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .enqueue: true
+        case .put, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .enqueue: true
         case .get, .query, .watch, .observe, .authenticate, .nodeStatus, .leases, .hash: false
         }
     }
@@ -49,6 +51,7 @@ public enum EtcdRequest: Sendable {
         case .grant(let lease, _): lease
         case .revoke(let lease), .timeToLive(let lease, _): lease
         case .keepAlive(let leases): leases.first
+        case .put(_, _, let lifetime): lifetime.leases.first
         case .write(let transaction): transaction.attachedLeases.first
         case .enqueue(let candidate): candidate.lease == 0 ? nil : candidate.lease
         case .get, .query, .compact, .watch, .observe, .authenticate, .nodeStatus, .leases, .hash: nil
@@ -59,6 +62,7 @@ public enum EtcdRequest: Sendable {
     public var permissions: [Permission] {
         switch self {
         case .get(let key, _): [.key(key, .read)]
+        case .put(let key, _, _): [.key(key, .write)]
         case .query(let transaction, _), .write(let transaction): Permission.all(of: transaction)
         case .grant, .revoke, .keepAlive, .timeToLive: [.leases]
         case .compact, .leases, .hash: [.admin]
@@ -81,7 +85,7 @@ extension EtcdReader {
         case .transaction:
             let transaction = try transaction(body)
             return transaction.isReadOnly ? .query(transaction, isSerializable: false) : .write(transaction)
-        case .put: return .write(Transaction(then: [try put(body)]))
+        case .put: return try put(body).request
         case .deleteRange: return .write(Transaction(then: [try deleteRange(body)]))
         case .compaction: return try compaction(body)
         case .grant, .revoke, .timeToLive: return try lease(call, body)

@@ -26,7 +26,7 @@ extension EtcdResponses {
                 $0.field(2, "ID", lease: lease)
                 $0.field(3, "TTL", milliseconds / 1_000)
             }
-        case .revoked, .none: return parts { _ in }
+        case .written, .revoked, .none: return parts { _ in }
         case .failed(.keyAndLeaseNotFound, _) where call == .put: throw .leaseNotFound
         default: throw EtcdError(reply)
         }

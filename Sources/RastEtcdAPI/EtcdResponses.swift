@@ -41,7 +41,7 @@ public struct EtcdResponses: Sendable {
     }
 
     func parts(capacity: Int = 0, _ fields: (inout EtcdWriter) -> Void) -> PartedText {
-        EtcdWriter.parts(coding, capacity: 512 + capacity) {
+        EtcdWriter.parts(coding, capacity: 256 + capacity) {
             write(to: &$0)
             fields(&$0)
         }

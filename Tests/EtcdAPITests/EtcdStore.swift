@@ -43,6 +43,11 @@ struct EtcdStore {
                 return Self.brief(
                     try header.response(to: call, store.evaluate(query, answerBytesMax: .max, scansMax: .max))
                 )
+            case .put(let key, let value, let lifetime):
+                Command.appendPut(
+                    key: key.span, value: value.span, contentType: Span(), precondition: .none,
+                    lifetime: lifetime,
+                    at: .zero, to: &command)
             case .write(let transaction): Command.append(transaction, at: .zero, to: &command)
             case .compact(let revision): Command.appendCompact(before: revision, at: .zero, to: &command)
             case .grant(let id, let ttl):

@@ -81,6 +81,10 @@ enum EtcdAPI {
         case .nodeStatus where exchange.call != .status || calls.service.otherLeader == nil:
             calls.ask(.status, for: id)
         case .nodeStatus, .hash: calls.ask(.read(.store, .afterOwnWrites), for: id)
+        case .put(let key, let value, let lifetime):
+            let put = PutOperation(
+                key: ByteSlice(key), value: ByteSlice(value), lifetime: lifetime, idempotencyKey: nil)
+            calls.ask(.put(put), for: id)
         case .write(let transaction): calls.ask(.transact(transaction, nil), for: id)
         case .compact(let revision): calls.ask(.administer(.compact(before: revision)), for: id)
         case .grant(let lease, let ttl):
@@ -202,7 +206,7 @@ enum EtcdAPI {
             calls.respondInParts(id, .read, bytes: 0) {
                 $0.parts(etcd: header.leases(of: store))
             }
-        case .get, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .authenticate: return
+        case .get, .put, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .authenticate: return
         }
     }
 

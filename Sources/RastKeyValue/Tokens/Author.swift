@@ -98,7 +98,10 @@ extension CommandReader {
 
 extension Transaction {
     /// The leases that the operations of both branches name, each once.
-    public var attachedLeases: [UInt64] { Set((then + otherwise).flatMap(\.attachedLeases)).sorted() }
+    public var attachedLeases: [UInt64] {
+        let leases = then.flatMap(\.attachedLeases) + otherwise.flatMap(\.attachedLeases)
+        return leases.count < 2 ? leases : Set(leases).sorted()
+    }
 }
 
 extension Transaction.Step {

@@ -17,6 +17,8 @@ public struct ApplyProgress: Sendable {
 
     /// This many puts take 10 to 20 ms. The entry that exceeds it is still applied.
     static let effortMax = 20_000
+    /// This many entries take less time than a further iteration.
+    static let promptEntriesMax: UInt64 = 16
     /// An entry has the effort of one more put for each of these.
     static let bytesPerEffort = 1_024
 }

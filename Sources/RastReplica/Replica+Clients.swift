@@ -136,8 +136,7 @@ extension Replica {
             effects.append(.failed(ticket, .overloaded))
             return
         }
-        let read = waiting.addRead(for: ticket, until: deadline)
-        step(raft.leadership != nil ? .read(read) : .requestReadIndex(read))
+        waiting.addRead(for: ticket, until: deadline)
     }
 
     /// Starts a local read of a state that has at least `revision`. `.readable` follows when that is applied.

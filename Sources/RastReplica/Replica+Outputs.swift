@@ -33,13 +33,14 @@ extension Replica {
         case .commit(let index):
             leading.appends.noteCommit(index, in: raft)
             progress.committed = max(progress.committed, index)
-            applyCommitted()
-        case .readable(let id, let index):
-            if let ticket = waiting.confirm(id, at: index, applied: applied) {
-                effects.append(.readable(ticket))
-            }
-        case .unreadable(let id):
-            if let ticket = waiting.finish(id) { effects.append(.failed(ticket, unavailableFailure)) }
+            // New entries go to the disk first. The next iteration applies these while it syncs.
+            let isLong = index > applied + ApplyProgress.promptEntriesMax
+            if !isLong || raft.log.lastIndex <= submitted { applyCommitted() }
+        case .readable(let group, let index):
+            waiting.confirm(group, at: index, applied: applied) { effects.append(.readable($0)) }
+        case .unreadable(let group):
+            let failure = unavailableFailure
+            waiting.finish(group) { effects.append(.failed($0, failure)) }
         case .became(let role, let term, let leader): became(role, term, leader)
         case .transferred(let isDone):
             effects.append(.report(.transferred(isDone)))
@@ -211,6 +212,8 @@ extension Replica {
         leaderlessSince = leader == nil ? leaderlessSince ?? now : nil
         lastLeader = leader ?? lastLeader
         formats.ofLeader = .first
+        // These reads were admitted for the former role.
+        if let group = waiting.openGroup.take() { carryOut(.unreadable(group)) }
         effects += leading.memberChanges.failures(unavailableFailure)
         leading = LeaderTasks()
         health.reset(leads: role == .leader, at: now)

@@ -51,6 +51,9 @@ extension Replica {
         public var isFull: Bool?
     }
 
+    /// Nil until it is stored. A whole ``view`` takes thousands of instructions.
+    public var cluster: ClusterID? { bootstrap.cluster }
+
     public var view: View {
         let leads = raft.role == .leader
         let contact: Interval? = leads ? .milliseconds(0) : raft.lastLeaderContact.map { now - $0 }

@@ -175,7 +175,9 @@ public struct Replica: Sendable {
     /// All events of this iteration are processed. Sends and writes what they produced.
     public mutating func iterationEnded() {
         leading.appends.deadline = nil
+        let reads = waiting.openGroup.take()
         if isRunning {
+            if let reads { step(raft.leadership != nil ? .read(reads) : .requestReadIndex(reads)) }
             proposeSettingsIfDue()
             if !leading.memberChanges.isEmpty { continueMemberChanges() }
             step(.iterationEnded)
@@ -211,8 +213,8 @@ public struct Replica: Sendable {
         swap(&effects, &taken)
     }
 
-    /// Whether there are effects to take.
-    public var hasEffects: Bool { !effects.isEmpty }
+    /// Whether there are effects to take, or reads that the end of an iteration passes to consensus.
+    public var hasEffects: Bool { !effects.isEmpty || waiting.openGroup != nil }
 
     // Shutdown ----------------------------------------------------------------------------------------------
 

@@ -16,6 +16,8 @@ struct Waiting: Sendable {
         var isAnswered = false
     }
     struct Read: Sendable {
+        /// The id of the first read of its iteration. Consensus confirms them together (rule 15).
+        let group: ReadID
         let ticket: Ticket
         let deadline: Instant
         var isAnswered = false
@@ -33,6 +35,8 @@ struct Waiting: Sendable {
     /// In order of their ids, the first of which is `firstRead`.
     private var reads: Deque<Read> = []
     private var firstRead: UInt64 = 1
+    /// The group that consensus does not know yet. Only this one may get further reads.
+    var openGroup: ReadID?
     /// The number of `reads` that wait for an index to be applied.
     private var parked = 0
     /// Local reads that wait for a revision or an entry to be applied.
@@ -105,32 +109,37 @@ struct Waiting: Sendable {
         orphans.removeAll { $0.index <= index }
     }
 
-    mutating func addRead(for ticket: Ticket, until deadline: Instant) -> ReadID {
-        reads.append(Read(ticket: ticket, deadline: deadline))
-        return ReadID(firstRead + UInt64(reads.count) - 1)
+    mutating func addRead(for ticket: Ticket, until deadline: Instant) {
+        let group = openGroup ?? ReadID(firstRead + UInt64(reads.count))
+        reads.append(Read(group: group, ticket: ticket, deadline: deadline))
+        openGroup = group
     }
 
-    /// The read may be answered at `index`. Returns its ticket if that is already applied; otherwise the read
-    /// keeps waiting.
-    mutating func confirm(_ id: ReadID, at index: LogIndex, applied: LogIndex) -> Ticket? {
-        guard index > applied else { return finish(id) }
-        guard id.rawValue >= firstRead, Int(id.rawValue - firstRead) < reads.count else { return nil }
-        let at = Int(id.rawValue - firstRead)
-        guard !reads[at].isAnswered, reads[at].index == nil else { return nil }
-        reads[at].index = index
-        parked += 1
-        return nil
+    /// The reads of a group may be answered at `index`. Passes their tickets to `body` if that is already
+    /// applied; otherwise they keep waiting.
+    mutating func confirm(_ group: ReadID, at index: LogIndex, applied: LogIndex, _ body: (Ticket) -> Void) {
+        guard index > applied else { return finish(group, body) }
+        for at in positions(of: group) where !reads[at].isAnswered && reads[at].index == nil {
+            reads[at].index = index
+            parked += 1
+        }
     }
 
-    /// Removes the read. Returns its ticket if the client is still waiting.
-    mutating func finish(_ id: ReadID) -> Ticket? {
-        guard id.rawValue >= firstRead, Int(id.rawValue - firstRead) < reads.count else { return nil }
-        let at = Int(id.rawValue - firstRead)
-        let read = reads[at]
-        guard !read.isAnswered else { return nil }
-        end(at)
+    /// Removes the reads of a group. Passes the tickets of the clients that still wait to `body`.
+    mutating func finish(_ group: ReadID, _ body: (Ticket) -> Void) {
+        for at in positions(of: group) where !reads[at].isAnswered {
+            end(at)
+            body(reads[at].ticket)
+        }
         dropFinished()
-        return read.ticket
+    }
+
+    /// The first reads of a group may have timed out, and be gone.
+    private func positions(of group: ReadID) -> Range<Int> {
+        let start = Int(group.rawValue - min(group.rawValue, firstRead))
+        var end = start
+        while end < reads.count, reads[end].group == group { end += 1 }
+        return start..<end
     }
 
     /// Removes all reads, and passes their tickets to `body`.

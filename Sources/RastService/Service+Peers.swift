@@ -24,16 +24,20 @@ extension Service {
 
     /// Has a client's request sent to the leader, once (rule 18).
     mutating func forward(_ request: [UInt8], to leader: NodeID, timeout: Interval, for ticket: SlotToken) {
-        guard let cluster = replica.view.cluster else { return notForwarded(ticket, wasSent: false) }
-        var header: [UInt8] = []
-        ForwardingHeader(
+        guard let cluster = replica.cluster else { return notForwarded(ticket, wasSent: false) }
+        let header = ForwardingHeader(
             cluster: cluster, from: node, incarnation: replica.raft.incarnation, to: leader,
-            term: replica.raft.term
-        ).encode(into: &header)
+            term: replica.raft.term)
+        if forwarding.header != header {
+            forwarding = (header, [])
+            header.encode(into: &forwarding.line)
+        }
         tasks.append(
             .forward(
                 ForwardedRequest(
-                    ticket: ticket, leader: leader, header: header, request: request, timeout: timeout)))
+                    ticket: ticket, leader: leader, header: forwarding.line, request: request,
+                    timeout: timeout)
+            ))
     }
 
     /// The leader has answered `/raft/propose` with status 200. The bytes are its response to the client.
@@ -71,7 +75,7 @@ extension Service {
     }
 
     private func refusal(of forwarding: ForwardingHeader) -> PeerRefusal? {
-        guard let cluster = replica.view.cluster else {
+        guard let cluster = replica.cluster else {
             return .notReady("this node does not take part in consensus yet")
         }
         if forwarding.cluster != cluster {

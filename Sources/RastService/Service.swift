@@ -45,6 +45,8 @@ public struct Service: ~Copyable {
     var diskSpace: DiskSpaceRecord
     /// The highest revision in leaders' responses to forwarded requests.
     var forwardedRevision = Revision.empty
+    /// The first line of the last forwarded request, which the next ones usually share.
+    var forwarding: (header: ForwardingHeader?, line: [UInt8]) = (nil, [])
     /// As an existential, it also keeps the compiler's ownership checks from counting all fields at each use.
     let addresses: any AddressRules
     /// The beginning of the iteration.
@@ -86,7 +88,7 @@ public struct Service: ~Copyable {
         return moment
     }
 
-    public mutating func reply(_ result: ServiceResult, to ticket: SlotToken) {
+    public mutating func reply(_ result: consuming ServiceResult, to ticket: SlotToken) {
         replies[ticket.frontend].append(ServiceReply(ticket: ticket.with(frontend: 0), result: result))
     }
 
@@ -103,7 +105,7 @@ public struct Service: ~Copyable {
         state.format = replica.usableFormat
         state.followsFirstRelease = state.format == .first && followsFirstRelease
         state.term = replica.raft.term.rawValue
-        if state.cluster == 0 { state.cluster = replica.view.cluster?.high ?? 0 }
+        if state.cluster == 0 { state.cluster = replica.cluster?.high ?? 0 }
         state.revision = replica.store.revision
         state.historyFloor = replica.store.history.floor
         // The entries that were just applied may be stamped by another clock, with a later time.

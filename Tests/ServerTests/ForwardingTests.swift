@@ -83,6 +83,23 @@ import Testing
         }
     }
 
+    @Test("a follower has 600 writes under way at once, and then as many reads")
+    func many() throws {
+        let cluster = try TestCluster(["--redirect", "no"], electionTimeout: 3_000)
+        let follower = cluster.nodes[(try cluster.leader() + 1) % 3]
+        let clients = try (0..<600).map { _ in try TestClient(follower.port) }
+        for client in clients { #expect(try client.ask("GET", "/kv/0").status == 404) }
+        for (method, status) in [("PUT", 201), ("GET", 200)] {
+            // It finds all requests when it continues.
+            kill(follower.process, SIGSTOP)
+            for (number, client) in clients.enumerated() {
+                try client.send("\(method) /kv/\(number) HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n")
+            }
+            kill(follower.process, SIGCONT)
+            #expect(try Set(clients.map { try $0.response().status }) == [status])
+        }
+    }
+
     @Test("a follower's linearizable read sees every acknowledged write of any node")
     func followerReads() throws {
         let writers = [try TestClient(leader.port), try TestClient(other.port)]

@@ -55,7 +55,12 @@ final class LeaderForwarder {
         _ format: FormatVersion
     ) -> [UInt8] {
         let (head, bytes) = (message.head, message.bytes)
-        var out = message.slice(head.methodName.lowerBound..<head.target.upperBound).copied
+        var out: [UInt8] = []
+        // Only a token's fields are longer than those that are left out.
+        out.reserveCapacity(head.count + body.count + 48)
+        bytes.withSpan {
+            out.append(bytes: $0.extracting(head.methodName.lowerBound..<head.target.upperBound))
+        }
         func appendLines(_ name: StaticString, _ field: Field) {
             var line = head[field]
             while let value = line {
@@ -72,9 +77,11 @@ final class LeaderForwarder {
         appendLines("If-Match", .ifMatch)
         appendLines("If-None-Match", .ifNoneMatch)
         appendLines("Idempotency-Key", .idempotencyKey)
-        let isPlainWrite =
-            [.put, .delete, .deleteRange].contains(request.action) && request.lifetime.leases.isEmpty
-        token?.appendForwardedFields(withGrants: !isPlainWrite, in: format.rawValue, to: &out)
+        if let token {
+            let isPlainWrite =
+                [.put, .delete, .deleteRange].contains(request.action) && request.lifetime.leases.isEmpty
+            token.appendForwardedFields(withGrants: !isPlainWrite, in: format.rawValue, to: &out)
+        }
         if head.framing != .none { MessageWriter.appendField("Content-Length", body.count, to: &out) }
         MessageWriter.appendEnd(to: &out)
         body.withSpan { out.append(bytes: $0) }

@@ -1,4 +1,5 @@
 // Responses to a peer's pipelined requests, in the order of the requests (RFC 9112 §9.3.2).
+internal import DequeModule
 internal import RastIO
 
 /// A request of a peer: the call of its connection, and its number there.
@@ -9,9 +10,10 @@ struct PeerRequestID {
 
 /// The requests of one peer's connection that are under way.
 struct PeerRequestQueue {
-    static let countMax = 64
+    /// The numbers of all requests under way differ from each other, and from that of the next one.
+    static let countMax = Int(UInt8.max)
     /// Complete responses; nil where one is still to come.
-    private var responses: [[UInt8]?] = []
+    private var responses: Deque<[UInt8]?> = []
     private var first: UInt8 = 0
     /// The memory of large responses that wait for earlier ones.
     private(set) var bytesHeld = 0

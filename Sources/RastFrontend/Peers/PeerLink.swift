@@ -59,7 +59,7 @@ struct PeerLink: ~Copyable {
     let peer: NodeID
     let purpose: Purpose
     /// The value of the field Host.
-    private let authority: String
+    private let authority: [UInt8]
     private(set) var state = LinkState.disconnected(until: 0)
     private var transport: (any Transport)?
     private(set) var session: (any PeerProofs)?
@@ -106,14 +106,15 @@ struct PeerLink: ~Copyable {
     /// The most bytes that may wait for a connection or a slow peer. Beyond it the replica's requests are
     /// lost, and clients get an error.
     private static let unsentBytesMax = 8 << 20
-    private static let flightsMax = 256
+    /// Each client has a request of its own, while one of the replica serves many.
+    private var flightsMax: Int { purpose == .forwarding ? 4_096 : 256 }
     /// Requests are written until this many bytes are ready to be sent together.
     private static let togetherBytesMax = 64 << 10
 
     init(peer: NodeID, purpose: Purpose, authority: String, attempt: UInt32) {
         self.peer = peer
         self.purpose = purpose
-        self.authority = authority
+        self.authority = Array(authority.utf8)
         self.attempt = attempt
     }
 
@@ -124,7 +125,7 @@ struct PeerLink: ~Copyable {
         case .disconnected:
             (purpose == .replica(.votes) || purpose == .replica(.announcements)) && flights.count < 4
         case .connecting, .open:
-            outbound.count + unwrittenBytes < Self.unsentBytesMax && flights.count < Self.flightsMax
+            outbound.count + unwrittenBytes < Self.unsentBytesMax && flights.count < flightsMax
         }
     }
 
@@ -200,7 +201,8 @@ struct PeerLink: ~Copyable {
         outbound.bytes.append(literal: "POST ")
         outbound.bytes.append(literal: path)
         outbound.bytes.append(literal: " HTTP/1.1\r\nHost: ")
-        outbound.bytes.append(contentsOf: authority.utf8)
+        let host = authority
+        outbound.bytes.append(bytes: host.span)
         if let session {
             outbound.bytes.append(literal: "\r\nRast-Proof: ")
             outbound.bytes += session.proof(

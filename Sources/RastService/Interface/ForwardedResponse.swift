@@ -8,7 +8,7 @@ public import RastWire
 /// A complete HTTP response that the leader has written for a client of this node.
 public struct ForwardedResponse: Sendable {
     public let bytes: ByteSlice
-    public let body: ByteSlice
+    private let headBytes: Int
     public let status: Int
     /// The field `Rast-Revision`.
     public let revision: Revision?
@@ -24,7 +24,7 @@ public struct ForwardedResponse: Sendable {
             !head.isVersion10
         else { return nil }
         self.bytes = bytes
-        body = ByteSlice(all, bytes.range.dropFirst(head.count))
+        headBytes = head.count
         status = head.status
         let number = head.fields.next(named: "rast-revision", after: 0, in: span)
         revision = unsignedInteger(number ?? 0..<0, in: span).map { Revision($0) }
@@ -38,6 +38,8 @@ public struct ForwardedResponse: Sendable {
             ?? (try? Self.text(of: "code", in: span.extracting(head.count..<span.count)))
         unavailability = code.flatMap { ErrorCode(rawValue: String(decoding: $0, as: UTF8.self)) }
     }
+
+    public var body: ByteSlice { ByteSlice(bytes.bytes, bytes.range.dropFirst(headBytes)) }
 
     /// The id in the response to a grant, in either API.
     public var grantedLease: String? {

@@ -63,7 +63,7 @@ public enum ServiceResult: Sendable {
     case snapshotStored(index: UInt64, bytes: UInt64)
 
     /// The leader's response to a forwarded request.
-    indirect case leaderResponse(ForwardedResponse)
+    case leaderResponse(ForwardedResponse)
     /// There is no response of the leader. `wasSent`: it may have received the request.
     indirect case notForwarded(wasSent: Bool, NoLeader)
 

@@ -59,7 +59,7 @@ public enum ServiceOperation: Sendable {
 
     /// A client's request that the leader is to execute, as HTTP; answered by `.leaderResponse`, or by
     /// `.notForwarded`.
-    indirect case forward(request: [UInt8], to: NodeID, timeout: Interval)
+    case forward(request: [UInt8], to: NodeID, timeout: Interval)
     /// The client of a forwarded request waits no more; answered by `.notForwarded`.
     case cancelForwarding(to: NodeID)
 
@@ -98,11 +98,20 @@ public struct PutOperation: Sendable {
     public let value: ByteSlice
     /// Empty: `application/octet-stream`.
     public let contentType: ByteSlice
-    public let precondition: Precondition
     public let lifetime: Lifetime
-    public let idempotencyKey: IdempotencyKey?
+    private let conditions: Conditions?
 
-    @inlinable
+    /// Out of line, because a request is moved several times, and beyond 128 bytes each move is a call.
+    private final class Conditions: Sendable {
+        let precondition: Precondition
+        let idempotencyKey: IdempotencyKey?
+
+        init(_ precondition: Precondition, _ idempotencyKey: IdempotencyKey?) {
+            self.precondition = precondition
+            self.idempotencyKey = idempotencyKey
+        }
+    }
+
     public init(
         key: ByteSlice, value: ByteSlice, contentType: ByteSlice = ByteSlice([]),
         precondition: Precondition = .none, lifetime: Lifetime = .unbounded, idempotencyKey: IdempotencyKey?
@@ -110,10 +119,13 @@ public struct PutOperation: Sendable {
         self.key = key
         self.value = value
         self.contentType = contentType
-        self.precondition = precondition
         self.lifetime = lifetime
-        self.idempotencyKey = idempotencyKey
+        let isPlain = precondition.isEmpty && idempotencyKey == nil
+        conditions = isPlain ? nil : Conditions(precondition, idempotencyKey)
     }
+
+    public var precondition: Precondition { conditions?.precondition ?? .none }
+    public var idempotencyKey: IdempotencyKey? { conditions?.idempotencyKey }
 }
 
 /// The part of the state that a read needs.

@@ -12,7 +12,7 @@ public enum ServiceTask: Sendable {
     /// Answered by ``Service/receivedResponse(from:route:body:)`` or ``Service/lostRequests(to:on:)``.
     case send(PeerRequest)
     /// Answered by ``Service/forwarded(status:_:for:)`` or ``Service/notForwarded(_:wasSent:)``.
-    indirect case forward(ForwardedRequest)
+    case forward(ForwardedRequest)
     /// The client waits no more. Answered by ``Service/notForwarded(_:wasSent:)`` if it is still in flight.
     case cancelForwarding(to: NodeID, ticket: SlotToken)
     /// A peer has reported the URL at which clients reach it.

@@ -67,6 +67,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case readBeforeFirstEntry
     /// A read joins a heartbeat round that was sent before the read arrived (rule 15).
     case readJoinsOldRound
+    /// A read joins those of an earlier iteration, whose read index is already requested (rule 15).
+    case readJoinsSentGroup
     /// A leader accepts responses of a newer term as its own, and keeps serving reads.
     case staleLeaderServes
     /// A read is answered before its index is applied (rule 15).

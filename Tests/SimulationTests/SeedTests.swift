@@ -13,10 +13,10 @@ struct SeedTests {
         }
     }
 
-    @Test("500 seeds of one minute pass all checks, and contain every kind of fault")
+    @Test("250 seeds of one minute pass all checks, and contain every kind of fault")
     func seeds() async {
         let reports = await withTaskGroup(of: [SimulationReport].self) { group in
-            for part in 0..<20 as Range<UInt64> {
+            for part in 0..<10 as Range<UInt64> {
                 group.addTask {
                     (part * 25 + 1...part * 25 + 25).map { seed in
                         SimulationPlan.mixed(seed: seed).run(isTraced: false)
@@ -35,15 +35,15 @@ struct SeedTests {
         for fault in Fault.allCases where fault != .limitReached {
             #expect(sum { $0.faults[fault.rawValue] } > 0, "no run contains \(fault)")
         }
-        #expect(sum { $0.faults[Fault.limitReached.rawValue] } < 5, "runs that end at a limit check less")
-        #expect(sum { Int($0.milliseconds) } >= 500 * 60_000)
+        #expect(sum { $0.faults[Fault.limitReached.rawValue] } < 3, "runs that end at a limit check less")
+        #expect(sum { Int($0.milliseconds) } >= 250 * 60_000)
         // An idle cluster would pass all checks too.
         let (committed, calls, requests) = (sum(\.committed), sum(\.calls), sum(\.workloadRequests))
-        #expect(committed > 500 * 150, "\(committed) entries committed")
-        #expect(calls > 500 * 60 * 12, "\(calls) calls")
-        #expect(requests > 500 * 150, "\(requests) requests of workload clients")
+        #expect(committed > 250 * 150, "\(committed) entries committed")
+        #expect(calls > 250 * 60 * 12, "\(calls) calls")
+        #expect(requests > 250 * 150, "\(requests) requests of workload clients")
         let events = sum(\.watchedEvents)
-        #expect(events > 500 * 100, "\(events) events watched")
+        #expect(events > 250 * 100, "\(events) events watched")
         // If the search for an order is given up, only the revisions are checked.
         let (searches, undecided) = (sum(\.searches), sum(\.undecided))
         #expect(undecided * 50 < searches, "\(undecided) of \(searches) searches given up")

@@ -103,14 +103,15 @@ public struct SlotToken: Hashable, Sendable, CustomStringConvertible {
     /// The element of a token. Precondition: it is still in the table.
     @inlinable
     public subscript(token: SlotToken) -> Element {
-        unsafeAddress {
-            precondition(slots[Int(token.slot)].generation == token.generation)
-            return unsafe UnsafePointer(slots[Int(token.slot)].address)
-        }
-        unsafeMutableAddress {
-            precondition(slots[Int(token.slot)].generation == token.generation)
-            return unsafe slots[Int(token.slot)].address
-        }
+        unsafeAddress { unsafe UnsafePointer(address(of: token)) }
+        unsafeMutableAddress { unsafe address(of: token) }
+    }
+
+    /// For the subscripts of the table's owner: where the compiler does not inline a `_read`, it allocates.
+    @inlinable @inline(__always)
+    public func address(of token: SlotToken) -> UnsafeMutablePointer<Element> {
+        precondition(slots[Int(token.slot)].generation == token.generation)
+        return unsafe slots[Int(token.slot)].address
     }
 
     private mutating func grow() {

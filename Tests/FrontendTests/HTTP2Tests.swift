@@ -45,6 +45,23 @@ struct HTTP2Tests {
         #expect(gets.map(\.text) == (0..<700).map { "\($0)" } && poll.text == "end")
     }
 
+    @Test("an iteration answers 128 of a connection's requests, and the next ones follow without an event")
+    func iterations() throws {
+        let http = LocalHTTP2(try LocalNode.leader())
+        http.ask("PUT", "/kv/a", "1")
+        let gets = (0..<1_000).map { _ in http.client.open("GET", "/kv/a") }
+        http.pipe.unread += exchange(&http.client.output, with: [])
+        var answered: [Int] = []
+        for iteration in 0..<8 {
+            http.node.beginIteration(after: .milliseconds(1))
+            if iteration == 0 { http.node.notify(of: http.pipe) }
+            http.node.finishIteration()
+            http.client.receive(exchange(&http.pipe.written, with: []))
+            answered.append(gets.prefix { $0.text == "1" }.count)
+        }
+        #expect(answered == (1...7).map { $0 * 128 } + [1_000])
+    }
+
     @Test("a stream that is not read delays no other, and gets everything later")
     func windows() throws {
         let node = try LocalNode.leader()
@@ -67,7 +84,9 @@ struct HTTP2Tests {
             [("x", "a\r\nauthorization: Bearer root")], [("Upper", "a")], [("a b", "c")], [("x", " a")],
             [("connection", "close")], [("transfer-encoding", "chunked")], [("te", "gzip")], [(":path", "/")],
             [(":other", "a")], [("content-length", "1")], [("content-length", "x")], [("", "a")],
-            [("host", "other")],
+            [("host", "other")], [("x", "longer than a word\0")], [("user-agent", "a\n")],
+            [("content-type", "text/plain"), ("content-type", "application/grpc")],
+            [("content-type", "application/grpc"), ("content-type", "text/plain")],
         ])
     func malformed(fields: [(String, String)]) throws {
         let http = LocalHTTP2(try LocalNode.leader())

@@ -155,7 +155,9 @@ struct Call: ~Copyable {
 
     // The request -----------------------------------------------------------------------------------------
 
-    var route: Route? { hasRequest ? request.route : message.route }
+    var route: Route? { hasRequest ? request.route : uncheckedRoute }
+    /// Inlined, it would copy the message for every response.
+    @inline(never) private var uncheckedRoute: Route? { message.route }
 
     /// The key that the path names: without a copy, unless it has escapes.
     var key: ByteSlice {

@@ -67,9 +67,9 @@ struct CallTable: ~Copyable {
 
     // Storage ---------------------------------------------------------------------------------------------
 
-    subscript(id: CallID) -> Call {
-        @inline(__always) _read { yield calls[id] }
-        @inline(__always) _modify { yield &calls[id] }
+    @safe subscript(id: CallID) -> Call {
+        @inline(__always) unsafeAddress { unsafe UnsafePointer(calls.address(of: id)) }
+        @inline(__always) unsafeMutableAddress { unsafe calls.address(of: id) }
     }
 
     var ids: [CallID] { calls.tokens }
@@ -144,6 +144,7 @@ struct CallTable: ~Copyable {
     ) {
         let deadline = Instant(nanoseconds: now) + .milliseconds(calls[id].remainingMilliseconds(at: now))
         requests.append(ServiceRequest(ticket: id, deadline: deadline, operation: operation, token: token))
+        if calls[id].stream != nil { budget.noteStreamRequest() }
     }
 
     /// Reads state that only the leader has.

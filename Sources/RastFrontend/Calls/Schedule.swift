@@ -40,12 +40,16 @@ struct TimeBudget {
     private var hasMadeLarge = false
     private var hasReadLarge = false
     private var steps = 0
+    private var streamRequests = 0
     private(set) var isOver = false
 
     private static let largeTime: UInt64 = 2_000_000
     /// An iteration sends parts of large responses for this long.
     static let sendingTime: UInt64 = 2_000_000
     private static let time: UInt64 = 10_000_000
+    /// A client of HTTP/2 sends its next requests when it gets responses. If one iteration took all of them,
+    /// client, leader and disks would only take turns (decision 31).
+    private static let streamRequestsMax = 128
     /// A request takes about three steps.
     private static let stepsPerCheck = 8
     /// A value of this many bytes makes a response large. Lists and metrics always do.
@@ -64,7 +68,7 @@ struct TimeBudget {
 
     /// An iteration begins.
     mutating func begin(at start: UInt64) {
-        (largeEnd, end, steps) = (start + Self.largeTime, start + Self.time, 0)
+        (largeEnd, end, steps, streamRequests) = (start + Self.largeTime, start + Self.time, 0, 0)
         (isPastLargeEnd, hasMadeLarge, hasReadLarge, isOver) = (false, false, false, false)
     }
 
@@ -81,6 +85,11 @@ struct TimeBudget {
         checkClock()
         defer { hasReadLarge = true }
         return !hasReadLarge || !isPastLargeEnd
+    }
+
+    mutating func noteStreamRequest() {
+        streamRequests += 1
+        if streamRequests >= Self.streamRequestsMax { isOver = true }
     }
 
     /// Checks the clock after every few steps.

@@ -119,23 +119,21 @@ extension Frontend {
         } while calls.clocks.monotonicNanoseconds < end
     }
 
-    /// The table's own subscript would allocate here, because the compiler does not inline it.
     private mutating func flush(_ id: CallID) {
-        guard let token = calls.calls[id].connection else { return flushStream(id) }
-        if calls.calls[id].sender.usesHTTP2, let http2 = calls.calls[id].http2 { return http2.flushLater() }
-        guard calls.flush(id), calls.calls[id].watcher == nil else { return }
-        if calls.calls[id].sink.closesWhenSent {
+        guard let token = calls[id].connection else { return flushStream(id) }
+        if calls[id].sender.usesHTTP2, let http2 = calls[id].http2 { return http2.flushLater() }
+        guard calls.flush(id), calls[id].watcher == nil else { return }
+        if calls[id].sink.closesWhenSent {
             connections[token].endSending(&calls)
-        } else if !calls.calls[id].isIdle || connections[token].hasInput {
+        } else if !calls[id].isIdle || connections[token].hasInput {
             calls.makeRunnable(id)
         }
     }
 
-    @inline(never)
     private mutating func flushStream(_ id: CallID) {
-        guard calls.flush(id), calls.calls[id].watcher == nil else { return }
-        if calls.calls[id].sink.closesWhenSent { return calls.close(id) }
-        if !calls.calls[id].isIdle { calls.makeRunnable(id) }
+        guard calls.flush(id), calls[id].watcher == nil else { return }
+        if calls[id].sink.closesWhenSent { return calls.close(id) }
+        if !calls[id].isIdle { calls.makeRunnable(id) }
     }
 
     // Timeouts --------------------------------------------------------------------------------------------

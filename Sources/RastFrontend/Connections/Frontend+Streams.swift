@@ -4,6 +4,7 @@ internal import RastAPI
 internal import RastHTTP
 internal import RastHTTP2
 internal import RastIO
+internal import RastJSON
 internal import RastWire
 internal import Synchronization
 
@@ -14,8 +15,8 @@ extension Frontend {
     mutating func read(_ connection: HTTP2Connection) {
         let id = connection.id
         connection.flushLater()
-        var mayHaveMore = true
-        for _ in 0..<HTTP2Connection.readsMax {
+        var (mayHaveMore, readsLeft, isDense) = (true, HTTP2Connection.readsMax, true)
+        repeat {
             if connection.hasTooMuchUnsent {
                 connection.isPaused = true
                 return
@@ -23,6 +24,7 @@ extension Frontend {
             if connection.inbound.isEmpty {
                 connection.inbound.release(to: &calls.memory.pool)
                 guard mayHaveMore || calls[id].sender.isEnding else { return }
+                readsLeft -= 1
                 switch connection.transport.receive(into: &connection.inbound, pool: &calls.memory.pool) {
                 case .received(_, let hasMore): mayHaveMore = hasMore
                 case .nothing, .full: return connection.inbound.release(to: &calls.memory.pool)
@@ -31,16 +33,17 @@ extension Frontend {
                 case .broken: return calls.close(id)
                 }
             }
-            let input = ByteSlice(
-                connection.inbound.bytes, connection.inbound.consume(connection.inbound.count))
+            let count = min(connection.inbound.count, isDense ? HTTP2Connection.sliceBytes : .max)
+            let input = ByteSlice(connection.inbound.bytes, connection.inbound.consume(count))
+            let framesBefore = connection.session.frameCount
             input.withSpan { connection.session.receive($0, at: now) }
+            isDense = connection.session.frameCount > framesBefore
             takeEvents(of: connection, in: input)
             guard calls.contains(id) else { return }
             connection.noteReceived(&calls)
             if connection.session.isOver { return }
             calls.budget.checkClock()
-            if calls.budget.isOver { break }
-        }
+        } while !calls.budget.isOver && (readsLeft > 0 || !connection.inbound.isEmpty)
         calls.makeRunnable(id)
     }
 
@@ -112,7 +115,8 @@ extension Frontend {
     private mutating func begin(_ id: CallID, _ start: StreamStart) {
         guard let stream = calls[id].stream else { return }
         let connection = stream.connection
-        stream.head.append(contentsOf: connection.session.heads[start.head])
+        let heads = connection.session.heads
+        stream.head.append(bytes: heads.span.extracting(start.head))
         (stream.hasEnded, stream.endStatus) = (false, nil)
         stream.requiresLeader = start.grpc?.requiresLeader == true
         calls[id].sender.isReserved = calls[connection.id].sender.isReserved

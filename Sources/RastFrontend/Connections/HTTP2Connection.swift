@@ -25,9 +25,9 @@ final class HTTP2Connection {
     let transport: any Transport
     let session: HTTP2Session
     var inbound: ReceiveBuffer
-    var parser = RequestParser()
+    @safe @exclusivity(unchecked) var parser = RequestParser()
     /// The call of each slot. It may be closed, or wait for the slot's next stream.
-    var streams: [CallID?] = []
+    @safe @exclusivity(unchecked) var streams: [CallID?] = []
     /// The streams that wait for the connection's window, or for the kernel to take its frames.
     var blocked: [CallID] = []
     /// It reads on when its frames are sent.
@@ -40,8 +40,12 @@ final class HTTP2Connection {
 
     /// The most reads in an iteration, for the sake of other connections.
     static let readsMax = 16
+    /// While frames are small, the session gets this many bytes at a time. So an iteration can end
+    /// between the requests of one read.
+    static let sliceBytes = 1 << 10
     /// The calls of this many slots are kept for further streams, so that a request allocates little.
     static let keptCallsMax = 512
+    private static let keptOutputBytesMax = 4 << 10
     private static let farewellTime: UInt64 = 250_000_000
 
     /// `inbound` begins with the client's preface. Nil without memory.
@@ -69,7 +73,8 @@ final class HTTP2Connection {
     /// Sends the frames. Once the kernel has all of them, blocked streams and the reading continue.
     func flush(_ calls: inout CallTable) {
         isUnflushed = false
-        calls[id].sink.buffer.append(whole: exchange(&session.output, with: []))
+        var frames = exchange(&session.output, with: [])
+        calls[id].sink.buffer.append(whole: frames)
         if session.isOver {
             closeStreams(&calls)
             return calls.stopReading(id)
@@ -78,6 +83,10 @@ final class HTTP2Connection {
         guard calls.contains(id) else { return }
         session.unsentBytes = calls[id].sink.buffer.count
         guard isSent else { return }
+        if session.output.isEmpty, frames.capacity <= Self.keptOutputBytesMax {
+            frames.removeAll(keepingCapacity: true)
+            session.output = frames
+        }
         if exchange(&isPaused, with: false) { calls.makeRunnable(id) }
         guard !blocked.isEmpty, session.allowance > 0 else { return }
         for stream in exchange(&blocked, with: []) where calls.contains(stream) {

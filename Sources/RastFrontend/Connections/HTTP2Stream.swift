@@ -5,22 +5,24 @@ internal import RastHTTP2
 internal import RastIO
 
 /// Collects the request's body, and frames the response. Its call uses it again for a later stream.
+///
+/// No access to its fields overlaps another, and checks would cost each request 1,500 instructions.
 final class HTTP2Stream: Transport {
     let connection: HTTP2Connection
     let slot: Int
     var call = CallID(rawValue: 0)
-    var framer = ResponseFramer(0)
+    @safe @exclusivity(unchecked) var framer = ResponseFramer(0)
     /// The head, in the syntax of HTTP/1.1.
-    var head: [UInt8] = []
+    @safe @exclusivity(unchecked) var head: [UInt8] = []
     /// The part of the body that has arrived, and that the call has not taken.
-    var body: [UInt8] = []
+    @safe @exclusivity(unchecked) var body: [UInt8] = []
     /// When the oldest part of a duplex call's ``body`` arrived, or when the call last took one.
-    var pendingSince: UInt64 = 0
+    @safe @exclusivity(unchecked) var pendingSince: UInt64 = 0
     /// Whether the request is complete.
-    var hasEnded = false
-    var requiresLeader = false
+    @safe @exclusivity(unchecked) var hasEnded = false
+    @safe @exclusivity(unchecked) var requiresLeader = false
     /// A client of gRPC gets it if the call is closed.
-    var endStatus: EtcdError?
+    @safe @exclusivity(unchecked) var endStatus: EtcdError?
     /// It is in ``HTTP2Connection/blocked``.
     var isBlocked = false
 

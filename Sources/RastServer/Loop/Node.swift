@@ -105,8 +105,9 @@ struct Node: ~Copyable {
         host.finishIteration()
         ioThreads.deliver(from: &host, &source.accepted)
         meter.note(.requests)
-        frontend.respond(after: &host.service)
+        // The peers write the next batch while this node answers the last one.
         host.flushPeers()
+        frontend.respond(after: &host.service)
         meter.note(.responses)
         frontend.serveWatchers(from: host.service)
         registerConnections()

@@ -40,6 +40,32 @@ struct ClusterTokenTests {
         for fields in ["", root] { #expect(try client.ask("GET /kv/a", fields: fields).status == 401) }
     }
 
+    @Test(
+        "a node that has not applied the first token takes no other one for the first",
+        arguments: [#"{"name":"a"}"#, #"{"name":"a","admin":true,"certificate":"a"}"#], [false, true])
+    func laggingNode(body: String, isCutOff: Bool) throws {
+        let cluster = try ThreeNodes()
+        let (leader, follower) = try (#require(cluster.leader), #require(cluster.follower))
+        func create(_ body: String, on node: LocalNode, as field: String = "") -> LocalClient {
+            let client = LocalClient(node)
+            client.send("POST /cluster/tokens", body, fields: field)
+            cluster.run(milliseconds: 50)
+            return client
+        }
+        let refusal = try #require(try create(body, on: follower).response())
+        #expect(refusal.status == 409, "\(refusal.text)")
+        cluster.delayed = follower
+        let created = try create(#"{"name":"root","admin":true}"#, on: leader).response()?.text
+        let secret = try #require(created?.firstMatch(of: /rast_[0-9a-f]{64}/)).output
+        // While it knows a leader, the follower forwards a request that has a token.
+        if isCutOff { cluster.run(milliseconds: 3_000) }
+        let client = create(body, on: follower, as: isCutOff ? "Authorization: Bearer \(secret)\r\n" : "")
+        try #require(follower.service.state.tokens == nil)
+        if !isCutOff { cluster.delayed = nil }
+        cluster.run(milliseconds: 6_000)
+        #expect(try client.response()?.status == (isCutOff ? 503 : 401))
+    }
+
     @Test("a list has neither secrets nor hashes, and a list of keys has no tokens")
     func lists() throws {
         _ = try create("a/b c", "app/")

@@ -35,16 +35,10 @@ extension RestAPI {
         }
         if calls.access.isExpired(wanted) { throw .badRequest("\"expires\" lies in the past.") }
         // A request without a token takes effect only if this is the cluster's first one.
-        if calls[id].caller?.token == nil {
-            guard wanted.isAdmin else {
-                let detail =
-                    "The first token must be an admin, because all requests need a token from then on."
-                throw Refusal(409, .adminRequired, detail)
-            }
-            guard wanted.certificate == nil || calls.settings.access.verifiesClients else {
-                throw Refusal(
-                    409, .adminRequired, "Without --tls-client-ca, nobody could use this first token.")
-            }
+        if calls[id].caller?.token == nil, let detail = objection(toFirst: wanted, calls.settings.access) {
+            // The cluster may have tokens that this node has not applied yet.
+            if calls[id].tokenCheck.confirmation == .none { return calls.askForTokens(id) }
+            throw Refusal(409, .adminRequired, detail)
         }
         let secret = AccessToken.secret(from: calls.host.randomBytes)
         let isImported = !wanted.hash.isEmpty
@@ -53,6 +47,15 @@ extension RestAPI {
             origin: isImported ? .imported : .created)
         calls[id].newToken = NewToken(token, secret: isImported || token.certificate != nil ? nil : secret)
         calls.ask(.administer(.createToken(token)), for: id)
+    }
+
+    /// Why this token would lock everyone out, if it were the only one.
+    private static func objection(toFirst token: AccessToken, _ settings: AccessSettings) -> String? {
+        guard token.isAdmin else {
+            return "The first token must be an admin, because all requests need a token from then on."
+        }
+        if token.certificate == nil || settings.verifiesClients { return nil }
+        return "Without --tls-client-ca, nobody could use this first token."
     }
 
     static func respondTokensChanged(_ id: CallID, _ calls: inout CallTable) {

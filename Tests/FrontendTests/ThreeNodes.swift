@@ -1,0 +1,66 @@
+// Three nodes in memory, for tests of a node that is behind its leader.
+import RaftCore
+import RastFrontend
+import RastReplica
+import RastService
+import RastSimulation
+import RastWire
+
+/// Delivers the messages of consensus, but no forwarded requests.
+final class ThreeNodes {
+    private let nodes: [LocalNode]
+    private var unanswered: [(sender: LocalNode, request: PeerRequest)] = []
+    /// The messages from and to this node wait.
+    var delayed: LocalNode?
+
+    var leader: LocalNode? { nodes.first { $0.service.state.isLeader } }
+    var follower: LocalNode? { nodes.first { !$0.service.state.isLeader } }
+
+    /// Waits until the newest format is active.
+    init() throws {
+        nodes = try (1...3).map { try LocalNode(FrontendSettings(node: NodeID($0)), of: 3) }
+        for _ in 0..<200 where nodes.contains(where: { $0.service.state.format != .newest }) {
+            run(milliseconds: 100)
+        }
+    }
+
+    func run(milliseconds: Int) {
+        for _ in 0..<milliseconds / 10 {
+            for node in nodes {
+                node.beginIteration(after: .milliseconds(10))
+                finishIteration(of: node)
+            }
+            while deliver() {}
+        }
+    }
+
+    /// Returns whether there was a message to deliver.
+    private func deliver() -> Bool {
+        var hasDelivered = false
+        for sender in nodes where sender !== delayed {
+            for request in exchange(&sender.peerRequests, with: []) {
+                let receiver = nodes[Int(request.to.rawValue) - 1]
+                if receiver === delayed {
+                    sender.peerRequests.append(request)
+                    continue
+                }
+                unanswered.append((sender, request))
+                receiver.receive(request, body: request.head + request.body.flatMap { $0.bytes[$0.range] })
+                finishIteration(of: receiver)
+                hasDelivered = true
+            }
+        }
+        return hasDelivered
+    }
+
+    /// A response is for the node's latest request: only one for a read index has to wait.
+    private func finishIteration(of node: LocalNode) {
+        for answer in node.finishIteration() {
+            guard let index = unanswered.lastIndex(where: { $0.request.to == node.service.replica.raft.id })
+            else { continue }
+            let (sender, request) = unanswered.remove(at: index)
+            sender.service.receivedResponse(from: request.to, route: request.route, body: answer.span)
+            finishIteration(of: sender)
+        }
+    }
+}

@@ -54,9 +54,9 @@ extension Workloads {
         try takeResponses(session, watcher)
         try takeEvents(session, watcher)
         try checkLeader(of: session, on: connection)
-        let isForgotten = connection.generation == nil && watcher.random.happens(300_000)
+        let isGivenUp = connection.generation == nil && watcher.random.happens(300_000)
         let isLost = hasFaults && watcher.random.happens(20_000)
-        if isLost || isForgotten || connection.pipe.hasNodeEnded || session.watch?.isOver == true {
+        if isLost || isGivenUp || connection.pipe.hasNodeEnded || session.watch?.isOver == true {
             network.close(connection)
             watcher.connection = nil
             if watcher.random.happens(700_000) { watcher.node = watcher.random.index(plan.nodes) }

@@ -51,9 +51,9 @@ extension Workloads {
             try take(line: line, by: watcher)
         }
         if let refusal { try take(refusal, by: watcher) }
-        // A connection that a paused node has not accepted may be forgotten.
-        let isForgotten = connection.generation == nil && watcher.random.happens(300_000)
-        guard isLost || refusal != nil || pipe.hasNodeEnded || isForgotten else { return }
+        // The client may give up on a connection that a paused node has not accepted.
+        let isGivenUp = connection.generation == nil && watcher.random.happens(300_000)
+        guard isLost || refusal != nil || pipe.hasNodeEnded || isGivenUp else { return }
         network.close(connection)
         watcher.connection = nil
         if watcher.random.happens(700_000) { watcher.node = watcher.random.index(plan.nodes) }

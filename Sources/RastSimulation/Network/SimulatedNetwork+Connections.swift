@@ -162,6 +162,8 @@ extension SimulatedNetwork {
 
     /// A crash ends all connections. Half of their clients learn of it.
     func breakConnections(of node: SimulatedNode) {
+        // The kernel has taken bytes of these for a paused process, so no later process may accept the rest.
+        for case .toNode(let connection, _) in node.heldEvents { connection.pipe.hasNodeEnded = true }
         for connection in node.process?.connections ?? [] {
             connection.pipe.hasNodeEnded = true
             if node.random.happens(500_000) { deliverSoon(connection) }

@@ -1,5 +1,6 @@
 // The reads of an iteration share one read index, and no later read joins them (rule 15).
 import RaftCore
+import RastKeyValue
 import RastReplica
 import RastWire
 import Testing

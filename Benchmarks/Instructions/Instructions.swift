@@ -1,6 +1,7 @@
 // Runs the operations whose instructions callgrind counts. Started by Benchmarks/instructions.
 import CCallgrind
 import Glibc
+import RastSimulation
 
 @main
 struct Instructions {
@@ -38,6 +39,12 @@ struct Instructions {
             try $0.serve($1, expecting: "HTTP/1.1 200")
         }
         try count("GET, local", .leader, &cluster, local) { try $0.serve($1, expecting: "HTTP/1.1 200") }
+        try count("gRPC Put, on the leader, in batches of \(batch)", .leader, &cluster, key) {
+            try $0.call("KV/Put", $1.map { [1: .bytes($0), 2: .bytes(Array(value.utf8))] })
+        }
+        try count("gRPC Range, on the leader, in batches of \(batch)", .leader, &cluster, key) {
+            try $0.call("KV/Range", $1.map { [1: .bytes($0)] })
+        }
         try count("PUT, parsed only", .leader, &cluster, put) { try $0.parse($1) }
         try count("GET, parsed only", .leader, &cluster, get) { try $0.parse($1) }
         try countSteps()
@@ -92,6 +99,8 @@ struct Instructions {
         }
         callgrind_write("\(name)|\(count)")
     }
+
+    private static func key(_ number: Int) -> [UInt8] { Array("k\(number)".utf8) }
 
     // The requests are those of curl and wrk.
 

@@ -15,6 +15,7 @@ struct LocalTestCluster {
     private var leader = 0
     /// The connections of clients.
     private let pipes = (0..<Instructions.batch).map { _ in MemoryPipe() }
+    private let grpc = (pipe: MemoryPipe(), client: HTTP2Client(window: 1 << 30))
     private var parser = RequestParser()
     private var scratch: [UInt8] = []
     private let limits = (head: HeadLimits(), request: RequestLimits())
@@ -88,15 +89,30 @@ struct LocalTestCluster {
             pipe.unread += request
             pipe.written.removeAll(keepingCapacity: true)
         }
-        for index in members.indices { with(index) { $0.beginIteration(after: .milliseconds(1)) } }
         if Instructions.isSlowed { try parse(requests) }
+        iterate(reading: pipes.prefix(requests.count))
+        let answered = pipes.prefix(requests.count).count { $0.written.starts(with: status.utf8) }
+        guard answered == requests.count else { throw UnexpectedResult.answers(answered) }
+    }
+
+    /// Serves calls of gRPC that arrive with one read. All of them must succeed.
+    func call(_ method: String, _ messages: [ProtobufMessage]) throws {
+        let streams = messages.map { grpc.client.call(method, $0, []) }
+        grpc.pipe.unread += Swift.exchange(&grpc.client.output, with: [])
+        iterate(reading: [grpc.pipe])
+        grpc.client.receive(grpc.pipe.written)
+        grpc.pipe.written.removeAll(keepingCapacity: true)
+        let answered = streams.count { $0.grpcStatus == 0 }
+        guard answered == messages.count else { throw UnexpectedResult.answers(answered) }
+    }
+
+    private func iterate(reading pipes: ArraySlice<MemoryPipe>) {
+        for index in members.indices { with(index) { $0.beginIteration(after: .milliseconds(1)) } }
         with(leader) { node in
-            for pipe in pipes.prefix(requests.count) { node.notify(of: pipe) }
+            for pipe in pipes { node.notify(of: pipe) }
             node.finishIteration()
         }
         exchange()
-        let answered = pipes.prefix(requests.count).count { $0.written.starts(with: status.utf8) }
-        guard answered == requests.count else { throw UnexpectedResult.answers(answered) }
     }
 
     /// Only parses requests: head, query, key and conditions.

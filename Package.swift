@@ -151,7 +151,7 @@ let package = Package(
         tests("JSON", ["RastJSON"]),
         tests("HTTP", ["RastHTTP"]),
         tests("Wire", ["RastWire", "RaftCore"]),
-        tests("KeyValue", ["RastKeyValue", "RastJSON"], .optimised),
+        tests("KeyValue", ["RastKeyValue", "RastJSON"]),
         tests("Journal", ["RastJournal", "RastWire", "RaftCore"], .optimised),
         tests(
             "Snapshot", ["RastSnapshot", "RastWire", "RastKeyValue", "RaftCore", "RastJournal", "CRastZlib"],

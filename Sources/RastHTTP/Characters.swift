@@ -76,8 +76,8 @@ func hexadecimalValue(_ byte: UInt8) -> UInt8? {
     return letter < 6 ? letter &+ 10 : nil
 }
 
-/// Whether the bytes of `range` are equal to `literal`, ignoring the case of ASCII letters. `literal` must be
-/// lowercase.
+/// Whether the bytes of `range` are equal to `literal`, ignoring the case of ASCII letters. It has the
+/// restrictions of ``Swift/Span/equalsIgnoringCase(_:)``.
 @inlinable @inline(__always)
 public func matches(_ literal: StaticString, _ range: Range<Int>, in bytes: Span<UInt8>) -> Bool {
     bytes.extracting(range).equalsIgnoringCase(literal)

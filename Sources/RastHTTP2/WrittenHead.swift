@@ -1,7 +1,9 @@
-// Finds the fields in a response that this node has written, or whose head it has parsed before.
+// Finds the fields in a response that this node or its leader has written.
 internal import RastHTTP
 
-/// The positions of a head's fields. It checks nothing, and so takes a fifth of the time of a parser.
+/// The positions of a head's fields. It checks nothing, and so takes a fraction of the time of a parser.
+///
+/// Every node writes one space after the colon, and none at the end of a line.
 struct WrittenHead {
     /// Without the fields that HTTP/2 does not have.
     private(set) var fields: [(name: Range<Int>, value: Range<Int>)] = []

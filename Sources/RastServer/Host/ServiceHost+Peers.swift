@@ -27,7 +27,7 @@ extension ServiceHost {
         exchanges.expireTimers(for: &service)
     }
 
-    /// Sends requests to peers. They follow the responses to clients.
+    /// Sends requests to peers.
     mutating func flushPeers() {
         exchanges.flush()
         takeLinkEvents()

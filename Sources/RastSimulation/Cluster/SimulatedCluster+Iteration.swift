@@ -74,10 +74,10 @@ extension SimulatedCluster {
         for effect in hasty { bug?.anticipate(effect, in: &process.replica) }
         try takeReplies(node)
         for task in exchange(&process.service.tasks, with: []) { try carryOut(task, node) }
+        network.flushLinks(of: node)
         process.frontend.respond(after: &process.service)
         process.frontend.serveWatchers(from: process.service)
         network.sendOutput(of: process)
-        network.flushLinks(of: node)
         startDisk(node)
         tickLater(node)
     }

@@ -63,6 +63,7 @@ extension FaultInjector {
             for node in nodes where !members.contains(node.id) {
                 try submit(.add(node.id, node.urls, isVoter: false))
             }
+            for node in nodes where isStranded(node, in: members) { try submit(.remove(node.id)) }
             return
         }
         // No leader can know of undetected corruption, so a change could make the quorum depend on it.
@@ -72,6 +73,13 @@ extension FaultInjector {
         let node = nodes[random.index(nodes.count)]
         if random.happens(150_000) { return members.contains(node.id) ? move(node) : reinstall(node) }
         for _ in 0...random.index(3) { try submit(drawRequest(members)) }
+    }
+
+    /// A member that has lost its disk before its move was in the log is an empty node at another address. It
+    /// is admitted only by a leader that still remembers the move (rule 1), or else after a request.
+    private func isStranded(_ node: SimulatedNode, in members: Membership) -> Bool {
+        guard node.health == .lostData, let record = members.roster[node.id] else { return false }
+        return record.urls != node.urls && now >= checkers.recoveryStart + 5_000 * millisecond
     }
 
     private func drawRequest(_ members: Membership) -> MemberRequest {

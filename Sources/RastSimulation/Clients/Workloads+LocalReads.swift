@@ -8,7 +8,8 @@ extension Workloads {
     /// that time, or as leader a majority.
     func checkContact(of node: SimulatedNode, within age: Interval) throws(Violation) {
         guard let process = node.process else { return }
-        let clock = node.clock(at: now)
+        // The last input has set this clock, so it is not earlier than the read's arrival.
+        let clock = process.replica.time
         let heard = nodes.filter { process.heardAt[$0.index].map { clock - $0 <= age } ?? false }.map(\.id)
         let hasContact =
             process.leads

@@ -36,6 +36,8 @@ final class SimulatedConnection {
     /// The number of requests so far, and whether the last one still lacks its response.
     var requestCount = 0
     var isWaiting = false
+    /// The node's clock when the last request was sent.
+    var requestedAt = Instant(nanoseconds: 0)
 
     init(_ owner: ConnectionOwner, to node: Int) {
         self.owner = owner
@@ -95,7 +97,7 @@ extension SimulatedNetwork {
         let connection = (last?.isUsable == true ? last : nil) ?? SimulatedConnection(owner, to: node)
         last = connection
         connection.requestCount += 1
-        connection.isWaiting = true
+        (connection.isWaiting, connection.requestedAt) = (true, nodes[node].clock(at: now))
         queue.add(.clientTimeout(connection, request: connection.requestCount), at: after(patience))
         if workloads.isClientMessageLost { connection.isStalled = true }
         send(request, on: connection)
@@ -187,10 +189,17 @@ extension SimulatedNetwork {
         let requestCount = connection.requestCount
         connection.reader.bytes += exchange(&connection.pipe.written, with: [])
         while !connection.isClosed, let response = try nextResponse(on: connection) {
-            try end(connection, .response(response))
+            try end(connection, isDueTimeout(response, on: connection) ? .unreachable : .response(response))
         }
         guard connection.pipe.hasNodeEnded, connection.requestCount == requestCount else { return }
         try end(connection, connection.generation == nil ? .unreachable : .lost)
+    }
+
+    /// A node whose clock jumps between two parts of a request refuses it as too slow (http-api.md §10).
+    private func isDueTimeout(_ response: ReceivedResponse, on connection: SimulatedConnection) -> Bool {
+        guard response.status == 408, connection.isWaiting else { return false }
+        let node = nodes[connection.node]
+        return node.clock(at: now) >= connection.requestedAt + FrontendSettings(node: node.id).headTime
     }
 
     func nextResponse(on connection: SimulatedConnection) throws(Violation) -> ReceivedResponse? {

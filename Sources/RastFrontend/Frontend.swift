@@ -168,7 +168,7 @@ public struct Frontend: ~Copyable {
         !calls.schedule.unflushed.isEmpty || !calls.schedule.sending.isEmpty || needsHistory
             || !calls.schedule.frames.connections.isEmpty
             || calls.ids.contains {
-                calls[$0].isStreaming || calls[$0].isInFlight || calls[$0].hasUnacknowledgedFrames
+                calls[$0].isStreaming || calls[$0].isInFlight || calls[$0].mayHaveUnreadFrames
             }
     }
 

@@ -224,6 +224,22 @@ struct HTTP2Tests {
         #expect(upload.status == 201 && upload.isComplete && http.pipe.hasNodeEnded)
     }
 
+    @Test(
+        "after the last frame, a shutdown waits up to 2 s for the client to close", arguments: [true, false])
+    func lingering(closes: Bool) throws {
+        let http = LocalHTTP2(try LocalNode.leader())
+        http.ask("PUT", "/kv/a", "1")
+        http.node.frontend.phase.isStopping = true
+        http.node.settle()
+        http.run()
+        http.node.wait(for: .milliseconds(1_000))
+        #expect(http.pipe.hasNodeEnded && http.node.frontend.isBusy == true)
+        http.pipe.hasClientEnded = closes
+        http.node.notify(of: http.pipe)
+        http.node.wait(for: .milliseconds(closes ? 50 : 1_100))
+        #expect(http.node.frontend.isBusy == false)
+    }
+
     @Test("the preface counts only at the beginning, and not with --http2 no")
     func preface() throws {
         let client = LocalClient(try LocalNode.leader())

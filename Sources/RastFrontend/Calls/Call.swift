@@ -123,8 +123,11 @@ struct Call: ~Copyable {
     /// Whether chunks of a response are still to be made.
     var isStreaming: Bool { if case .streaming = phase { true } else { background != nil } }
 
-    /// A client of HTTP/2 answers frames. If they met a closed socket, the kernel would drop the unsent rest.
-    var hasUnacknowledgedFrames: Bool { sender.usesHTTP2 && sink.transport?.unacknowledgedBytes ?? 0 > 0 }
+    /// A client of HTTP/2 answers frames. If that met a closed socket, the reset would drop the responses
+    /// that it has not read. So after the last frame, it has until the connection's deadline to close first.
+    var mayHaveUnreadFrames: Bool {
+        sender.usesHTTP2 && (http2 == nil || sink.transport?.unacknowledgedBytes ?? 0 > 0)
+    }
 
     /// Whether a response is owed, or not sent completely. Incomplete requests do not count.
     var isInFlight: Bool {

@@ -172,6 +172,21 @@ struct GRPCTests {
         #expect(try lonely.send([[1: [1: "a"]]], on: stream).count == 1)
     }
 
+    @Test("without a leader, a stream that needs one ends though its last messages are unread")
+    func unreadWithoutLeader() throws {
+        let slow = LocalHTTP2(http.node, window: 4)
+        let stream = slow.call("Lease/LeaseKeepAlive", [1: 7], [("hasleader", "true")])
+        let range = slow.call("KV/Range", [1: "a"], [("hasleader", "true")])
+        let lonely = try LocalNode(of: 3)
+        swap(&http.node.service, &lonely.service)
+        http.node.wait(for: .milliseconds(2_500))
+        slow.run()
+        #expect(!stream.isOver)
+        http.node.wait(for: .milliseconds(1_000))
+        slow.run()
+        #expect(stream.isOver && !range.isOver)
+    }
+
     @Test("a shutdown ends streams with a status after which clients move on")
     func shutdown() throws {
         let streams = [http.call("Watch/Watch"), http.call("Lease/LeaseKeepAlive")]

@@ -117,7 +117,7 @@ extension Frontend {
         let connection = stream.connection
         let heads = connection.session.heads
         stream.head.append(bytes: heads.span.extracting(start.head))
-        (stream.hasEnded, stream.endStatus) = (false, nil)
+        (stream.hasEnded, stream.endStatus, stream.endsWithoutLeader) = (false, nil, false)
         stream.requiresLeader = start.grpc?.requiresLeader == true
         calls[id].sender.isReserved = calls[connection.id].sender.isReserved
         calls[id].message.isGRPC = start.grpc != nil

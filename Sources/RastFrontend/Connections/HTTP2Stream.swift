@@ -21,6 +21,8 @@ final class HTTP2Stream: Transport {
     /// Whether the request is complete.
     @safe @exclusivity(unchecked) var hasEnded = false
     @safe @exclusivity(unchecked) var requiresLeader = false
+    /// A stream of messages with ``requiresLeader``. It stays set while a slow client reads the last ones.
+    @safe @exclusivity(unchecked) var endsWithoutLeader = false
     /// A client of gRPC gets it if the call is closed.
     @safe @exclusivity(unchecked) var endStatus: EtcdError?
     /// It is in ``HTTP2Connection/blocked``.

@@ -32,15 +32,21 @@ extension EtcdAPI {
 
     static func endLeaderless(_ calls: inout CallTable) {
         guard calls.leaderless.fires(hasLeader: calls.service.hasLeader, at: calls.now) else { return }
-        for id in calls.ids where calls.contains(id) && calls[id].etcd?.isStreaming == true {
-            if calls[id].stream?.requiresLeader == true { calls.cutOff(id, .noLeader) }
+        for id in calls.ids where calls.contains(id) && calls[id].stream?.endsWithoutLeader == true {
+            calls.cutOff(id, .noLeader)
         }
+    }
+
+    /// Writes the head of a response with many messages.
+    static func beginMessages(_ id: CallID, _ calls: inout CallTable) {
+        _ = calls.beginStream(id) { $0.appendEtcdStreamHead(to: &$1) }
+        if let stream = calls[id].stream { stream.endsWithoutLeader = stream.requiresLeader }
     }
 
     /// Sends the head of the response. The call has no messages yet.
     static func open(_ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable) {
         if calls.phase.isStopping { return calls.refuse(id, .shuttingDown) }
-        _ = calls.beginStream(id) { $0.appendEtcdStreamHead(to: &$1) }
+        beginMessages(id, &calls)
         (exchange.isOpen, exchange.notifiedAt) = (true, calls.now)
         if exchange.call == .watch { exchange.progress = .streaming(EtcdWatchStream([], isOpen: true)) }
         calls.follow(id)

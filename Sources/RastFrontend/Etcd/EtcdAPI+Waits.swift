@@ -106,7 +106,7 @@ extension EtcdAPI {
         _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
     ) -> (any EtcdStream)? {
         if case .streaming(let stream) = exchange.progress { return stream }
-        _ = calls.beginStream(id) { $0.appendEtcdStreamHead(to: &$1) }
+        beginMessages(id, &calls)
         exchange.notifiedAt = calls.now
         if case .watch(let commands) = exchange.request { return EtcdWatchStream(commands) }
         guard case .observe(let prefix) = exchange.request else { return nil }

@@ -49,7 +49,7 @@ public struct Replica: Sendable {
     public internal(set) var stateIntegrity = StateIntegrity.trusted
     var bootstrap: Bootstrap
     var isStarted = false
-    var isClosing = false
+    public private(set) var isClosing = false
     public var disk = DiskCondition()
     var storeLimit: StoreLimit
     var upkeep = StoreUpkeep()

@@ -82,7 +82,7 @@ extension Service {
         replica.raft.role == .leader && replica.raft.membership.voters != [node]
     }
 
-    /// Transfers leadership to the best voter. Answers which one; nil if there is none, or this node does not
+    /// Transfers leadership to the best voter. Returns which one; nil if there is none, or this node does not
     /// lead.
     public mutating func transferLeadership(after asked: [NodeID]) -> NodeID? {
         guard let successor = successor(after: asked) else { return nil }

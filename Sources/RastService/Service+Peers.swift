@@ -24,6 +24,8 @@ extension Service {
 
     /// Has a client's request sent to the leader, once (rule 18).
     mutating func forward(_ request: [UInt8], to leader: NodeID, timeout: Interval, for ticket: SlotToken) {
+        // This node's watches may have ended, and would lack the write (rule 43).
+        if replica.isClosing { return fail(ticket, .noLeader(.closing)) }
         guard let cluster = replica.cluster else { return notForwarded(ticket, wasSent: false) }
         let header = ForwardingHeader(
             cluster: cluster, from: node, incarnation: replica.raft.incarnation, to: leader,

@@ -147,7 +147,7 @@ extension Service {
     }
 
     /// Without a leader, it is not known whether the event exists that a watch resumes after. The watch waits
-    /// until this node has it, and asks for a leader again from time to time. Answers whether it does.
+    /// until this node has it, and asks for a leader again from time to time. Returns whether it does.
     private mutating func repeatsCheck(
         _ token: SlotToken, _ ticket: Ticket, after failure: RequestFailure
     ) -> Bool {

@@ -109,8 +109,7 @@ struct ListParameters: Sendable, Equatable {
         let hasBound = hasEmptyBound || !prefix.isEmpty || !start.isEmpty || end != nil
         guard isPart || isForAll && (hasBound || isAllSpelledOut) else {
             throw Refusal.badRequest(
-                "A prefix, or start and end, says what is deleted, and none of them is empty; with less, "
-                    + "all=true must be said too.")
+                "Give a prefix, or start and end, none of them empty. To delete more, add all=true.")
         }
     }
 

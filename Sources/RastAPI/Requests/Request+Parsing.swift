@@ -267,7 +267,7 @@ extension Request {
     private mutating func readLease(_ head: borrowing RequestHead, in bytes: Span<UInt8>) {
         var end = head.path.lowerBound + 8
         while end < head.path.upperBound, bytes[end] != UInt8(ascii: "/") { end += 1 }
-        expiryBits = Lease.storedID(decimal: bytes.extracting(head.path.lowerBound + 8..<end)) ?? 0
+        leaseOrTTL = Lease.storedID(decimal: bytes.extracting(head.path.lowerBound + 8..<end)) ?? 0
     }
 
     private mutating func readMember(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {

@@ -301,9 +301,9 @@ extension Request {
         }
     }
 
-    private mutating func setExpiry(_ expiryBits: UInt64) throws(Refusal) {
-        guard self.expiryBits == 0 else { throw Refusal.badRequest("ttl or lease is given, not both.") }
-        self.expiryBits = expiryBits
+    private mutating func setExpiry(_ leaseOrTTL: UInt64) throws(Refusal) {
+        guard self.leaseOrTTL == 0 else { throw Refusal.badRequest("ttl or lease is given, not both.") }
+        self.leaseOrTTL = leaseOrTTL
     }
 
     /// The value of a flag as clients write it. An empty one means `true`: some libraries write `keys=` for a

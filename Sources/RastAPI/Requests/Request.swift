@@ -55,7 +55,7 @@ public struct Request: Sendable {
     /// The procedure of a request below `/v3`.
     public internal(set) var etcdCall: EtcdCall?
     /// A lease's id, or milliseconds if the highest bit is set. It is one word, because requests are copied.
-    var expiryBits: UInt64 = 0
+    var leaseOrTTL: UInt64 = 0
     static let ttlBit: UInt64 = 1 << 63
     /// The offset and the length of the idempotency key. The length is 0 if there is none.
     var idempotencyKeyStart: UInt32 = 0
@@ -63,12 +63,12 @@ public struct Request: Sendable {
 
     /// The expiry that a PUT requests for its key.
     public var lifetime: Lifetime {
-        if action != .put || expiryBits == 0 { return .unbounded }
-        return expiryBits & Self.ttlBit == 0
-            ? .lease(expiryBits) : .ttl(milliseconds: expiryBits & ~Self.ttlBit)
+        if action != .put || leaseOrTTL == 0 { return .unbounded }
+        return leaseOrTTL & Self.ttlBit == 0
+            ? .lease(leaseOrTTL) : .ttl(milliseconds: leaseOrTTL & ~Self.ttlBit)
     }
     /// The lease's id in the path; 0 if it is absent or invalid.
-    public var lease: UInt64 { action == .put ? 0 : expiryBits }
+    public var lease: UInt64 { action == .put ? 0 : leaseOrTTL }
     /// The member's id in the path.
     public var member: UInt64 { if case .member(let id) = details { id } else { 0 } }
 

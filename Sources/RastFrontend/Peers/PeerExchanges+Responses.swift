@@ -93,7 +93,9 @@ extension PeerExchanges {
         case .replica(let route):
             guard status == 200 else {
                 log(.debug, "node \(links[link].peer) answered \(status) to \(route.rawValue)")
-                events.append(.refused(link: link, status: status))
+                if presence[link / Self.linksPerPeer].otherNode == nil {
+                    events.append(.refused(link: link, status: status))
+                }
                 reportLoss(link, at: now + 100_000_000)
                 return false
             }
@@ -112,7 +114,9 @@ extension PeerExchanges {
         guard let found = links[link].respondingNode(head), found != NodeID(0), !links[link].peer.isProbe
         else { return false }
         links[link].isIdentified = true
-        events.append(.identified(link: link, found))
-        return found != links[link].peer
+        let (isStranger, before) = (found != links[link].peer, presence[link / Self.linksPerPeer].otherNode)
+        note(on: link) { $0.otherNode = isStranger ? found : nil }
+        if isStranger { events.append(.stranger(link: link, found, isNew: found != before)) }
+        return isStranger
     }
 }

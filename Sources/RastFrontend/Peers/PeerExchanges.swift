@@ -24,6 +24,10 @@ public struct PeerExchanges: ~Copyable {
     let limits = HeadLimits()
     /// By place; nil where there is no peer.
     private var peers: [NodeID?] = []
+    var presence: [PeerPresence] = []
+    /// When the service last got ``presence``, and whether that has changed since.
+    var describedAt: UInt64 = 0
+    var hasNews = false
     private var timers = Timers()
     /// Forwarded requests whose connection was lost, until the service learns of it.
     private var lostRequests: [(ticket: SlotToken, wasSent: Bool)] = []
@@ -31,7 +35,7 @@ public struct PeerExchanges: ~Copyable {
     private var touched: [Int] = []
     /// When connections that no request needs are made again.
     private var reconnectAt: UInt64 = 0
-    private let electionTimeout: UInt64
+    let electionTimeout: UInt64
     private let backOffMax: UInt64
     private var jitter: Random
 
@@ -63,10 +67,11 @@ public struct PeerExchanges: ~Copyable {
     public mutating func assign(_ place: Int, to peer: NodeID?, at authority: String) {
         if place == peers.count {
             peers.append(nil)
+            presence.append(PeerPresence())
             roundTrips.append(Histogram())
         }
         if peers[place] != peer { roundTrips[place] = Histogram() }
-        peers[place] = peer
+        (peers[place], presence[place]) = (peer, PeerPresence())
         for purpose in PeerLink.Purpose.all {
             let link = link(at: place, purpose)
             let isNew = link == links.count
@@ -83,8 +88,10 @@ public struct PeerExchanges: ~Copyable {
         }
     }
 
+    func place(of peer: NodeID) -> Int? { peers.firstIndex(of: peer) }
+
     private func link(to peer: NodeID, _ purpose: PeerLink.Purpose) -> Int? {
-        peers.firstIndex(of: peer).map { link(at: $0, purpose) }
+        place(of: peer).map { link(at: $0, purpose) }
     }
 
     private func link(at place: Int, _ purpose: PeerLink.Purpose) -> Int {
@@ -92,7 +99,7 @@ public struct PeerExchanges: ~Copyable {
     }
 
     /// When the peer at this place last responded, with whatever status; nil: never.
-    public func lastResponse(at place: Int) -> UInt64? {
+    func lastResponse(at place: Int) -> UInt64? {
         var last: UInt64?
         for purpose in PeerLink.Purpose.all {
             if let time = links[link(at: place, purpose)].lastResponseAt { last = max(time, last ?? 0) }
@@ -101,9 +108,9 @@ public struct PeerExchanges: ~Copyable {
     }
 
     /// The latest round trip of a heartbeat.
-    public func roundTrip(at place: Int) -> UInt64? { links[link(at: place, .replica(.quick))].roundTrip }
+    func roundTrip(at place: Int) -> UInt64? { links[link(at: place, .replica(.quick))].roundTrip }
 
-    public func isForwarding(to leader: NodeID) -> Bool {
+    func isForwarding(to leader: NodeID) -> Bool {
         link(to: leader, .forwarding).map { !links[$0].isIdle } ?? false
     }
 
@@ -125,15 +132,18 @@ public struct PeerExchanges: ~Copyable {
         events.append(.connect(LinkAttempt(link: link, number: links[link].attempt)))
     }
 
+    private func isLatest(_ attempt: LinkAttempt) -> Bool { links[attempt.link].attempt == attempt.number }
+
     private func isAwaited(_ attempt: LinkAttempt) -> Bool {
         guard case .connecting = links[attempt.link].state else { return false }
-        return links[attempt.link].attempt == attempt.number
+        return isLatest(attempt)
     }
 
     /// The connection is made, with its handshakes. Returns false if it is no longer needed.
     public mutating func opened(
         _ attempt: LinkAttempt, _ transport: any Transport, _ session: (any PeerProofs)?
     ) -> Bool {
+        if isLatest(attempt) { note(on: attempt.link) { $0.isAccepting = true } }
         guard isAwaited(attempt) else { return false }
         links[attempt.link].opened(transport, session, at: now)
         touch(attempt.link)
@@ -141,7 +151,10 @@ public struct PeerExchanges: ~Copyable {
     }
 
     /// The connection could not be made.
-    public mutating func failed(_ attempt: LinkAttempt) { if isAwaited(attempt) { disconnect(attempt.link) } }
+    public mutating func failed(_ attempt: LinkAttempt) {
+        if isLatest(attempt) { note(on: attempt.link) { ($0.isAccepting, $0.muteSince) = (false, nil) } }
+        if isAwaited(attempt) { disconnect(attempt.link) }
+    }
 
     /// The connection is lost. Requests in flight get no response.
     mutating func disconnect(_ link: Int) {
@@ -299,7 +312,10 @@ public struct PeerExchanges: ~Copyable {
         if now < since + patience(link) { return watchForSilence(link) }
         log(.debug, "node \(links[link].peer) has been silent for too long: disconnecting")
         // (Other requests may wait for a slow disk.)
-        if links[link].purpose == .replica(.quick) { events.append(.mute(link: link, since: since)) }
+        if links[link].purpose == .replica(.quick) {
+            note(on: link) { $0.muteSince = since }
+            events.append(.mute(link: link))
+        }
         disconnect(link)
     }
 
@@ -330,12 +346,12 @@ public struct LinkAttempt: Hashable, Sendable {
 public enum LinkEvent: Sendable {
     /// Answered by ``PeerExchanges/opened(_:_:_:)`` or ``PeerExchanges/failed(_:)``.
     case connect(LinkAttempt)
-    /// The first response on a connection has come from this node.
-    case identified(link: Int, NodeID)
+    /// Another node than the peer has responded. `isNew`: it was not the last one to respond there.
+    case stranger(link: Int, NodeID, isNew: Bool)
     /// The peer refuses a request, for example because it is still starting.
     case refused(link: Int, status: Int)
-    /// The peer accepts connections, but has not answered a heartbeat since this time.
-    case mute(link: Int, since: UInt64)
+    /// The peer accepts connections, but answers no heartbeats.
+    case mute(link: Int)
     case log(LogMessage)
 }
 

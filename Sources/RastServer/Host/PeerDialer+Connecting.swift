@@ -10,14 +10,11 @@ extension PeerDialer {
     mutating func take(_ event: LinkEvent, _ exchanges: inout PeerExchanges) {
         switch event {
         case .connect(let attempt): connect(attempt, &exchanges)
-        case .identified(let link, let node): identify(node, on: link)
+        case .stranger(let link, let node, let isNew): report(stranger: node, on: link, isNew: isNew)
         case .refused(let link, let status):
-            guard locations[place(ofLink: link)].otherNode == nil else { return }
-            locations[place(ofLink: link)].requestFailed("it responds with status \(status)")
-        case .mute(let link, let since):
-            locations[place(ofLink: link)].requestFailed("it accepts connections, but does not respond")
-            locations[place(ofLink: link)].muteSince = since
-            hasNews = true
+            locations[place(ofLink: link)].failed("it responds with status \(status)")
+        case .mute(let link):
+            locations[place(ofLink: link)].failed("it accepts connections, but does not respond")
         case .log(let message): log.log(message)
         }
     }
@@ -49,7 +46,7 @@ extension PeerDialer {
             let last = locations[place].addresses.first.map { " at its last address, \($0)" } ?? ""
             log.warning("the name \(name) of \(id.logName) is not known; trying again\(last)")
         }
-        if addresses.isEmpty { locations[place].requestFailed("the name \(name) is not known") }
+        if addresses.isEmpty { locations[place].failed("the name \(name) is not known") }
         for link in links(at: place) { if case .resolving = dials[link].phase { dial(link, &exchanges) } }
     }
 
@@ -91,8 +88,7 @@ extension PeerDialer {
                 reason = error.reason
             }
         }
-        locations[place(ofLink: link)].connectionFailed(reason)
-        hasNews = true
+        locations[place(ofLink: link)].failed(reason)
         dials[link].phase = .idle
         if let attempt = dials[link].attempt { exchanges.failed(attempt) }
     }
@@ -122,7 +118,6 @@ extension PeerDialer {
     ) -> Bool {
         dials[link].phase = .idle
         locations[place(ofLink: link)].connected(to: dials[link].address)
-        hasNews = true
         guard let attempt = dials[link].attempt else { return false }
         return exchanges.opened(attempt, transport, session)
     }
@@ -148,15 +143,12 @@ extension PeerDialer {
     }
 
     /// Reports another node than `--peers` names.
-    private mutating func identify(_ found: NodeID, on link: Int) {
+    private mutating func report(stranger found: NodeID, on link: Int, isNew: Bool) {
         let place = place(ofLink: link)
-        let (peer, before) = (members[place].id, locations[place].otherNode)
-        locations[place].otherNode = found == peer ? nil : found
-        hasNews = hasNews || before != locations[place].otherNode
-        if found == peer { return }
-        locations[place].requestFailed("node \(found) responds at its address")
+        let peer = members[place].id
+        locations[place].failed("node \(found) responds at its address")
         locations[place].tryLast(dials[link].address)
-        if before == found { return }
+        guard isNew else { return }
         log.warning(
             """
             node \(found) responds at \(members[place].peerURL), which is the address of node \(peer) \

@@ -49,8 +49,6 @@ struct PeerDialer: ~Copyable {
     var timers = Timers()
     /// Links whose new sockets are to be polled.
     var unpolled: [Int] = []
-    /// A connection was made or has failed since the host has last reset this.
-    var hasNews = false
     let node: NodeID
     let log: Logger
     /// The address that connections come from, where the node listens at a certain one.

@@ -1,5 +1,4 @@
-// Where a peer is: the addresses of its host name, and whether connections reach it there.
-package import RaftCore
+// Where a peer is: the addresses of its host name, and why connections fail.
 package import RastNetwork
 
 /// A peer's addresses. They are looked up again for each connection, because a container gets another address
@@ -17,12 +16,6 @@ package struct PeerLocation {
 
     /// Why the last connection or request failed; nil: none has failed.
     package private(set) var failure: String?
-    /// Whether the last connection could be made; nil: none was tried to the end.
-    package private(set) var isAccepting: Bool?
-    /// Since when the peer accepts connections, but does not respond; nil: it responds, or has ended since.
-    package var muteSince: UInt64?
-    /// The node that responds at this address, if it is another one.
-    package var otherNode: NodeID?
 
     /// How long a connection waits for the addresses if earlier ones are known.
     package static let lookupTime: UInt64 = 200_000_000
@@ -69,15 +62,8 @@ package struct PeerLocation {
         return isUnknownLogged ? .known : .none
     }
 
-    /// A connection could not be made, at none of the addresses.
-    package mutating func connectionFailed(_ reason: String) {
-        failure = reason
-        isAccepting = false
-        muteSince = nil
-    }
-
-    /// A request was not answered as it should be.
-    package mutating func requestFailed(_ reason: String) { failure = reason }
+    /// A connection could not be made, or a request was not answered as it should be.
+    package mutating func failed(_ reason: String) { failure = reason }
 
     /// Another node responds at this address.
     mutating func tryLast(_ address: SocketAddress?) {
@@ -86,7 +72,6 @@ package struct PeerLocation {
 
     /// A connection to this address is open.
     package mutating func connected(to address: SocketAddress?) {
-        isAccepting = true
         guard let address, let place = addresses.firstIndex(of: address), place > 0 else { return }
         addresses.swapAt(0, place)
     }

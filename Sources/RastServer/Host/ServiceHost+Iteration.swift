@@ -28,13 +28,10 @@ extension ServiceHost {
         suspendedTime = max(suspendedTime, suspended)
         reclaimer.check(&service.replica, hasCopies: !service.pins.isEmpty, now: now)
         monitorMembers()
-        // Without a leader, the reachable members decide whether a request waits for the election.
-        let hasLeader = service.state.isLeader || service.state.otherLeader != nil
-        if !hasLeader || now >= describedAt + Self.descriptionInterval { describePeers() }
+        exchanges.beginIteration(for: &service)
     }
     /// Smaller differences come from reading two clocks.
     private static let suspensionMin: UInt64 = 10_000_000
-    private static let descriptionInterval: UInt64 = 50_000_000
 
     /// Passes on the results of the disk thread and the other threads.
     mutating func takeResults() {

@@ -56,7 +56,7 @@ extension ServiceHost {
                 continue
             }
             let answeredAt =
-                service.replica.raft.leadership.map { answer(of: id, to: $0) } ?? lastSeen(place)
+                service.replica.raft.leadership.map { answer(of: id, to: $0) } ?? exchanges.lastSeen(id)
             if let report = health.members.observe(id, answeredAt: answeredAt, at: now) { log(report, place) }
         }
         if membership.all.count > 1 { monitorQuorum(membership) }
@@ -131,7 +131,9 @@ extension ServiceHost {
 
     private mutating func monitorQuorum(_ membership: Membership) {
         let leader = service.replica.raft.role == .leader ? configuration.node : service.recentLeader
-        let missing = leader == nil ? membership.all.filter { !isPresent($0) } : []
+        let missing =
+            leader == nil
+            ? membership.all.filter { $0 != configuration.node && !exchanges.isPresent($0) } : []
         let hasQuorum = membership.isQuorum { !missing.contains($0) }
         let kind = LimitedMessages("quorum", countMax: 6)
         switch health.quorum.observe(leader: leader, hasQuorum: hasQuorum, at: now) {
@@ -155,12 +157,6 @@ extension ServiceHost {
         case .back(let leader): log.log(.notice, "the quorum is back: node \(leader) leads", limitedAs: kind)
         case nil: return
         }
-    }
-
-    func isPresent(_ id: NodeID) -> Bool {
-        if id == configuration.node { return true }
-        guard let place = peers.place(of: id), let seenAt = lastSeen(place) else { return false }
-        return now - min(now, seenAt) < 2 * health.members.silence
     }
 
     private func absence(of id: NodeID) -> String {

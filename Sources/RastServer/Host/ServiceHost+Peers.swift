@@ -1,4 +1,4 @@
-// Connects the exchanges with peers to their sockets, and tells the service which peers can be reached.
+// Connects the exchanges with peers to their sockets, and tells the service their addresses.
 internal import Logging
 internal import RaftCore
 internal import RastFrontend
@@ -9,8 +9,7 @@ internal import RastService
 
 extension ServiceHost {
     mutating func take(_ event: PollerEvent, ofLink link: Int) {
-        // A request of the same iteration waits for an election only if a majority is reachable.
-        defer { if exchange(&peers.hasNews, with: false) { describePeers() } }
+        defer { exchanges.describeNews(to: &service) }
         guard peers.isOpen(link, after: event, &exchanges) else { return }
         exchanges.take(TransportEvent(event), of: link, for: &service)
     }
@@ -38,27 +37,9 @@ extension ServiceHost {
             for event in exchange(&exchanges.events, with: []) { peers.take(event, &exchanges) }
         }
         // The replies to lost requests name the members that cannot be reached.
-        if exchange(&peers.hasNews, with: false) { describePeers() }
+        exchanges.describeNews(to: &service)
         exchanges.reportLostRequests(to: &service)
     }
-
-    /// Whether no write of this node's clients is under way, and the store has all forwarded ones.
-    var hasAppliedOwnWrites: Bool {
-        service.hasAppliedOwnWrites
-            && service.state.otherLeader.map { !exchanges.isForwarding(to: $0) } ?? true
-    }
-
-    /// When the member at this place was last there; nil: never. A connection shows that, unless the process
-    /// at the other end is another node, or hangs.
-    func lastSeen(_ place: Int) -> UInt64? {
-        if peers.locations[place].otherNode != nil { return nil }
-        let response = exchanges.lastResponse(at: place)
-        if let since = peers.locations[place].muteSince, since > response ?? 0 { return response }
-        // (A peer closes connections that were idle for long. They are made again.)
-        return peers.locations[place].isAccepting == true ? now : response
-    }
-
-    // The service's view ----------------------------------------------------------------------------------
 
     /// Updates the addresses in ``Service/peers``.
     mutating func listPeers() {
@@ -71,16 +52,6 @@ extension ServiceHost {
                 acceptsClients: member.isURLConfirmed || !hasPeerPort,
                 peerURL: member.peerURL.description, host: peers.locations[place].place.host)
         }
-        describePeers()
-    }
-
-    /// Updates the state of the connections in ``Service/peers``.
-    mutating func describePeers() {
-        describedAt = now
-        for place in service.peers.indices {
-            service.peers[place].isReachable =
-                isPresent(peers.members[place].id) && peers.locations[place].isAccepting != false
-            service.peers[place].roundTrip = exchanges.roundTrip(at: place)
-        }
+        exchanges.describePeers(to: &service)
     }
 }

@@ -27,8 +27,6 @@ struct ServiceHost: ~Copyable {
     let lookups: Mailbox<(place: SlotToken, addresses: [SocketAddress])>
     var exchanges: PeerExchanges
     var peers: PeerDialer
-    /// When the service last got the state of the connections.
-    var describedAt: UInt64 = 0
     var meters = HostMeters()
     var health: MemberHealth
     /// Nanoseconds of the monotonic clock at the beginning of the iteration.

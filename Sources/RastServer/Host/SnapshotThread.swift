@@ -102,7 +102,7 @@ final class SnapshotThread: Sendable {
         return .snapshotTaken(metadata.last, sum: sum, bytes: bytes)
     }
 
-    /// Carries out actions until the snapshot is to be verified, or is complete. Answers what went wrong.
+    /// Carries out actions until the snapshot is to be verified, or is complete. Returns what went wrong.
     private static func carryOut(
         _ taking: inout SnapshotWriter, _ disk: PosixDisk, _ throttle: BackgroundThrottle
     ) -> DiskFailure? {

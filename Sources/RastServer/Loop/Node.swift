@@ -30,11 +30,9 @@ struct Node: ~Copyable {
     let signals: SignalInbox
     let reloader: ConfigurationReloader
     var reloads: Reloads
-    var shutdown = Shutdown.none
+    var shutdown: Shutdown
     /// Is called once, when the shutdown begins.
     var onShutdown: () -> Void = {}
-    /// When the node was last asked to stop, without repetitions.
-    var stopRequestedAt: UInt64?
     /// Nanoseconds of the monotonic clock at the beginning of the iteration.
     var now: UInt64
     var meter = LoopMeter()
@@ -66,10 +64,7 @@ struct Node: ~Copyable {
         while !isOver { try iterate() }
     }
 
-    private var isOver: Bool {
-        if case .over = shutdown { return true }
-        return host.service.end != nil
-    }
+    private var isOver: Bool { shutdown.isOver || host.service.end != nil }
 
     /// Waits for events, and handles all of them.
     ///
@@ -111,7 +106,7 @@ struct Node: ~Copyable {
         meter.note(.responses)
         frontend.serveWatchers(from: host.service)
         registerConnections()
-        continueShutdown()
+        if shutdown.hasBegun { continueShutdown() }
         if let message = meter.end(with: .watchers, applying: host.service.meters.applying) {
             log.log(.warning, message, limitedAs: .longIterations)
         }
@@ -125,12 +120,7 @@ struct Node: ~Copyable {
     /// When the next iteration is due though no event comes.
     private func nextIteration() -> UInt64 {
         if hasWork || !ioThreads.beginSleep() { return 0 }
-        let moment = min(host.wakeAt, frontend.wakeAt)
-        switch shutdown {
-        case .none: return moment
-        case .announced(let until, _): return min(moment, until)
-        case .endingWaits, .draining, .closingJournal, .over: return min(moment, now + 5_000_000)
-        }
+        return min(host.wakeAt, frontend.wakeAt, shutdown.wakeAt(now))
     }
 
     /// Takes over the settings that can change while the node runs.

@@ -137,6 +137,7 @@ extension Node {
         frontend = resources.makeFrontend(0, configuration, reloader.security, inbox, log)
         self.inbox = inbox
         reloads = Reloads(reloader)
+        shutdown = Shutdown(electionTimeout: configuration.electionTimeout)
         self.source = source
         self.ioThreads = ioThreads
         self.host = host

@@ -142,7 +142,7 @@ final class StartResponder: Sendable {
             _ = connections.remove(connections.token(at: oldest))
         }
 
-        /// Reads from a connection, and responds once its head is complete. Answers whether it is over.
+        /// Reads from a connection, and responds once its head is complete. Returns whether it is over.
         private mutating func serve(_ slot: Int) -> Bool {
             switch connections[slot].receive(&pool) {
             case .received: break

@@ -176,7 +176,7 @@ package final class PosixDisk {
 
     private static func refusesDirect(_ code: Int32) -> Bool { code == EINVAL || code == EOPNOTSUPP }
 
-    /// Stops direct I/O for a file. Answers whether it was in use.
+    /// Stops direct I/O for a file. Returns whether it was in use.
     ///
     /// The file is opened again, because a file system in user space does not notice a changed flag.
     private func stopsDirectIO(_ raw: Int32, _ file: File) -> Bool {

@@ -18,7 +18,7 @@ final class GRPCSession {
     var watch: ReceivedStream?
     var calls: [(stream: ReceivedStream, request: UnaryRequest)] = []
     /// Since when the node has had no leader, by its own clock, and the state that a leader would change.
-    var leaderless: (since: UInt64, term: Term, contact: Instant?)?
+    var leaderless: (since: UInt64, term: Term, contact: Instant?, last: LogIndex)?
 
     init(window: Int) {
         self.window = window
@@ -201,13 +201,14 @@ extension Workloads {
             session.leaderless = nil
             return
         }
-        let (term, contact) = (
-            process.service.replica.raft.term, process.service.replica.raft.lastLeaderContact
-        )
-        guard let first = session.leaderless, first.term == term, first.contact == contact,
+        // Between two looks, the node may have had a leader, or have led itself.
+        let raft = process.service.replica.raft
+        let (term, contact, last) = (raft.term, raft.lastLeaderContact, raft.log.lastIndex)
+        guard let first = session.leaderless,
+            (first.term, first.contact, first.last) == (term, contact, last),
             !nodes[connection.node].isPaused
         else {
-            session.leaderless = (process.frontend.now, term, contact)
+            session.leaderless = (process.frontend.now, term, contact, last)
             return
         }
         guard process.frontend.now > first.since + 4_000 * millisecond else { return }

@@ -38,6 +38,7 @@ extension SimulatedCluster {
         workloads.noteLeader(node)
         guard let process = node.process else { return }
         process.beginIteration(at: node.clock(at: now))
+        if network.hasPeerConnections { process.exchanges.beginIteration(for: &process.service) }
         if !node.isIterationDue { process.iterationBeganAt = process.replica.time }
         workloads.noteLeader(node)
         checkers.checkClusterTime(node)
@@ -55,6 +56,7 @@ extension SimulatedCluster {
         node.isIterationDue = false
         if let pendingViolation { throw pendingViolation }
         guard let process = node.process else { return }
+        if network.hasPeerConnections { process.exchanges.describeNews(to: &process.service) }
         process.frontend.resume(with: exchange(&process.host.chunks, with: []))
         while !process.frontend.requests.isEmpty {
             for request in exchange(&process.frontend.requests, with: []) { try execute(request, on: node) }

@@ -21,7 +21,8 @@ extension SimulatedCluster {
         node.process?.service.peers = nodes.map { other in
             var peer = PeerStatus(
                 id: other.id, clientURL: other.url, acceptsClients: true, peerURL: other.url, host: other.url)
-            peer.isReachable = true
+            // Where messages travel one by one, no connection could show otherwise.
+            peer.isReachable = !network.hasPeerConnections
             return peer
         }
         for other in nodes {

@@ -68,6 +68,8 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     /// A new cluster replaces the old one, whose nodes may still run.
     case clusterRestored, clusterEmptied
     case machineMoved, memberRemoved
+    /// A node gets SIGTERM under load.
+    case stoppedGracefully
     /// Not faults, but counted too, to show that runs contain them.
     case snapshotTaken, snapshotInstalled
     /// A client received the stored reply of its idempotency key.

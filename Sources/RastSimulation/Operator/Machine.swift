@@ -30,7 +30,12 @@ final class Machine {
     private(set) var isEnabled = false
     /// The process has ended by itself, for this reason.
     private(set) var failure: String?
+    /// Its last graceful stop has ended before another node led.
+    private(set) var hasEndedAsLeader = false
+    /// When a process last began or ended.
+    private(set) var changedAt: UInt64 = 0
     var connections: [TCPConnection] = []
+    var acceptedAt: UInt64 = 0
 
     private unowned let site: Site
     private var random: Random
@@ -38,6 +43,7 @@ final class Machine {
     private var peers: [(id: NodeID, url: String)?] = []
     private var contactsVersion: UInt64 = 0
     private var nextTick = UInt64.max
+    private var shutdown = Shutdown(electionTimeout: .milliseconds(0))
 
     init(_ number: Int, at site: Site) {
         (self.number, self.site, url) = (number, site, "http://n\(number)")
@@ -50,6 +56,7 @@ final class Machine {
     }
     /// A part of the id of the running node's cluster; nil while it has none.
     var cluster: UInt64? { process?.service.state.cluster == 0 ? nil : process?.service.state.cluster }
+    var isListening: Bool { process != nil && !shutdown.refusesConnections }
 
     // Start and end -----------------------------------------------------------------------------------------
 
@@ -67,9 +74,14 @@ final class Machine {
         kill()
     }
 
+    func terminate(drainTime: Interval) {
+        isEnabled = false
+        iterate { shutdown.request(signal: 15, drainTime: drainTime, &$0.frontend, &$0.service) }
+    }
+
     func kill() {
         (process, peers, contactsVersion, nextTick) = (nil, [], 0, .max)
-        generation += 1
+        (generation, changedAt) = (generation + 1, site.now)
         for connection in exchange(&connections, with: []) { site.transmit(connection) }
     }
 
@@ -129,6 +141,7 @@ final class Machine {
             ServiceSettings(), Replica(settings: options, recovered: recovered.origin, seed: random.next()),
             recovered.journal, Scrubber(.init(interval: nil)), addresses: AnyAddress(), now: site.clock)
         process = NodeProcess(service, frontend, AccessCredentials())
+        (shutdown, changedAt) = (Shutdown(electionTimeout: options.electionTimeout), site.now)
         iterate { _ in }
     }
 
@@ -138,7 +151,9 @@ final class Machine {
     func iterate(_ event: (NodeProcess) -> Void) {
         guard let process else { return }
         process.beginIteration(at: site.clock)
+        process.exchanges.beginIteration(for: &process.service)
         event(process)
+        process.exchanges.describeNews(to: &process.service)
         var hasWritten = true
         while hasWritten {
             process.frontend.resume(with: exchange(&process.host.chunks, with: []))
@@ -152,6 +167,9 @@ final class Machine {
             for task in exchange(&process.service.tasks, with: []) { carryOut(task, process) }
             process.frontend.respond(after: &process.service)
             process.frontend.serveWatchers(from: process.service)
+            shutdown.proceed(
+                &process.frontend, &process.service, process.exchanges,
+                Shutdown.Surroundings(acceptedAt: acceptedAt))
             hasWritten = !process.service.operations.isEmpty
             for operation in exchange(&process.service.operations, with: []) {
                 disk.perform(operation.action)
@@ -163,13 +181,23 @@ final class Machine {
             disk.eraseData()
             return start()
         }
+        for message in exchange(&shutdown.messages, with: []) { site.note(self, message.text) }
+        if process.service.end == .stopped || shutdown.isOver {
+            process.frontend.flush()
+            hasEndedAsLeader = process.leads
+            site.note(self, "has stopped")
+            // The process ends with this call, and only then are its connections closed.
+            let connections = connections
+            site.after(0) { [site] in for connection in connections { site.transmit(connection) } }
+            return kill()
+        }
         process.exchanges.flush()
         for case .connect(let attempt) in exchange(&process.exchanges.events, with: []) {
             site.dial(peers[attempt.link / PeerExchanges.linksPerPeer]?.url ?? "", for: attempt, from: self)
         }
         for connection in connections { site.transmit(connection) }
         connections.removeAll { $0.isOver }
-        tick(at: max(process.wakeAt.nanoseconds, site.now + millisecond))
+        tick(at: max(min(process.wakeAt.nanoseconds, shutdown.wakeAt(site.now)), site.now + millisecond))
     }
 
     private func tick(at moment: UInt64) {
@@ -198,10 +226,9 @@ final class Machine {
             process.exchanges.assign(place, to: peer.0, at: "node")
         }
         process.service.peers = wanted.map { id, url in
-            var peer = PeerStatus(id: id, clientURL: url, acceptsClients: true, peerURL: url, host: url)
-            peer.isReachable = true
-            return peer
+            PeerStatus(id: id, clientURL: url, acceptsClients: true, peerURL: url, host: url)
         }
+        process.exchanges.describePeers(to: &process.service)
     }
 
     private func carryOut(_ task: ServiceTask, _ process: NodeProcess) {

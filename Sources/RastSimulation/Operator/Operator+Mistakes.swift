@@ -26,6 +26,7 @@ extension Operator {
         case .clusterEmptied: emptyAll(beginningWith: machine)
         case .machineMoved: move(machine)
         case .memberRemoved: remove(machine)
+        case .stoppedGracefully: stopGracefully(machine)
         default: preconditionFailure("only mistakes are made")
         }
     }

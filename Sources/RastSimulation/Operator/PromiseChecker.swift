@@ -76,7 +76,6 @@ final class PromiseChecker {
         let running = site.machines.filter { $0.process != nil }
         guard !running.isEmpty else { return }
         let machine = running[site.random.index(running.count)]
-        let (meant, sentAt, revision, number) = (cluster, site.now, highestRevision, increments.count)
         let generation = machine.generation
         if site.random.happens(200_000) {
             return site.request("POST /v3/lease/grant", body: Array(#"{"TTL":2}"#.utf8), to: machine) {
@@ -88,8 +87,17 @@ final class PromiseChecker {
                 leases.append(lease)
             }
         }
+        increment(at: machine) { _, _ in }
+    }
+
+    /// Passes on the number of its key, and the status if there is a response.
+    func increment(at machine: Machine, delay: UInt64 = 0, _ onEnd: @escaping (Int, Int?) -> Void) {
+        let (meant, sentAt, revision, number) = (cluster, site.now, highestRevision, increments.count)
+        let generation = machine.generation
         increments.append(Increment(cluster: meant))
-        site.request("POST /kv/w\(number)?add=1&redirect=no&timeout=2s", to: machine) { [self] in
+        site.request("POST /kv/w\(number)?add=1&redirect=no&timeout=2s", to: machine, delay: delay) {
+            [self] in
+            onEnd(number, $0?.status)
             guard let response = $0 else { return }
             guard response.status / 100 == 2 else {
                 let isUnknown = JSONMembers(response.body).text("outcome") == "unknown"
@@ -160,6 +168,20 @@ final class PromiseChecker {
             observations[machine.number] = seen
             if commits.count % 2 == 0 { probe(machine) }
         }
+        site.machines.forEach(checkPeers)
+    }
+
+    /// A node notices that a peer has ended, unless the network has changed below its connections.
+    private func checkPeers(of machine: Machine) {
+        guard machine.changedAt > site.changedAt, site.staleNames.isEmpty, site.isolated == nil else {
+            return
+        }
+        for peer in machine.process?.service.peers ?? [] where peer.isReachable && !peer.id.isProbe {
+            guard let other = site.resolve(peer.peerURL), other.process == nil,
+                site.now > other.changedAt + Self.contactTime
+            else { continue }
+            site.fail("presence: n\(machine.number) counts n\(other.number) as reachable, which has ended")
+        }
     }
 
     private func isInTouch(_ machine: Machine, _ members: Membership?, ledBy leader: Machine?) -> Bool {
@@ -201,9 +223,7 @@ final class PromiseChecker {
 
     /// Whether the machine's status has a warning whose code begins like this.
     func hasWarning(_ machine: Machine?, _ code: String) -> Bool {
-        guard let machine, let body = ask(machine, "/status")?.body else { return false }
-        let needle = Array("\"code\":\"\(code)".utf8)
-        return body.indices.contains { body[$0...].starts(with: needle) }
+        machine.flatMap { ask($0, "/status") }?.body.contains(text: "\"code\":\"\(code)") ?? false
     }
 
     private func ask(_ machine: Machine, _ path: String) -> ReceivedResponse? {
@@ -216,7 +236,7 @@ final class PromiseChecker {
     }
 
     /// A request without the network's delay, whose connection ends with its response.
-    private func open(_ path: String, at machine: Machine) -> MemoryPipe {
+    func open(_ path: String, at machine: Machine) -> MemoryPipe {
         let pipe = MemoryPipe()
         pipe.unread = Array("GET \(path) HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n".utf8)
         machine.iterate { pipe.notify(&$0.frontend) }

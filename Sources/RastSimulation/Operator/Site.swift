@@ -32,9 +32,11 @@ final class Site {
     let snapshotEntries: UInt64
 
     /// By number: the machine to which a name leads instead of its own.
-    var staleNames: [Int?] = []
+    var staleNames: [Int?] = [] { didSet { changedAt = now } }
     /// It reaches no other machine.
-    var isolated: Machine?
+    var isolated: Machine? { didSet { changedAt = now } }
+    /// When one of these two was last set.
+    private(set) var changedAt: UInt64 = 0
     /// Of each connection between machines.
     var bytesPerSecond = Site.fullBandwidth
     /// Of a million forwarded requests, a proxy answers this many with an error after it has passed them on.
@@ -96,7 +98,7 @@ final class Site {
         after(isSilent ? machine.process?.exchanges.dialTime ?? 0 : 2 * latency) { [self] in
             guard generation == machine.generation else { return }
             machine.iterate { process in
-                guard !isSilent, let target, target.process != nil else {
+                guard !isSilent, let target, target.isListening else {
                     return process.exchanges.failed(attempt)
                 }
                 let connection = TCPConnection(from: machine, to: target)
@@ -111,6 +113,7 @@ final class Site {
 
     private func accept(_ connection: TCPConnection) {
         let generation = connection.acceptor.generation
+        connection.acceptor.acceptedAt = now
         after(0) { [self] in
             guard generation == connection.acceptor.generation else {
                 connection.ends[1].hasNodeEnded = true
@@ -123,18 +126,22 @@ final class Site {
         }
     }
 
-    /// Sends one request on a connection of its own. The response is nil if there is none within `patience`.
+    /// Sends one request on a connection of its own, `delay` after that is made. The response is nil if there
+    /// is none within 3 s.
     func request(
         _ line: String, body: [UInt8] = [], from dialer: Machine? = nil, to machine: Machine?,
-        patience: UInt64 = 3_000 * millisecond, _ onResponse: @escaping (ReceivedResponse?) -> Void
+        delay: UInt64 = 0, _ onResponse: @escaping (ReceivedResponse?) -> Void
     ) {
-        guard let machine, machine.process != nil else { return after(latency) { onResponse(nil) } }
+        guard let machine, machine.isListening else { return after(latency) { onResponse(nil) } }
         let connection = TCPConnection(from: dialer, to: machine)
         let fields = "Host: node\r\nContent-Type: application/json\r\nContent-Length: \(body.count)"
-        connection.ends[0].written = Array("\(line) HTTP/1.1\r\n\(fields)\r\n\r\n".utf8) + body
         connection.onResponse = onResponse
         accept(connection)
-        after(patience) { [self] in finish(connection, nil) }
+        after(delay) { [self] in
+            connection.ends[0].written = Array("\(line) HTTP/1.1\r\n\(fields)\r\n\r\n".utf8) + body
+            transmit(connection)
+        }
+        after(3_000 * millisecond) { [self] in finish(connection, nil) }
     }
 
     private func finish(_ connection: TCPConnection, _ response: ReceivedResponse?) {

@@ -288,6 +288,16 @@ public enum Mutant: String, CaseIterable, Sendable {
     case canceledCallReused
     /// A blocked stream does not continue when its window opens.
     case windowIgnored
+    /// A peer that refuses connections still counts as reachable (rule 16).
+    case endedPeerReachable
+    /// A leader stops without a transfer of leadership (rule 43).
+    case stopKeepsLeadership
+    /// A node that stops ends its watches while writes are in flight (rule 43).
+    case streamsEndEarly
+    /// A node ends before the connections that it has accepted last could send their requests (rule 43).
+    case acceptedRequestDropped
+    /// A follower still forwards writes after its watches have ended (rule 43).
+    case stoppingNodeForwards
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

@@ -1,0 +1,183 @@
+// A node's end: it announces it, transfers leadership, finishes requests in flight, and closes the journal
+// (rule 43).
+public import RaftCore
+internal import RastIO
+internal import RastKeyValue
+public import RastService
+
+/// Sets the phase of the node's frontend, which the host passes on to those of other threads.
+public struct Shutdown {
+    private enum Stage {
+        case running
+        /// `/readyz` answers 503, so that load balancers send no further clients. Until this moment, the node
+        /// serves those that still come. Only leadership is transferred already: then no write waits for an
+        /// election when the node ends.
+        case announced(until: UInt64)
+        /// Until this moment at most, long polls and locks get the results of acknowledged writes. A follower
+        /// first learns these writes through `read`.
+        case endingWaits(until: UInt64, read: SlotToken?)
+        /// No request is taken any more. Those in flight may finish until this moment.
+        case draining(until: UInt64)
+        /// The journal writes its last batch.
+        case closingJournal(until: UInt64)
+        case over
+    }
+
+    /// Facts that only the host has.
+    public struct Surroundings {
+        /// Of the frontends on other threads.
+        public var hasWaits = false
+        public var isBusy = false
+        public var hasRequestsInFlight = false
+        /// When the last connection was accepted.
+        public let acceptedAt: UInt64
+
+        public init(acceptedAt: UInt64) { self.acceptedAt = acceptedAt }
+    }
+
+    /// For the host, which empties it.
+    public var messages: [LogMessage] = []
+    /// The service takes no more requests.
+    public private(set) var isDraining = false
+    /// The host is to take the waiting connections, and then to refuse new ones. A proxy repeats a write
+    /// elsewhere if its connection is refused or gets `503`, but not if it ends without a response.
+    public private(set) var refusesConnections = false
+
+    private var stage = Stage.running
+    /// When the node was last asked to stop, without repetitions.
+    private var requestedAt: UInt64?
+    /// The members that were asked to take over leadership, in this order. If this node still leads at
+    /// `nextTransferAt`, another one is asked.
+    private var successors: [NodeID] = []
+    private var nextTransferAt: UInt64 = 0
+    private let electionTimeout: UInt64
+
+    /// How long requests in flight may take.
+    private static let finishTime: UInt64 = 5_000_000_000
+    /// How long long polls and locks may take before that. A follower waits half as long for its leader.
+    private static let waitsTime: UInt64 = 1_000_000_000
+    /// How long a connection that was accepted last may take to send its request.
+    private static let firstRequestTime: UInt64 = 100_000_000
+    /// Signals this soon after one are repetitions: `timeout` signals a process, and then its group.
+    private static let repeatTime: UInt64 = 1_000_000_000
+
+    public init(electionTimeout: Interval) { self.electionTimeout = electionTimeout.nanoseconds }
+
+    public var hasBegun: Bool { requestedAt != nil }
+    /// The node is to end, whatever its journal does.
+    public var isOver: Bool { if case .over = stage { true } else { false } }
+
+    /// When the next iteration is due though nothing happens. Other threads do not report that they are done.
+    public func wakeAt(_ now: UInt64) -> UInt64 {
+        switch stage {
+        case .running: .max
+        case .announced(let until): until
+        case .endingWaits, .draining, .closingJournal, .over: now + 5_000_000
+        }
+    }
+
+    /// Begins the shutdown, or skips a stage.
+    public mutating func request(
+        signal: Int32, drainTime: Interval, _ frontend: inout Frontend, _ service: inout Service
+    ) {
+        let now = frontend.now
+        if let requestedAt, now - requestedAt < Self.repeatTime { return }
+        requestedAt = now
+        switch stage {
+        case .running:
+            // A transfer that a client has requested has its time first.
+            nextTransferAt = service.isTransferring ? now + electionTimeout : now
+            let asked = "asked to stop (signal \(signal))"
+            guard drainTime.nanoseconds > 0 else {
+                log(.notice, "\(asked): transferring leadership and finishing requests in flight")
+                return stopServing(&frontend, &service)
+            }
+            let milliseconds = drainTime.milliseconds
+            let time = milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000) s" : "\(milliseconds) ms"
+            log(
+                .notice,
+                "\(asked): /readyz answers 503, and requests are served for another \(time) (--drain-time)")
+            frontend.phase.isLeaving = true
+            stage = .announced(until: now + drainTime.nanoseconds)
+            transferLeadership(&service, at: now)
+        case .announced:
+            log(.notice, "asked to stop again: finishing requests in flight")
+            stopServing(&frontend, &service)
+        case .endingWaits, .draining, .closingJournal, .over:
+            log(.warning, "asked to stop again: stopping at once")
+            stage = .over
+        }
+    }
+
+    /// Is called at the end of each iteration.
+    public mutating func proceed(
+        _ frontend: inout Frontend, _ service: inout Service, _ exchanges: borrowing PeerExchanges,
+        _ host: Surroundings
+    ) {
+        let now = frontend.now
+        switch stage {
+        case .running, .over: return
+        case .announced(let until):
+            // This node may have become the leader again.
+            guard now >= until else { return transferLeadership(&service, at: now) }
+            log(.notice, "--drain-time is over: finishing requests in flight")
+            stopServing(&frontend, &service)
+        case .endingWaits(let until, let read):
+            if let read, service.isWaiting(read), now < until { return }
+            frontend.phase.lastPolledRevision = frontend.phase.lastPolledRevision ?? service.state.revision
+            if now < until, frontend.hasWaits || host.hasWaits { return }
+            service.close()
+            (stage, isDraining) = (.draining(until: now + Self.finishTime), true)
+            transferLeadership(&service, at: now)
+        case .draining(let until):
+            // Streams end once the store has every write that this node acknowledges.
+            let isForwarding = service.state.otherLeader.map { exchanges.isForwarding(to: $0) } ?? false
+            let isCurrent = service.hasAppliedOwnWrites && !isForwarding
+            if frontend.phase.lastStreamedRevision == nil, isCurrent || now + Self.finishTime / 2 >= until {
+                frontend.phase.lastStreamedRevision = service.state.revision
+            }
+            drain(frontend, &service, host, until: until)
+        case .closingJournal(let until): if now >= until { stage = .over }
+        }
+    }
+
+    private mutating func stopServing(_ frontend: inout Frontend, _ service: inout Service) {
+        let read = service.catchUp(until: Instant(nanoseconds: frontend.now + Self.waitsTime / 2))
+        stage = .endingWaits(until: frontend.now + Self.waitsTime, read: read)
+        frontend.phase.isStopping = true
+    }
+
+    private mutating func drain(
+        _ frontend: borrowing Frontend, _ service: inout Service, _ host: Surroundings, until: UInt64
+    ) {
+        let now = frontend.now
+        let isBusy = service.hasWaitingRequests || service.leadsOthers || frontend.isBusy || host.isBusy
+        if isBusy, now < until { return transferLeadership(&service, at: now) }
+        guard exchange(&refusesConnections, with: true),
+            now >= min(until, host.acceptedAt + Self.firstRequestTime)
+        else { return }
+        if service.leadsOthers { log(.warning, "leadership could not be transferred") }
+        if now >= until,
+            service.hasWaitingRequests || frontend.hasRequestsInFlight || host.hasRequestsInFlight
+        {
+            log(.warning, "5 s have passed: requests that are still in flight get no response")
+        }
+        stage = .closingJournal(until: max(until, now + Self.finishTime / 5))
+        service.stopJournal()
+    }
+
+    /// Transfers leadership if this node leads. RaftCore gives a transfer up after an election timeout. A
+    /// member that has not taken over by then may hang, so another one is asked.
+    private mutating func transferLeadership(_ service: inout Service, at now: UInt64) {
+        guard now >= nextTransferAt, let successor = service.transferLeadership(after: successors) else {
+            return
+        }
+        log(.info, "transferring leadership to node \(successor)")
+        successors.append(successor)
+        nextTransferAt = now + electionTimeout
+    }
+
+    private mutating func log(_ severity: LogMessage.Severity, _ text: String) {
+        messages.append(LogMessage(severity, text))
+    }
+}

@@ -1,24 +1,26 @@
 # Tests the dashboard's view of tokens, from the first token of an open cluster to the revocation of its last admin.
 import json
+import pathlib
 import re
+from typing import Any
 
-from playwright.sync_api import expect
+from playwright.sync_api import Locator, Page, Route, expect
 
 from cluster import SMALL_FILES, Cluster, call, wait_until
 from page_access import sign_in
-from page_setup import check, go
+from page_setup import Visitor, check, go
 
 ODD_NAME, ODD_PREFIX = "<b>ci</b>/ü ?#%", "<img alt=x>/"
 
 
-def run(visitor, rast, folder):
+def run(visitor: Visitor, rast: str, folder: pathlib.Path) -> None:
     cluster = Cluster("tokens", rast, folder, *SMALL_FILES)
     visitor.urls = {node: cluster.url(node) for node in cluster.ports}
     try:
         cluster.start(*cluster.ports)
         cluster.wait_until_ready()
         follower = cluster.leader() % 3 + 1
-        status = wait_until("the newest format", lambda: with_newest_format(cluster.status(follower)))
+        status: Any = wait_until("the newest format", lambda: with_newest_format(cluster.status(follower)))
         page = visitor.visit(follower, address="#/cluster")
         page.context.grant_permissions(["clipboard-read", "clipboard-write"])
         other_nodes(page, status)
@@ -34,29 +36,29 @@ def run(visitor, rast, folder):
         cluster.kill()
 
 
-def with_newest_format(status):
+def with_newest_format(status: Any) -> Any:
     formats = status["cluster"]["format"]
     return status if formats["active"] == formats["supported"] else None
 
 
-def row(page, name):
+def row(page: Page, name: str) -> Locator:
     return page.locator("#token-list tr", has=page.get_by_text(name, exact=True))
 
 
-def begin(page, name):
+def begin(page: Page, name: str) -> None:
     page.click("#new-token")
     expect(page.locator("#token-name")).to_be_focused()
     page.keyboard.type(name)
 
 
-def take_secret(page):
+def take_secret(page: Page) -> str:
     secret = page.text_content("#pinned pre")
     page.click("#pinned >> text=Dismiss")
     check(secret not in page.content(), "a dismissed secret is still in the page")
     return secret
 
 
-def other_nodes(page, status):
+def other_nodes(page: Page, status: Any) -> None:
     """Warnings about access are shown. Older nodes have no view of tokens."""
     expect(page.locator("#to-tokens")).to_be_visible()
     codes = ["less_protected", "tokens_differ", "tokens_reload_failed"]
@@ -72,12 +74,12 @@ def other_nodes(page, status):
     page.unroute_all()
 
 
-def first_token(page):
+def first_token(page: Page) -> str:
     """The page stays signed in and shows the secret, even if a refusal arrives before the secret."""
     expect(page.locator("#tokens-open")).to_be_visible()
     begin(page, "root")
     expect(page.locator("#token-first")).to_be_visible()
-    held = []
+    held: list[tuple[Route, Any]] = []
     page.route("**/cluster/tokens?*10s", lambda route: held.append((route, route.fetch())), times=1)
     page.keyboard.press("Enter")
     expect(page.locator("#sign-in")).to_be_visible()
@@ -96,7 +98,7 @@ def first_token(page):
     return secret
 
 
-def creating(visitor, page, port, admin):
+def creating(visitor: Visitor, page: Page, port: int, admin: str) -> str:
     """The cluster gets exactly the typed rights. A refusal keeps the form."""
     begin(page, "root")
     for prefix, rights in [("app/", "rw"), ("dropped/", "w"), (ODD_PREFIX, "r")]:
@@ -128,8 +130,8 @@ def creating(visitor, page, port, admin):
     return secret
 
 
-def lost_response(page):
-    def lose(route):
+def lost_response(page: Page) -> None:
+    def lose(route: Route) -> None:
         route.fetch()
         route.fulfill(status=504, json={"code": "timeout", "outcome": "unknown"})
 
@@ -140,7 +142,7 @@ def lost_response(page):
     expect(row(page, "lost")).to_contain_text("no keys")
 
 
-def revoking(page, other, secret):
+def revoking(page: Page, other: Page, secret: str) -> None:
     """`other` is signed in with a token that is no admin, until `page` revokes it."""
     sign_in(other, secret)
     expect(other.locator("#tokens-note")).to_contain_text("needs an admin token")

@@ -127,9 +127,13 @@ struct IOThreads: ~Copyable {
         }
     }
 
-    /// Whether a thread has long polls or locks, or has not reported yet.
+    /// Whether a thread has long polls or locks, or has not reported yet. A request on its way to the service
+    /// counts too: it may withdraw the key of a lock.
     var hasWaits: Bool {
-        threads.contains { thread in thread.channel.toService.withLock { $0.drain?.hasWaits != false } }
+        threads.contains { thread in
+            !thread.requests.isEmpty
+                || thread.channel.toService.withLock { $0.drain?.hasWaits != false || !$0.requests.isEmpty }
+        }
     }
 
     var hasRequestsInFlight: Bool {

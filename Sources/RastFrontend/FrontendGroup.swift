@@ -11,14 +11,29 @@ final class FrontendShare: Sendable {
     let bytesHeld = Atomic(0)
     /// Another frontend needs the memory of all connections to fall to this size; `Int.max`: none does.
     let wantedBytesMax = Atomic(Int.max)
-    /// The durations of an I/O thread's iterations.
-    let loops = Mutex(Histogram())
+    /// Each frontend has its own, so that only a request for metrics competes for the lock.
+    private let counts = Mutex(Counts())
+    /// Repeats the lock's ordering for the thread sanitizer, which does not see a contended `Mutex`.
+    private let fence = Atomic(false)
+
+    struct Counts {
+        var requests = RequestCounts()
+        /// The durations of an I/O thread's iterations.
+        var loops = Histogram()
+    }
+
+    func withCounts(_ body: (inout Counts) -> Void) {
+        counts.withLock { counts in
+            _ = fence.load(ordering: .acquiring)
+            body(&counts)
+            fence.store(false, ordering: .releasing)
+        }
+    }
 }
 
 /// All frontends of a node. Number 0 runs on the main thread, the others on I/O threads.
 public final class FrontendGroup: Sendable {
     let shares: [FrontendShare]
-    let requestCounts = Mutex(RequestCounts())
     /// The sum of all shares, which is needed too often to add them up.
     let bytesHeld = Atomic(0)
     /// The part of it that requests hold while they wait for changes.
@@ -68,8 +83,12 @@ public final class FrontendGroup: Sendable {
     /// Adds the numbers of all frontends.
     func addCounts(to metrics: inout Metrics) {
         metrics.watchers = UInt64(watchers)
-        metrics.requests = requestCounts.withLock { $0 }
-        for share in shares { metrics.loops.add(share.loops.withLock { $0 }) }
+        for share in shares {
+            share.withCounts { counts in
+                metrics.requests.add(counts.requests)
+                metrics.loops.add(counts.loops)
+            }
+        }
         metrics.lastBackupSeconds = lastBackupSeconds.load(ordering: .relaxed)
         metrics.connections = UInt64(connections)
         metrics.connectionBytes = UInt64(max(0, bufferBytes + pinnedBytes.load(ordering: .relaxed)))
@@ -127,6 +146,6 @@ public struct FrontendIdentity: Sendable {
 
     /// Counts an iteration of this frontend's I/O thread.
     public func noteIteration(nanoseconds: UInt64) {
-        share.loops.withLock { $0.observe(nanoseconds: nanoseconds) }
+        share.withCounts { $0.loops.observe(nanoseconds: nanoseconds) }
     }
 }

@@ -25,6 +25,20 @@ public struct RequestCounts: Sendable {
 
     /// Counts a response. `route` is nil if no route was found.
     public mutating func observe(_ route: Route?, _ method: Method, status: Int, nanoseconds: UInt64) {
+        let index = seriesIndex(route, method, status: status)
+        series[index].durations.observe(nanoseconds: nanoseconds)
+    }
+
+    /// Counts all responses of `other`.
+    public mutating func add(_ other: RequestCounts) {
+        for row in other.series {
+            let index = seriesIndex(row.route, row.method, status: row.status)
+            series[index].durations.add(row.durations)
+        }
+    }
+
+    /// Begins the series if it is new.
+    private mutating func seriesIndex(_ route: Route?, _ method: Method, status: Int) -> Int {
         let slot =
             ((route?.number ?? 0) * RequestCounts.methodsMax + Int(method.rawValue))
             * RequestCounts.statusesMax + number(of: status)
@@ -32,7 +46,7 @@ public struct RequestCounts: Sendable {
             series.append(Series(route: route, method: method, status: status))
             seriesIndexes[slot] = UInt16(series.count)
         }
-        series[Int(seriesIndexes[slot]) - 1].durations.observe(nanoseconds: nanoseconds)
+        return Int(seriesIndexes[slot]) - 1
     }
 
     /// The rows in an order that does not depend on the order of the requests.

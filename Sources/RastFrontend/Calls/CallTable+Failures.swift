@@ -13,7 +13,7 @@ struct ResponseContext {
     /// The date and the node's id.
     private(set) var commonFields: CommonFields
     private var updatedAt: UInt64 = 0
-    /// Responses that are not in ``FrontendGroup/requestCounts`` yet.
+    /// Responses that are not in the frontend's ``FrontendShare`` yet.
     fileprivate var uncounted: [(route: Route?, method: Method, status: Int, nanoseconds: UInt64)] = []
 
     init(node: NodeID) { commonFields = CommonFields(node: node.rawValue) }
@@ -134,9 +134,10 @@ extension CallTable {
     mutating func shareCounts() {
         identity.share.watchers.store(watches.count, ordering: .relaxed)
         if responses.uncounted.isEmpty { return }
-        identity.group.requestCounts.withLock { counts in
+        identity.share.withCounts { counts in
             for one in responses.uncounted {
-                counts.observe(one.route, one.method, status: one.status, nanoseconds: one.nanoseconds)
+                counts.requests.observe(
+                    one.route, one.method, status: one.status, nanoseconds: one.nanoseconds)
             }
         }
         responses.uncounted.removeAll(keepingCapacity: true)

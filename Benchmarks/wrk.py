@@ -27,7 +27,7 @@ def wrk(contender, request, connections, seconds, arguments, first=None):
     # A large value is too long for an argument, so `@` and a number stand for a body of this size.
     content = f"@{len(body)}" if body and len(body) > 65_536 else body or "-"
     command += [method, path, content, str(arguments.keys), "-" if first is None else str(first), str(most)]
-    command += [f"{name}: {value}" for name, value in headers.items()]
+    command += [str(threads), *(f"{name}: {value}" for name, value in headers.items())]
     done = subprocess.run(command, capture_output=True, text=True, preexec_fn=die_with_parent)
     lines = [line for line in done.stdout.split("\n") if line.startswith("{")]
     if done.returncode != 0 or not lines:

@@ -101,6 +101,21 @@ final class Checkers: SimulationPart {
         node.logBeforeCorruption = []
     }
 
+    /// Rule 12: a corrupted node takes its vote back only when its disk has reached the recovery index of
+    /// this incarnation. An earlier end is wrong even if the corruption happened to spare committed entries.
+    func checkRecoveryIndex(of node: SimulatedNode) throws(Violation) {
+        guard let incarnation = node.process?.replica.raft.incarnation else { return }
+        guard let index = node.recoveryIndexes[incarnation], index.rawValue <= node.durable.log.count else {
+            throw Violation("repair: node \(node.id) ends its repair before it holds a recovery index")
+        }
+    }
+
+    private func noteRecoveryIndex(of append: Message.Append, to node: SimulatedNode) {
+        guard node.knowsCorruption, append.recoveryIndex > .zero else { return }
+        let earlier = node.recoveryIndexes[append.recoveryIncarnation] ?? append.recoveryIndex
+        node.recoveryIndexes[append.recoveryIncarnation] = min(earlier, append.recoveryIndex)
+    }
+
     // Recovery ---------------------------------------------------------------------------------------------
 
     /// Recovery must find the durable state, with or without the interrupted write. Anything less requires
@@ -262,7 +277,9 @@ final class Checkers: SimulationPart {
         case .appended(let match):
             try check(match, in: message, of: node, else: broken("that it holds \(match)"))
         case .full(let last): try check(last, in: message, of: node, else: broken("that it holds \(last)"))
-        case .append(let append): try checkCommit(append.commit, of: node)
+        case .append(let append):
+            try checkCommit(append.commit, of: node)
+            noteRecoveryIndex(of: append, to: nodes[Int(message.to.rawValue) - 1])
         case .heartbeat(let commit, _): try checkCommit(commit, of: node)
         case .readIndexed(_, let index): try checkCommit(index, of: node)
         case .chunkReceived(let snapshot, _, isInstalled: true):

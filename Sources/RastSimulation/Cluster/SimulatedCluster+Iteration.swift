@@ -94,7 +94,9 @@ extension SimulatedCluster {
         case .report(.admitted): node.wasReadmitted = true
         case .installSnapshot(let id, let discardsLog, _):
             try installed(id, on: node, discardsLog: discardsLog)
-        case .clearCorruption: node.knowsCorruption = false
+        case .clearCorruption:
+            try checkers.checkRecoveryIndex(of: node)
+            node.knowsCorruption = false
         case .rejoined(let hardState): node.regainedVoteCount = hardState.count
         case .changedMembers(let ticket, let result):
             try faults.answered(SlotToken(rawValue: ticket.rawValue), try? result.get())

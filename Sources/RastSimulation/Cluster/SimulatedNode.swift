@@ -73,6 +73,8 @@ final class SimulatedNode {
     var snapshotRead: (bytes: [UInt8], decoded: SnapshotDecoder.Decoded)?
     /// The log before it was corrupted. The node must hold it again when it reports that it is repaired.
     var logBeforeCorruption: [LogRecord] = []
+    /// For each incarnation with a corrupted log, the lowest recovery index that a leader has sent to it.
+    var recoveryIndexes: [Incarnation: LogIndex] = [:]
     /// Its commit index in the last term that it led.
     var lastLed: (term: UInt64, commit: LogIndex) = (0, .zero)
     /// The last applied entry that was checked.

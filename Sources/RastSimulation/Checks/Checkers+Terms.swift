@@ -6,8 +6,8 @@ internal import RastReplica
 internal import RastWire
 
 extension Checkers {
-    /// A node never acknowledges an append of an older term, and does not support a candidate while it hears
-    /// a leader.
+    /// A node never acknowledges an append of an older term, does not support a candidate while it hears a
+    /// leader, and does not ask for a snapshot that it has committed already (rule 26).
     func check(_ message: Message, of node: SimulatedNode, answering row: PeerExchange) throws(Violation) {
         switch message.body {
         case .appended:
@@ -27,9 +27,30 @@ extension Checkers {
                     "stickiness: node \(node.id) heard its leader \(silence.milliseconds) ms ago, and "
                         + "would vote for \(message.to)")
             }
+        case .chunkReceived(let snapshot, _, isInstalled: false):
+            guard message.term == row.term, snapshot.index <= row.trustedCommit else { return }
+            throw Violation(
+                "snapshot: node \(node.id) has committed \(row.trustedCommit), and asks for \(snapshot)")
         case .append, .full, .rejected, .heartbeat, .heard, .preVote, .preVoted, .vote, .voted, .timeoutNow,
             .noted, .readIndex, .readIndexed, .chunk, .chunkReceived:
             return
+        }
+    }
+
+    /// Rule 1: an admitted node has joined the term of the entry that admits it. A leader of an older term
+    /// might count its lost acknowledgements together with new ones.
+    func checkAdmitted(_ node: SimulatedNode) throws(Violation) {
+        guard let process = node.process,
+            case .lostData(until: let index?) = process.replica.raft.votingStatus
+        else { return }
+        let (at, term) = (Int(index.rawValue) - 1, process.replica.raft.term)
+        guard table.committed.indices.contains(at) else {
+            throw Violation("readmission: node \(node.id) is admitted by \(index), which is not committed")
+        }
+        guard table.committed[at].record.term <= term.rawValue else {
+            throw Violation(
+                "readmission: node \(node.id) stays in term \(term), and is admitted by an entry of term "
+                    + "\(table.committed[at].record.term)")
         }
     }
 

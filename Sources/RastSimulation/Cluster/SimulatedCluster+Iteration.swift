@@ -91,7 +91,9 @@ extension SimulatedCluster {
         case .report(.membership(let members, _)):
             try faults.checkFormat(of: members, on: node)
             try faults.checkMembers(committedBy: node)
-        case .report(.admitted): node.wasReadmitted = true
+        case .report(.admitted):
+            try checkers.checkAdmitted(node)
+            node.wasReadmitted = true
         case .installSnapshot(let id, let discardsLog, _):
             try installed(id, on: node, discardsLog: discardsLog)
         case .clearCorruption:

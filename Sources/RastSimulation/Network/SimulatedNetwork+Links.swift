@@ -131,7 +131,7 @@ extension SimulatedNetwork {
             from: from, generation: 0, to: node.index, channel: .quick, route: route,
             term: message?.term ?? .zero,
             isCorrupted: false)
-        row.arrived = process.replica.raft.now
+        row.noteArrival(at: process)
         process.peerRequests[number] = row
     }
 }

@@ -20,7 +20,17 @@ struct PeerExchange {
     let isCorrupted: Bool
     /// When it arrived, by the receiver's clock.
     var arrived: Instant?
+    /// The receiver's commit index at that time. Zero if it was not healthy, or its state had diverged.
+    var trustedCommit = LogIndex.zero
     var isAnswered = false
+
+    mutating func noteArrival(at process: NodeProcess) {
+        arrived = process.replica.raft.now
+        guard process.replica.raft.isStateTrusted, process.replica.raft.votingStatus == .healthy else {
+            return
+        }
+        trustedCommit = process.replica.raft.commit
+    }
 }
 
 /// The links between nodes, and the connections of clients.
@@ -153,7 +163,7 @@ final class SimulatedNetwork: SimulationPart {
             try answer(delivery.exchange, [], from: node)
             return try cluster.endIterationSoon(node)
         }
-        exchanges[delivery.exchange].arrived = node.process?.replica.raft.now
+        if let process = node.process { exchanges[delivery.exchange].noteArrival(at: process) }
         node.process?.heardAt[row.from] = node.clock(at: now)
         let request = ServiceOperation.peer(
             PeerCall(delivery.route), body: ByteSlice(delivery.body), number: 0, nil)

@@ -155,7 +155,7 @@ extension Checkers {
             node.timeWhileLeading = nil
             return
         }
-        let (time, clock) = (process.replica.clusterTime.milliseconds, process.replica.time)
+        let (time, clock) = process.times
         guard let since = node.timeWhileLeading, since.term == process.replica.raft.term else {
             node.timeWhileLeading = (process.replica.raft.term, time, clock)
             return

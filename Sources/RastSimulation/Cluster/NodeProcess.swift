@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastFrontend
 internal import RastIO
+internal import RastKeyValue
 internal import RastReplica
 internal import RastService
 
@@ -45,6 +46,8 @@ final class NodeProcess {
             )
         }
     }
+    /// The cluster time in milliseconds, and the replica's own clock.
+    var times: (cluster: UInt64, own: Instant) { read(&replica) { ($0.clusterTime.milliseconds, $0.time) } }
     func peerURL(of id: NodeID) -> String? { read(&replica) { $0.contacts[id]?.peerURL } }
 
     var obstacle: String { read(&replica) { $0.obstacle.map { "\($0)" } ?? "ready" } }

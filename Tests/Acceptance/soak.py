@@ -16,7 +16,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from cluster import NODES, ROOT, Cluster, Word, missing
 from soak_clients import Clients
@@ -24,7 +24,7 @@ from soak_clients import Clients
 MIB = 1 << 20
 # Descriptors of a node besides those of its clients: files, peers, epoll.
 OWN_DESCRIPTORS_MAX = 64
-# A slow machine gets this much more time for the snapshots that a run needs.
+# A slow machine gets this much more time for the snapshots and responses that a run needs.
 OVERTIME_SECONDS_MAX = 120
 
 
@@ -98,8 +98,13 @@ class LimitedCluster(Cluster):
         ]
 
 
-def watch(cluster: LimitedCluster, seconds: float, snapshots: int) -> Samples:
-    """Samples each node ten times a second, until the time is over and each has taken that many more snapshots."""
+def watch(
+    cluster: LimitedCluster, seconds: float, snapshots: int, unreached: Callable[[], list[str]] = list
+) -> Samples:
+    """Samples each node ten times a second, for at least `seconds`.
+
+    It continues until each node has taken that many more snapshots, and the load has reached its goals.
+    """
     samples: Samples = {node: [] for node in cluster.running}
     began, wanted = time.monotonic(), [count + snapshots for count in cluster.snapshot_counts()]
     while not cluster.ended():
@@ -107,7 +112,8 @@ def watch(cluster: LimitedCluster, seconds: float, snapshots: int) -> Samples:
             samples[node].append(cluster.sample(node))
         overtime = time.monotonic() - began - seconds
         if overtime > 0 and all(count >= least for count, least in zip(cluster.snapshot_counts(), wanted)):
-            break
+            if not unreached() or overtime > OVERTIME_SECONDS_MAX:
+                break
         if overtime > OVERTIME_SECONDS_MAX:
             raise SystemExit("soak: the load causes no snapshots")
         time.sleep(0.1)
@@ -172,7 +178,7 @@ def soak(cluster: LimitedCluster, seconds: float) -> list[str]:
     clients.is_warm.set()
     clients.start()
     try:
-        samples = watch(cluster, seconds, snapshots=1)
+        samples = watch(cluster, seconds, snapshots=1, unreached=clients.unreached)
     finally:
         clients.stop()
     problems = clients.report()

@@ -19,6 +19,12 @@ NDJSON = {"Accept": "application/x-ndjson"}
 SMALL_KEYS = 2_000
 # Refusals that a node at its limits may give. A full disk is found in the node's log.
 EXPECTED = {304, 404, 409, 410, 412, 429, 507}
+# Kinds whose writes have responses over 64 KiB. A node that is short of memory may drop such a response, and then
+# reports an unknown outcome (configuration.md, "Memory for connections").
+LARGE_RESPONSES = {"write of 1 MiB", "slow writing transaction", "etcd delete"}
+UNKNOWN_OUTCOME = {504: b'"outcome":"unknown"', 503: b"etcdserver: request timed out"}
+# The default of `timeout`. An unknown outcome after this time is a real timeout.
+TIMEOUT_SECONDS = 5
 
 
 def encoded(data: bytes | str) -> str:
@@ -35,16 +41,18 @@ class Client:
         self.links: dict[int, http.client.HTTPConnection] = {}
         self.port = clients.ports[clients.leader]
 
-    def note(self, status: int, request: str, body: bytes) -> None:
+    def note(self, status: int, request: str, body: bytes, began: float) -> None:
         self.statuses[status] += 1
-        if status >= 300 and status not in EXPECTED:
+        is_unknown = status in UNKNOWN_OUTCOME and UNKNOWN_OUTCOME[status] in body
+        is_dropped = is_unknown and self.name in LARGE_RESPONSES and time.monotonic() < began + TIMEOUT_SECONDS
+        if status >= 300 and status not in EXPECTED and not is_dropped:
             self.problems.append(f"{request}: {status} {body[:200]!r}")
 
     def call(self, method: str, path: str, body: Any = None, headers: dict[str, str] | None = None) -> bytes | None:
         """Sends a request, and follows a redirect. Returns the body of a success. A dictionary is sent as JSON."""
         if self.port not in self.links:
             self.links[self.port] = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
-        link = self.links[self.port]
+        link, began = self.links[self.port], time.monotonic()
         try:
             link.request(method, path, json.dumps(body) if isinstance(body, dict) else body, headers or {})
             response = link.getresponse()
@@ -57,7 +65,7 @@ class Client:
         if response.status == 307:
             self.port = int(response.headers["Location"].split(":")[2].split("/")[0])
             return self.call(method, path, body, headers)
-        self.note(response.status, f"{method} {path}", content)
+        self.note(response.status, f"{method} {path}", content, began)
         return content if response.status < 300 else None
 
     def stream(self, method: str, path: str, body: Any = None, *, rate: int | None, seconds: float = 6) -> None:
@@ -69,7 +77,8 @@ class Client:
         content = "".join(json.dumps(message) for message in messages).encode()
         head = f"{method} {path} HTTP/1.1\r\nHost: soak\r\nAccept: application/x-ndjson, */*;q=0.1\r\n"
         head += f"Connection: close\r\nContent-Length: {len(content)}\r\n\r\n"
-        end, is_first = time.monotonic() + seconds * random.uniform(0.5, 1.5), True
+        began = time.monotonic()
+        end, is_first = began + seconds * random.uniform(0.5, 1.5), True
         with socket.socket() as link:
             if rate:
                 link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16_384)
@@ -85,7 +94,7 @@ class Client:
                     if not part:
                         return
                     if is_first:
-                        self.note(int(part[9:12]), f"{method} {path}", part.partition(b"\r\n\r\n")[2])
+                        self.note(int(part[9:12]), f"{method} {path}", part.partition(b"\r\n\r\n")[2], began)
                     is_first = False
                     if rate:
                         time.sleep(len(part) / rate)
@@ -188,6 +197,9 @@ def etcd(client: Client) -> None:
     client.call("POST", "/v3/kv/put", put)
     client.call("POST", "/v3/kv/range", {"key": encoded("large/"), "range_end": encoded("large0"), "limit": 5})
     client.call("POST", "/v3/kv/txn", {"success": [{"request_put": put}, {"request_range": {"key": key}}]})
+
+
+def etcd_delete(client: Client) -> None:
     client.call("POST", "/v3/kv/deleterange", {"key": encoded(client.edge_key()), "prev_kv": True})
 
 
@@ -242,6 +254,7 @@ KINDS: list[tuple[str, Callable[[Client], None], int, float]] = [
     ("backup", stream("GET", "/backup?redirect=no", rate=None), 1, 4),
     ("slow backup", stream("GET", "/backup?redirect=no", rate=20_000), 6, 0.5),
     ("etcd", etcd, 1, 0.1),
+    ("etcd delete", etcd_delete, 1, 0.15),
     ("etcd lock", etcd_lock, 2, 0.2),
     ("slow etcd range", stream("POST", "/v3/kv/range", LARGE_RANGE, rate=100_000), 4, 1),
     ("slow etcd watch", etcd_watch, 6, 0.5),
@@ -296,6 +309,14 @@ class Clients:
         for thread in self.threads:
             thread.join()
 
+    def unreached(self) -> list[str]:
+        """The goals that the load has not reached yet. It may be called while the clients run."""
+        served = {client.name for client in self.all if any(200 <= status < 300 for status in list(client.statuses))}
+        goals = [f"{name}: no request was served" for name, _, _, _ in KINDS if name not in served]
+        if not any(client.statuses[507] for client in self.all):
+            goals.append("the store has not stayed at its limit")
+        return goals
+
     def report(self) -> list[str]:
         """Prints the responses of each kind of client, and returns their problems."""
         problems = []
@@ -307,8 +328,4 @@ class Clients:
             others = counts.total() - served - counts[429] - counts[507] - counts[0]
             print(f"| {name} | {served} | {counts[429]} | {counts[507]} | {others} | {counts[0]} |")
             problems += [f"{name}: {problem}" for client in clients for problem in client.problems][:3]
-            if not served:
-                problems.append(f"{name}: no request was served")
-        if not any(client.statuses[507] for client in self.all):
-            problems.append("the store has not stayed at its limit")
-        return problems
+        return problems + self.unreached()

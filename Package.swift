@@ -151,7 +151,7 @@ let package = Package(
         tests("JSON", ["RastJSON"]),
         tests("HTTP", ["RastHTTP"]),
         tests("Wire", ["RastWire", "RaftCore"]),
-        tests("KeyValue", ["RastKeyValue", "RastJSON"]),
+        tests("KeyValue", ["RastKeyValue", "RastJSON", "TestSupport"]),
         tests("Journal", ["RastJournal", "RastWire", "RaftCore"], .optimised),
         tests(
             "Snapshot", ["RastSnapshot", "RastWire", "RastKeyValue", "RaftCore", "RastJournal", "CRastZlib"],
@@ -171,7 +171,7 @@ let package = Package(
                 "RastFrontend", "RastSimulation", "RastService", "RastAPI", "RastAccess", "RastHTTP",
                 "RastWire", "RastKeyValue", "RastReplica", "RaftCore",
             ]),
-        tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue"]),
+        tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue", "TestSupport"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),
         tests("EtcdAPI", ["RastEtcdAPI", "RastAPI", "RastKeyValue"]),
         tests("Network", ["RastNetwork", "RastIO", "CRastLinux"]),
@@ -191,8 +191,8 @@ let package = Package(
         .testTarget(
             name: "PageTests", dependencies: ["CRastAssets"], swiftSettings: common + [unoptimised]),
         .testTarget(name: "TidyTests", swiftSettings: common),
-        // Tests with real processes.
         .target(name: "TestSupport", path: "Tests/Support", swiftSettings: common + [unoptimised]),
+        // Tests with real processes.
         .target(name: "CCurl", path: "Tests/CCurl", linkerSettings: [.linkedLibrary("curl")]),
         .testTarget(
             name: "FailureTests",

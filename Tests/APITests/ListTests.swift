@@ -4,6 +4,7 @@ import RastAPI
 import RastHTTP
 import RastJSON
 import RastKeyValue
+import TestSupport
 import Testing
 
 /// A store with these keys, written in this order. By default, each value is its key.
@@ -128,11 +129,10 @@ func costlyDelimiter() throws {
     let name = String(repeating: "a", count: 1_000)
     let store = store((0..<1_000).map { "\(name)\($0)" }, value: [])
     let near = String(repeating: "a", count: 500) + "b"
-    func time(_ delimiter: String) throws -> Duration {
-        try ContinuousClock().measure { _ = try page("?keys&limit=10000&delimiter=\(delimiter)", store) }
+    func time(_ delimiter: String) throws -> Double {
+        try Clock.processorSeconds { _ = try page("?keys&limit=10000&delimiter=\(delimiter)", store) }
     }
-    let plain = try (0..<3).map { _ in try time("b") }.min() ?? .zero
-    let costly = try (0..<3).map { _ in try time(near) }.min() ?? .zero
+    let (plain, costly) = (try time("b"), try time(near))
     // A naive search takes thirty times as long.
     #expect(costly < plain * 6, "\(costly) and \(plain)")
 }

@@ -1,6 +1,6 @@
 // Detection of two operations in a branch that write the same key (http-api.md §2).
-import Glibc
 import RastKeyValue
+import TestSupport
 import Testing
 
 /// The definition: compares every operation with every earlier one.
@@ -54,22 +54,11 @@ func costlyConflicts() {
         Transaction.Step.put(key: name + Array("\($0)".utf8), value: [], contentType: [])
     }
     let prefix = [UInt8](repeating: 0x61, count: 500)
-    func time(_ prefix: [UInt8]) -> Duration {
+    func time(_ prefix: [UInt8]) -> Double {
         let steps = puts + Array(repeating: Transaction.Step.deleteAll(prefix: prefix), count: 500)
-        return (0..<3).map { _ in
-            let start = processorTime()
-            _ = Transaction.conflict(in: steps)
-            return processorTime() - start
-        }.min() ?? .zero
+        return Clock.processorSeconds { _ = Transaction.conflict(in: steps) }
     }
     // Comparing every pair takes a hundred times as long.
     let (covering, other) = (time(prefix), time(prefix + [0x62]))
     #expect(covering < other * 6, "\(covering) and \(other)")
-}
-
-/// The CPU time of this thread. Waiting for the processor does not count.
-private func processorTime() -> Duration {
-    var time = timespec()
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
-    return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
 }

@@ -29,7 +29,7 @@ extension Failures {
 
         /// Durations that are too short for a machine that may stall, and their replacements.
         private static let times = [
-            (#"{"ttl":"2s"}"#, #"{"ttl":"4s"}"#), ("--max-time 1 ", "--max-time 2 "),
+            (#"{"ttl":"2s"}"#, #"{"ttl":"10s"}"#), ("--max-time 1 ", "--max-time 2 "),
         ]
 
         private static func shownLines(of script: String) -> [String] {

@@ -29,7 +29,8 @@ final class ShellSession {
     func run(
         _ command: String, _ status: Int32 = 0, _ words: String..., place: SourceLocation = #_sourceLocation
     ) throws -> String {
-        let run = try ProgramRun("/bin/bash", arguments(command), seconds: 60)
+        // A backup has a low priority, so a busy machine can delay it by a minute.
+        let run = try ProgramRun("/bin/bash", arguments(command), seconds: 180)
         let isExpected = run.end == status && words.allSatisfy { run.output.contains($0) }
         try #require(isExpected, "\(command): \(run)", sourceLocation: place)
         return run.output

@@ -42,6 +42,35 @@ struct FrontendTests {
         #expect(responses.suffix(2).map(\.text) == ["one", "two"])
     }
 
+    @Test("writes that wait for a majority are limited in bytes: 429 beyond, and none of these is applied")
+    func waitingWrites() throws {
+        let cluster = try ThreeNodes()
+        let leader = try #require(cluster.leader)
+        cluster.delayed = leader
+        let value = String(repeating: "v", count: 1_000_000)
+        let clients = (0..<72).map { number in
+            let client = LocalClient(leader)
+            client.send("PUT /kv/w\(number)", value)
+            return client
+        }
+        // The last accepted write may cross the limit.
+        let fitting = (64 << 20) / value.count + 1
+        for client in clients[fitting...] {
+            let refusal = try #require(try client.response())
+            #expect(refusal.status == 429 && refusal.text.contains(#""code":"overloaded""#))
+            #expect(refusal.field("retry-after") != nil)
+        }
+        cluster.delayed = nil
+        cluster.run(milliseconds: 500)
+        for client in clients[..<fitting] { #expect(try client.response()?.status == 201) }
+        // A refused client can use its connection again.
+        clients[fitting].send("PUT /kv/after", value)
+        clients[fitting + 1].send("GET /kv?prefix=w&count")
+        cluster.run(milliseconds: 100)
+        #expect(try clients[fitting].response()?.status == 201)
+        #expect(try clients[fitting + 1].response()?.text.contains(#""count":\#(fitting)"#) == true)
+    }
+
     @Test("the memory of an incomplete body is counted until its request times out")
     func abandonedBody() throws {
         let node = try LocalNode.leader()

@@ -20,18 +20,20 @@ extension TestCluster {
     func withInjectedFault(_ id: Int, _ injection: String, _ body: () throws -> Void) throws {
         let process = try #require(self[id].process?.id, "node \(id) does not run")
         let call = injection.prefix { $0 != ":" }
-        let log = folder.path + "/strace.log"
+        let (log, trace) = (folder.path + "/strace.log", folder.path + "/strace.trace")
         var tracer = try ChildProcess(
             "strace",
-            [
-                "-f", "-o", "/dev/null", "-e", "trace=\(call)", "-e", "inject=\(injection)", "-p",
-                "\(process)",
-            ],
+            ["-f", "-o", trace, "-e", "trace=\(call)", "-e", "inject=\(injection)", "-p", "\(process)"],
             log: log)
+        // strace replaces a failing call by an invalid one, and sets the error at its end. If it detaches in
+        // between, the node gets ENOSYS. So a node whose calls keep failing is paused meanwhile.
+        let mustPause = injection.contains("error=") && !injection.contains("when=")
         defer {
+            if mustPause { pause(process, tracedIn: trace) }
             // strace detaches from the node before it ends. Killing it could kill the node too.
             tracer.send(SIGINT)
             if tracer.wait(seconds: 10) == nil { tracer.killNow() }
+            if mustPause { signal(id, SIGCONT) }
         }
         let isAttached = Clock.poll(seconds: 10) {
             (try? String(contentsOfFile: "/proc/\(process)/status", encoding: .utf8))?
@@ -39,6 +41,18 @@ extension TestCluster {
         }
         try #require(isAttached, "strace does not attach")
         try body()
+    }
+
+    /// Stops a traced process, and waits until strace has reported that for each thread.
+    private func pause(_ process: pid_t, tracedIn trace: String) {
+        Glibc.kill(process, SIGSTOP)
+        let isPaused = Clock.poll(seconds: 20) {
+            let threads =
+                (try? FileManager.default.contentsOfDirectory(atPath: "/proc/\(process)/task")) ?? []
+            let text = (try? String(contentsOfFile: trace, encoding: .utf8)) ?? ""
+            return text.ranges(of: "stopped by SIGSTOP").count >= threads.count
+        }
+        #expect(isPaused, "the node does not pause under strace")
     }
 
     // A file system for each node --------------------------------------------------------------------------

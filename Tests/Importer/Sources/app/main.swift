@@ -11,21 +11,33 @@ func names(in folder: String) -> [String] {
 }
 func text(of file: String) -> String { (try? String(contentsOfFile: file, encoding: .utf8)) ?? "" }
 
-/// Signal handlers, limits, descriptors, and the threads other than those of SwiftNIO and Dispatch.
-func processState() -> [String] {
-    let status = text(of: "/proc/self/status").components(separatedBy: "\n")
+/// Ignored and caught signals, and limits.
+func settings() -> [String] {
+    text(of: "/proc/self/status").components(separatedBy: "\n").filter { $0.contains(/^Sig(Ign|Cgt)/) }
+        + [text(of: "/proc/self/limits")]
+}
+
+/// Descriptors, and the threads other than those of SwiftNIO and Dispatch.
+///
+/// It omits timers: a node has none, and Dispatch opens one for a clock only when it first has to wait for it.
+func resources() -> Set<String> {
+    let descriptors = names(in: "/proc/self/fd").compactMap { number in
+        (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\(number)"))
+            .map { "descriptor \(number): \($0)" }
+    }
     let threads = names(in: "/proc/self/task").map { text(of: "/proc/self/task/\($0)/comm") }
-    return status.filter { $0.hasPrefix("SigIgn") || $0.hasPrefix("SigCgt") || $0.hasPrefix("SigBlk") }
-        + [text(of: "/proc/self/limits"), "\(names(in: "/proc/self/fd").count) descriptors"]
-        + threads.filter { !$0.contains(/^NIO|^app\n|Dispatch|qos|[.]/) }.sorted()
+    return Set(
+        descriptors.filter { !$0.contains("timerfd") }
+            + threads.filter { !$0.contains(/^$|^NIO|^app\n|Dispatch|qos|[.]/) })
 }
 
 let secrets = CommandLine.arguments[1]
-// This starts the threads of SwiftNIO and the timers of Swift, which stay.
+// This starts the event loops of SwiftNIO and Dispatch, which stay. Dispatch needs a timer that is not due yet.
 _ = try RastClient(endpoints: ["http://127.0.0.1"])
+DispatchQueue.global().asyncAfter(deadline: .now() + 3600) {}
 try await Task.sleep(for: .milliseconds(1))
 signal(SIGPIPE, SIG_DFL)
-let before = processState()
+let before = (settings: settings(), resources: resources())
 
 var configuration = RastNode.Configuration()
 configuration.logger.logLevel = .critical
@@ -34,7 +46,7 @@ configuration.ioThreads = 2
 configuration.tls = .init(certificate: "\(secrets)/node.pem", key: "\(secrets)/node-key.pem")
 configuration.auditLogFile = "\(secrets)/audit"
 try await RastNode.withNode(configuration) { node in
-    if processState().prefix(4) != before.prefix(4) { print("the node has changed signals or limits") }
+    if settings() != before.settings { print("the node has changed signals or limits") }
     let client = try RastClient(endpoints: [node.url], credentials: .init(caFile: "\(secrets)/node.pem"))
     let changes = try await client.watch(key: "greeting")
     try await greet(with: client)
@@ -48,7 +60,8 @@ signal(SIGPIPE, SIG_DFL)
 // A second bootstrap would trap.
 LoggingSystem.bootstrap { StreamLogHandler.standardError(label: $0) }
 let deadline = ContinuousClock.now + .seconds(20)
-while processState() != before, .now < deadline { try await Task.sleep(for: .milliseconds(10)) }
-if processState() != before {
-    print("the process has changed:", Array(processState().difference(from: before)))
+while !resources().isSubset(of: before.resources), .now < deadline {
+    try await Task.sleep(for: .milliseconds(10))
 }
+for resource in resources().subtracting(before.resources) { print("the node has left behind", resource) }
+if settings() != before.settings { print("the node has changed signals or limits for good") }

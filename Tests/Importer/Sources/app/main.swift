@@ -19,7 +19,7 @@ func settings() -> [String] {
 
 /// Descriptors, and the threads other than those of SwiftNIO and Dispatch.
 ///
-/// It omits timers: a node has none, and Dispatch opens one for a clock only when it first has to wait for it.
+/// It omits timers: a node has none, and Dispatch opens one only when it first has to wait for a clock.
 func resources() -> Set<String> {
     let descriptors = names(in: "/proc/self/fd").compactMap { number in
         (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\(number)"))
@@ -32,7 +32,7 @@ func resources() -> Set<String> {
 }
 
 let secrets = CommandLine.arguments[1]
-// This starts the event loops of SwiftNIO and Dispatch, which stay. Dispatch needs a timer that is not due yet.
+// This starts the event loops of SwiftNIO and Dispatch, which stay. For Dispatch, a timer must be pending.
 _ = try RastClient(endpoints: ["http://127.0.0.1"])
 DispatchQueue.global().asyncAfter(deadline: .now() + 3600) {}
 try await Task.sleep(for: .milliseconds(1))

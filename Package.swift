@@ -1,4 +1,4 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.3
 // One target for each module. docs/internals/architecture.md lists their responsibilities and dependencies.
 import PackageDescription
 

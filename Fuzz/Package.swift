@@ -1,4 +1,4 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.3
 // Fuzzing with libFuzzer: the deterministic modules with instrumentation, and a driver (see scripts/fuzz).
 import PackageDescription
 

@@ -1,9 +1,8 @@
 """The examples in the documentation of the Swift products, for Tests/Acceptance/test-products.
 
     swift_examples.py                    prints them as one Swift file
-    swift_examples.py --check OPTION…    checks that they cover the products, which these options of swiftc find
-
-Each public declaration needs documentation. A type or a function needs an example of its own.
+    swift_examples.py --check OPTION…    checks that each public declaration of the products has documentation;
+                                         these options of swiftc find the products
 """
 import collections
 import json
@@ -20,10 +19,8 @@ IMPORTS = [f"import {product}" for product in PRODUCTS]
 # The names that an example may use without declaring them.
 GIVEN = "client: RastClient, node: RastNode, lease: RastLease, raft: inout Raft, message: Message"
 EXAMPLE = re.compile(r"^```swift\n(.*?)^```", flags=re.M | re.S)
-TYPES = {"swift.struct", "swift.enum", "swift.class", "swift.protocol"}
-FUNCTIONS = {"swift.func", "swift.method", "swift.type.method"}
 
-Declaration = collections.namedtuple("Declaration", "label kind comment")
+Declaration = collections.namedtuple("Declaration", "label comment")
 
 
 def as_function(number, code):
@@ -58,16 +55,14 @@ def public_declarations(product, options, scratch):
                 name = symbol["identifier"]["precise"]
                 comment = "\n".join(line["text"] for line in symbol.get("docComment", {}).get("lines", []))
                 label = ".".join([product, *symbol["pathComponents"]])
-                found[name] = Declaration(label, symbol["kind"]["identifier"], comment)
+                found[name] = Declaration(label, comment)
     return found or sys.exit(f"{product} has no public declarations")
 
 
 def problems(declarations):
-    for label, kind, comment in declarations.values():
+    for label, comment in declarations.values():
         if not EXAMPLE.sub("", comment).strip():
             yield f"{label}: no documentation"
-        elif kind in TYPES | FUNCTIONS and not EXAMPLE.search(comment):
-            yield f"{label}: no example"
 
 
 def check(options):

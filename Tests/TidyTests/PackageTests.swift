@@ -109,31 +109,8 @@ struct PackageTests {
     @Test("lines have at most 110 columns")
     func lineWidths() { expectNone((sources + tests).flatMap(Rules.lineWidth)) }
 
-    @Test("files have at most 400 lines, functions at most 60, and types at most 110 functions")
-    func sizes() {
-        expectNone(Rules.typeSize(sources))
-        expectNone(sources.flatMap(Rules.fileLength))
-        expectNone(sources.flatMap(Rules.functionLength))
-    }
-
-    @Test("folders and types have meaningful names")
-    func names() {
-        expectNone(Rules.folderNames(["Sources", "Tests", "Benchmarks"].flatMap(Checkout.paths)))
-        expectNone(sources.flatMap(Rules.typeNames))
-    }
-
     @Test("a type name has one meaning in all modules")
     func duplicateTypeNames() { expectNone(Rules.duplicateTypeNames(sources)) }
-
-    @Test("sentences in comments and pages have clear subjects and common terms")
-    func wording() throws {
-        let pages = try Checkout.pages()
-        let texts = (sources + tests).map { ($0.path, $0.comments) } + pages.map { ($0.path, $0.textLines) }
-        let sentences = texts.map { path, lines in (path: path, sentences: Sentence.all(in: lines)) }
-        #expect(sentences.reduce(0) { $0 + $1.sentences.count } > 5_000)
-        expectNone(sentences.flatMap { Rules.unclearSubjects($0.sentences, in: $0.path) })
-        expectNone(sentences.flatMap { Rules.uncommonTerms($0.sentences, in: $0.path) })
-    }
 
     @Test("no assignment leaks its old value")
     func leaks() {

@@ -18,11 +18,6 @@ struct Page {
         }
     }
 
-    /// The lines outside fenced code blocks, with their numbers.
-    var textLines: [TextLine] {
-        lines.enumerated().map { TextLine(number: $0.offset + 1, text: $0.element) }
-    }
-
     /// The anchors of the headings, as GitHub creates them. Repeated ones get a number.
     var anchors: Set<String> {
         var anchors: Set<String> = []

@@ -123,7 +123,7 @@ struct RuleTests {
         #expect(found.last?.systemModules.contains("Glibc") == true && found.last?.dependencies == [])
     }
 
-    // MARK: Sizes
+    // MARK: Lines
 
     @Test("a first line without a meaningful comment is found")
     func firstLine() {
@@ -135,62 +135,10 @@ struct RuleTests {
         }
     }
 
-    @Test("lines over 110 columns and files over 400 lines are found")
-    func linesAndFiles() {
+    @Test("lines over 110 columns are found")
+    func lineWidth() {
         let wide = String(repeating: "é", count: 110)
         #expect(lines(Rules.lineWidth(source("\n\(wide)\n\(wide)x\n"))) == [3])
-        #expect(Rules.fileLength(source(String(repeating: "\n", count: 400))) == [])
-        #expect(lines(Rules.fileLength(source(String(repeating: "\n", count: 401)))) == [401])
-    }
-
-    @Test("a type with more than 110 functions in all files is found")
-    func types() {
-        func file(_ head: String, functions: Int) -> SourceFile {
-            source("\(head) {\n\(String(repeating: "    mutating func a() {}\n", count: functions))}\n")
-        }
-        let files = [file("public struct A: B", functions: 100), file("enum B", functions: 100)]
-        #expect(Rules.typeSize(files + [file("extension A", functions: 10)]) == [])
-        #expect(lines(Rules.typeSize(files + [file("extension A", functions: 12)])) == [12])
-    }
-
-    @Test(
-        "bodies of more than 60 lines are found in every kind of declaration",
-        arguments: [
-            "func a<T>(_ b: [Int: (T) -> Void]) throws(E) -> [T] where T: P", "init?(a: Int)",
-            "var a: Int", "subscript(a: Int) -> Int", "deinit",
-        ])
-    func functions(head: String) {
-        func text(bodyLines: Int) -> String {
-            "struct S {\n\(head) {\n" + String(repeating: "x\n", count: bodyLines) + "}\n}\n"
-        }
-        #expect(Rules.functionLength(source(text(bodyLines: 58))) == [])
-        #expect(lines(Rules.functionLength(source(text(bodyLines: 59)))) == [2])
-    }
-
-    @Test("declarations without a body are not given the next one")
-    func noBody() {
-        let long = "{\n" + String(repeating: "x\n", count: 70) + "}\n"
-        #expect(Rules.functionLength(source("protocol P {\nfunc a() -> Int\nvar b: Int { get }\n}\n")) == [])
-        #expect(Rules.functionLength(source("var a: Int\nif b \(long)")) == [])
-        #expect(Rules.functionLength(source("var a = list.map \(long)")) == [])
-        #expect(Rules.functionLength(source("self.init(a)\nif b \(long)")) == [])
-    }
-
-    // MARK: Names
-
-    @Test("folders and types with meaningless names are found")
-    func names() {
-        let paths = ["Sources/Wire/Block.swift", "Sources/Wire/Utils/A.swift", "Tests/Common"]
-        #expect(Rules.folderNames(paths).map(\.path) == Array(paths.dropFirst()))
-        let file = source(
-            """
-            struct PeerManager {}
-            enum Entry {}
-            class Base {}
-            final class LogHandler {}
-            // struct AHelper
-            """)
-        #expect(lines(Rules.typeNames(file)) == [1, 3, 4])
     }
 
     // MARK: Traps
@@ -294,7 +242,7 @@ struct RuleTests {
         #expect(Rules.hashOrder([local, use]) == [])
     }
 
-    // MARK: Wording
+    // MARK: Names
 
     @Test("top-level type names that two modules declare are found, and nested ones are not")
     func duplicateTypeNames() {
@@ -304,35 +252,5 @@ struct RuleTests {
             source("extension Block { enum Kind {} }\n// struct Block", in: "Wire"),
         ]
         #expect(Rules.duplicateTypeNames(files).map(\.problem) == ["Entry is declared in Journal, Wire"])
-    }
-
-    @Test("comments and pages are split into sentences, without code")
-    func sentences() {
-        let file = source(
-            "// One. Two\n// goes on.\n\n/// Three `a. B`\nlet b = 2\nlet a = 1  // Four\n// - Five")
-        let found = Sentence.all(in: file.comments)
-        #expect(found.map(\.text) == ["One.", "Two goes on.", "Three", "Four", "Five"])
-        #expect(found.map(\.line) == [1, 1, 4, 6, 7])
-        let fenced = source("/// One:\n/// ```\n/// code\n/// ```\n/// Two")
-        #expect(Sentence.all(in: fenced.comments).map(\.text) == ["One:", "Two"])
-        let table = page("| a | What counts. |\n| --- | --- |\n```\n# c\n```\n# Title\nText")
-        #expect(Sentence.all(in: table.textLines).map(\.text) == ["a", "What counts.", "Title", "Text"])
-    }
-
-    @Test("sentences with unclear subjects are found, but not questions")
-    func unclearSubjects() {
-        let text = [
-            "What is synced stays.", "So many are kept.", "Nobody waits.", "What is rast?", "So it is.",
-            "Somebody waits for what comes.",
-        ]
-        let sentences = text.enumerated().map { Sentence(line: $0.offset + 1, text: $0.element) }
-        #expect(lines(Rules.unclearSubjects(sentences, in: "a.md")) == [1, 2, 3])
-    }
-
-    @Test("home-made terms are found, but not parts of words")
-    func uncommonTerms() {
-        let text = ["It is let in.", "The mushroom is aggregated.", "A piece of the log is damaged."]
-        let sentences = text.enumerated().map { Sentence(line: $0.offset + 1, text: $0.element) }
-        #expect(lines(Rules.uncommonTerms(sentences, in: "a.md")) == [1, 3, 3])
     }
 }

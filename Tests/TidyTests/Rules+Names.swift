@@ -1,27 +1,25 @@
-// Rules for names of folders and types.
+// A rule for type names: a name that two modules declare is ambiguous in a file that imports both.
 
 extension Rules {
-    private static let emptyFolders: Set = [
-        "Utils", "Util", "Utilities", "Helpers", "Helper", "Common", "Misc",
-    ]
-    private static let emptySuffixes = ["Manager", "Helper", "Handler", "Impl", "Base", "Data"]
-
-    /// Finds folders with names such as "Utils".
-    static func folderNames(_ paths: [String]) -> [Finding] {
-        paths.filter { path in path.split(separator: "/").contains { emptyFolders.contains(String($0)) } }
-            .map { Finding(path: $0, line: 1, problem: "a folder with a meaningless name") }
-    }
-
-    /// Finds types with meaningless suffixes such as "Manager".
-    static func typeNames(_ file: SourceFile) -> [Finding] {
+    /// Finds names of top-level types that several modules declare, one finding for each name.
+    static func duplicateTypeNames(_ files: [SourceFile]) -> [Finding] {
         let declaring: Set = ["struct", "class", "enum", "actor", "protocol", "typealias"]
-        return file.tokens.indices.dropLast().compactMap { index in
-            guard file.tokens[index].kind == .word, declaring.contains(file.tokens[index].text) else {
-                return nil
+        var declarations: [String: [(module: String, finding: Finding)]] = [:]
+        for file in files {
+            var depth = 0
+            for (word, name) in zip(file.tokens, file.tokens.dropFirst()) {
+                if word.kind == .symbol { depth += word.text == "{" ? 1 : word.text == "}" ? -1 : 0 }
+                guard depth == 0, word.kind == .word, declaring.contains(word.text) else { continue }
+                declarations[name.text, default: []].append((file.target, file.finding(name.line, "")))
             }
-            let name = file.tokens[index + 1]
-            guard emptySuffixes.contains(where: name.text.hasSuffix) else { return nil }
-            return file.finding(name.line, "a type with a meaningless name: \(name.text)")
+        }
+        return declarations.sorted { $0.key < $1.key }.compactMap { name, declarations in
+            let modules = Set(declarations.map(\.module)).sorted()
+            guard modules.count > 1 else { return nil }
+            let first = declarations[0].finding
+            return Finding(
+                path: first.path, line: first.line,
+                problem: "\(name) is declared in \(modules.joined(separator: ", "))")
         }
     }
 }

@@ -15,14 +15,13 @@ struct SourceFile {
     let path: String
     let lines: [Substring]
     let tokens: [Token]
-    let comments: [TextLine]
 
     init(path: String, text: String) {
         self.path = path
         // A final newline ends the last line, and does not begin another.
         lines = (text.hasSuffix("\n") ? text.dropLast() : text[...])
             .split(separator: "\n", omittingEmptySubsequences: false)
-        (tokens, comments) = scan(text)
+        tokens = TidyTests.tokens(of: text)
     }
 
     /// The module of a file in `Sources`, the test target of one in `Tests`.

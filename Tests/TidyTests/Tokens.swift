@@ -13,12 +13,9 @@ struct Token: Equatable {
 }
 
 /// The tokens of a Swift source. Interpolations stay part of their string.
-func tokens(of source: String) -> [Token] { scan(source).tokens }
-
-/// The tokens of a Swift source, and the text of its line comments without the slashes.
-func scan(_ source: String) -> (tokens: [Token], comments: [TextLine]) {
+func tokens(of source: String) -> [Token] {
     var scanner = TokenScanner(bytes: Array(source.utf8))
-    return (scanner.all(), scanner.comments)
+    return scanner.all()
 }
 
 private struct TokenScanner {
@@ -26,7 +23,6 @@ private struct TokenScanner {
     var position = 0
     var line = 1
     var found: [Token] = []
-    var comments: [TextLine] = []
     var lastEnd = -1
 
     init(bytes: [UInt8]) { self.bytes = bytes }
@@ -80,10 +76,7 @@ private struct TokenScanner {
         if byte(position) <= UInt8(ascii: " ") {
             advance()
         } else if stands("//", at: position) {
-            while byte(position) == UInt8(ascii: "/") { position += 1 }
-            let start = position
             while position < bytes.count, byte(position) != UInt8(ascii: "\n") { position += 1 }
-            comments.append(TextLine(number: line, text: text(start..<position)))
         } else if stands("/*", at: position) {
             var depth = 0
             repeat {

@@ -38,6 +38,30 @@ extension Failures {
             try shell.run("head -c -9 saved | rast import -", 1, "not a complete backup")
         }
 
+        @Test("saved lists of rast and etcd give their keys, and other saved responses prune nothing")
+        func dumps() throws {
+            try node.grant(7)
+            try node.put(["a/held"], "x", lease: 7)
+            try shell.run(
+                """
+                rast put a/x 1; rast put a/y ''; rast export >before; api /kv?prefix=a/ >page
+                api /v3/kv/range -d '{"key":"YS8=","range_end":"YTA="}' >range
+                """)
+            for dump in ["page", "range"] {
+                try shell.run("rast import \(dump) --prefix a/ --prune", 1, "--select a/ instead")
+                try shell.run("rast import \(dump) --prefix a/ --prune --format json", 1, "a saved list")
+                try shell.run(
+                    "rast import \(dump) --select a/ --prune", 0, "0 deleted, 2 unchanged", "a/held")
+            }
+            for target in [
+                "/kv?limit=1", "/kv?keys", "/kv?delimiter=/", "/kv?count", "/kv/a/x?history", "/kv/absent",
+                "/kv?history&prefix=a/",
+            ] {
+                try shell.run("api '\(target)' | rast import - --prefix a/ --prune", 1, "Nothing was changed")
+            }
+            try shell.run("rast export | cmp - before")
+        }
+
         @Test("a transaction takes the entries of a list")
         func listedEntries() throws {
             try node.call("kv/put", #"{"key":"YS//","value":"AP8="}"#)

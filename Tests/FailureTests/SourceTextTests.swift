@@ -3,7 +3,7 @@ import RastImport
 import Testing
 
 private func entries(_ bytes: [UInt8], name: String = "f") throws -> [FileEntry] {
-    let (entries, _) = try SourceText(bytes, name: name).entries(as: nil)
+    let entries = try SourceText(bytes, name: name).contents(as: nil).entries
     try ImportPlan.check(entries, from: name)
     return entries
 }
@@ -43,6 +43,28 @@ private let samples: [(text: String, pairs: [String])] = [
         """#,
         ["a/b=x", "c="]
     ),
+    (
+        #"""
+        [{"LockIndex":0,"Key":"a/","Flags":0,"Value":null,"CreateIndex":5,"ModifyIndex":5},
+         {"LockIndex":0,"Key":"a/b","Flags":0,"Value":"eA==","CreateIndex":6,"ModifyIndex":6}]
+        """#,
+        ["a/b=x"]
+    ),
+    (
+        #"""
+        {"header":{"cluster_id":14841639068965178418,"revision":3,"raft_term":2},
+         "kvs":[{"key":"YQ==","mod_revision":2,"value":"eA=="},{"key":"Yg==","mod_revision":3}],"count":2}
+        """#,
+        ["a=x", "b="]
+    ),
+    (
+        #"""
+        {"revision":2,"count":1,"prefixes":[],
+         "entries":[{"key":"a","value":"x","encoding":"utf-8","revision":2}]}
+        """#,
+        ["a=x"]
+    ),
+    (#"{"count": 2, "entries": [], "kvs": 1}"#, ["count=2", "entries=[]", "kvs=1"]),
 ]
 
 @Suite("Files for rast import")
@@ -79,6 +101,29 @@ struct SourceTextTests {
             let message =
                 #expect(throws: EntryError.self, "\(text)") { try pairs(text.utf8) }?.description ?? ""
             #expect(message.hasPrefix("f, line 2") && message.contains(words), "\(text): \(message)")
+        }
+    }
+
+    @Test("a saved response without all its keys and values is refused")
+    func incompleteDumps() {
+        let (page, entry) = (#"{"revision":2,"#, #"{"key":"a","value":"x"}"#)
+        let (range, pair) = (#"{"header":{"revision":"2"},"#, #"{"key":"YQ==","value":"eA=="}"#)
+        let cases = [
+            (page + #""count":1,"entries":[\#(entry)],"next":"YQ"}"#, "next page"),
+            (page + #""count":2,"entries":[\#(entry)],"prefixes":["b/"]}"#, "delimiter"),
+            (page + #""count":2,"entries":[\#(entry)]}"#, "1 of 2"),
+            (page + #""count":1,"entries":[{"key":"a"}]}"#, "without values"),
+            (page + #""count":1}"#, "count"),
+            (range + #""kvs":[\#(pair)],"more":true}"#, "--limit"),
+            (range + #""count":"1"}"#, "--count-only"),
+            (range + #""kvs":[{"key":"YQ=="}],"count":1}"#, "--keys-only"),
+            (#"{"action":"get","node":{"key":"/a","value":"1"}}"#, "v2 API"), (#"["a","b"]"#, "no keys"),
+            (#"{"title":"Unauthorized","status":401,"code":"unauthorized"}"#, "error response"),
+            (#"{"error":"no leader","code":14,"message":"no leader"}"#, "error response"),
+        ]
+        for (text, words) in cases {
+            let error = #expect(throws: EntryError.self, "\(text)") { try pairs(text.utf8) }
+            #expect(error?.description.contains(words) == true, "\(text): \(error?.description ?? "")")
         }
     }
 

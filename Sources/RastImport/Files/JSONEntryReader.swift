@@ -1,4 +1,4 @@
-// Reads entries from JSON: an export, an object of settings, or the output of `consul kv export` (files.md).
+// Reads entries from JSON: an export, an object of settings, or a dump of rast, etcd or Consul (files.md).
 internal import RastBlockingClient
 
 /// The JSON values of a text. They may span lines, as after `jq .`.
@@ -63,11 +63,33 @@ struct JSONEntryReader {
         line(at: document.start + value.range.lowerBound)
     }
 
+    /// Whether the text is a list of rast or etcd.
+    var isDump: Bool {
+        switch documents.first.flatMap({ KeyDump($0.value) }) {
+        case .page, .etcd: true
+        case .other, nil: false
+        }
+    }
+
     func format() throws(EntryError) -> TextFormat {
+        if let first = documents.first, let dump = KeyDump(first.value) {
+            switch dump {
+            case .page: return .jsonLines
+            case .etcd: return .etcd
+            case .other(let description):
+                throw source.error(
+                    "this is \(description). To store it as settings, add --format json",
+                    line: line(of: first.value, in: first))
+            }
+        }
         guard documents.count == 1, let document = documents.first else { return .jsonLines }
         let line = line(of: document.value, in: document)
         if let elements = document.value.elements {
-            if elements.first?["flags"] != nil { return .consul }
+            if elements.first?["flags"] != nil || elements.first?["Key"] != nil { return .consul }
+            if elements.first.map({ $0["key"] == nil && $0["keyBase64"] == nil }) == true {
+                throw source.error(
+                    "this JSON array has no keys with values: an object was expected", line: line)
+            }
             if elements.isEmpty || elements.first?["encoding"] != nil { return .jsonLines }
             throw source.error(
                 "the values in this array may be text or base64: add --format jsonl or --format consul",
@@ -81,7 +103,8 @@ struct JSONEntryReader {
             "this may be one entry or an object of settings: add --format jsonl or --format json", line: line)
     }
 
-    func entries(as format: TextFormat) throws(EntryError) -> [FileEntry] {
+    /// `isNamed`: whether the user has named the format.
+    func entries(as format: TextFormat, isNamed: Bool) throws(EntryError) -> [FileEntry] {
         var entries: [FileEntry] = []
         for (index, document) in documents.enumerated() {
             if format == .jsonObject {
@@ -92,19 +115,32 @@ struct JSONEntryReader {
                 try flatten(document.value, below: [], in: document, into: &entries)
                 continue
             }
-            for value in document.value.elements ?? [document.value] {
-                let line = line(of: value, in: document)
-                var entry: FileEntry
-                do throws(EntryError) {
-                    entry = try format == .consul ? FileEntry(consul: value) : FileEntry(listed: value)
-                } catch {
-                    throw source.error(error.description, line: line)
+            var line = line(of: document.value, in: document)
+            do throws(EntryError) {
+                for value in try Self.elements(of: document.value, as: format, isNamed: isNamed) {
+                    line = self.line(of: value, in: document)
+                    var entry =
+                        switch format {
+                        case .consul: try FileEntry(consul: value)
+                        case .etcd: try FileEntry(etcd: value)
+                        default: try FileEntry(listed: value)
+                        }
+                    entry.line = line
+                    if format != .consul || !entry.isFolderMarker { entries.append(entry) }
                 }
-                entry.line = line
-                if format != .consul || !entry.isFolderMarker { entries.append(entry) }
+            } catch {
+                throw source.error(error.description, line: line)
             }
         }
         return entries
+    }
+
+    private static func elements(
+        of value: JSONValue, as format: TextFormat, isNamed: Bool
+    ) throws(EntryError) -> [JSONValue] {
+        if format == .etcd { return try KeyDump.entries(ofEtcd: value, mayLackValues: isNamed) }
+        if format == .jsonLines, case .page = KeyDump(value) { return try KeyDump.entries(ofPage: value) }
+        return value.elements ?? [value]
     }
 
     private func flatten(
@@ -211,15 +247,30 @@ extension FileEntry {
         lease = try object.member("lease", "a string", \.string)
     }
 
-    /// Reads an element of `consul kv export`. Consul's `flags` have no counterpart.
+    /// Reads an element of `consul kv export`, or of `/v1/kv/?recurse`, which capitalises the names. Consul's
+    /// flags have no counterpart.
     fileprivate init(consul object: JSONValue) throws(EntryError) {
         try object.requireNames(nil)
-        let value = try object.member("value", "base64") { member -> [UInt8]? in
+        let names = object["Key"] == nil ? (key: "key", value: "value") : (key: "Key", value: "Value")
+        let value = try object.member(names.value, "base64") { member -> [UInt8]? in
             if case .null = member.variant { [] } else { member.base64 }
         }
-        guard let key = try object.member("key", "a string", \.bytes), let value else {
-            throw EntryError("\"key\" or \"value\" is missing")
+        guard let key = try object.member(names.key, "a string", \.bytes), let value else {
+            throw EntryError("\"\(names.key)\" or \"\(names.value)\" is missing")
         }
         self.init(key: key, value: value)
+        // Like a lease, a session holds the key for a running process.
+        lease = object["Session"]?.string.flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    /// Reads etcd's `KeyValue`. etcdctl writes numbers, and etcd's gateway strings.
+    fileprivate init(etcd object: JSONValue) throws(EntryError) {
+        try object.requireNames(nil)
+        guard let key = try object.member("key", "base64", \.base64) else {
+            throw EntryError("\"key\" is missing")
+        }
+        self.init(key: key, value: try object.member("value", "base64", \.base64) ?? [])
+        let id = try object.member("lease", "a number") { $0.digits ?? $0.string }
+        lease = id == "0" ? nil : id
     }
 }

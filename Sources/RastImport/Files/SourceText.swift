@@ -3,7 +3,22 @@ internal import RastJSON
 
 /// The formats of texts that `rast import` reads.
 public enum TextFormat: Sendable {
-    case jsonLines, env, jsonObject, consul
+    case jsonLines, env, jsonObject, consul, etcd
+}
+
+/// The result of reading a source.
+public struct SourceContents {
+    /// In the order of the source.
+    public var entries: [FileEntry]
+    /// Whether the names are the keys of a store, not the names of settings.
+    public let hasWholeKeys: Bool
+    /// Whether a saved list was read as settings, because the user has named that format.
+    public var isDumpAsSettings = false
+
+    public init(_ entries: [FileEntry], hasWholeKeys: Bool = false) {
+        self.entries = entries
+        self.hasWholeKeys = hasWholeKeys
+    }
 }
 
 /// A text in UTF-8 without a byte order mark, whose lines end with LF.
@@ -39,17 +54,20 @@ public struct SourceText {
     /// Parses the text.
     ///
     /// - Parameter format: nil to find it from the name and the content.
-    /// - Returns: the entries in the order of the file, and the format.
+    /// - Returns: the entries.
     /// - Throws: the first error, with its line.
-    public func entries(as format: TextFormat?) throws(EntryError) -> ([FileEntry], TextFormat) {
+    public func contents(as format: TextFormat?) throws(EntryError) -> SourceContents {
         let first = bytes.first { $0 > 0x20 }
         let isJSON =
             first == UInt8(ascii: "{") || first == UInt8(ascii: "[")
             || [".json", ".jsonl", ".ndjson"].contains(where: name.lowercased().hasSuffix)
-        if format == .env || format == nil && !isJSON { return (try EnvFile.entries(of: self), .env) }
+        if format == .env || format == nil && !isJSON { return SourceContents(try EnvFile.entries(of: self)) }
         let reader = try JSONEntryReader(self)
         let found = if let format { format } else { try reader.format() }
-        return (try reader.entries(as: found), found)
+        var contents = SourceContents(
+            try reader.entries(as: found, isNamed: format != nil), hasWholeKeys: found != .jsonObject)
+        contents.isDumpAsSettings = found == .jsonObject && reader.isDump
+        return contents
     }
 
     func error(_ problem: String, line: Int) -> EntryError { EntryError(problem, in: name, line: line) }

@@ -11,7 +11,7 @@ internal import RastSnapshot
 /// The options and the work of an import from files.
 struct FileImport: ParsableArguments {
     enum SourceFormat: String, ExpressibleByArgument, CaseIterable {
-        case jsonl, env, json, consul, backup
+        case jsonl, env, json, consul, etcd, backup
 
         var text: TextFormat? {
             switch self {
@@ -19,6 +19,7 @@ struct FileImport: ParsableArguments {
             case .env: .env
             case .json: .jsonObject
             case .consul: .consul
+            case .etcd: .etcd
             case .backup: nil
             }
         }
@@ -49,9 +50,10 @@ struct FileImport: ParsableArguments {
         let name = source == "-" ? "standard input" : source
         let plan: ImportPlan
         do {
-            var (entries, hasWholeKeys) = try read(source, named: name, below: selected)
-            entries.removeAll { !$0.key.starts(with: selected) }
-            try checkSelection(entries, of: name, hasWholeKeys: hasWholeKeys, target: target)
+            var contents = try read(source, named: name, below: selected)
+            contents.entries.removeAll { !$0.key.starts(with: selected) }
+            try checkSelection(contents, of: name, target: target)
+            var entries = contents.entries
             for index in entries.indices {
                 entries[index].key.replaceSubrange(..<selected.count, with: target)
             }
@@ -74,41 +76,50 @@ struct FileImport: ParsableArguments {
                 + "end the prefix with a separator, as in \(quoted(target + "/".utf8)).")
     }
 
-    private func checkSelection(
-        _ entries: [FileEntry], of name: String, hasWholeKeys: Bool, target: [UInt8]
-    ) throws(EntryError) {
+    private func checkSelection(_ contents: SourceContents, of name: String, target: [UInt8]) throws {
+        let entries = contents.entries
         if entries.isEmpty, let select {
             throw EntryError("\(name) has no key that begins with \(quoted(Array(select.utf8))).")
         }
-        guard prune else { return }
         let folder = shellWord(String(decoding: target, as: UTF8.self))
-        if entries.isEmpty {
+        if entries.isEmpty, prune {
             throw EntryError(
                 "\(name) has no keys, so --prune would delete all. "
                     + "For that, use `rast delete --prefix \(folder)`."
             )
         }
-        if hasWholeKeys, select == nil, entries.contains(where: { $0.key.starts(with: target) }) {
-            throw EntryError(
-                "\(name) has whole keys below \(folder), and --prefix would put \(folder) before them again. "
+        if contents.isDumpAsSettings {
+            try suspect(
+                "\(name) is a saved list, and --format json takes it for settings. Leave --format out.")
+        }
+        if contents.hasWholeKeys, select == nil, !target.isEmpty,
+            entries.contains(where: { $0.key.starts(with: target) })
+        {
+            try suspect(
+                "\(name) has whole keys below \(folder), and --prefix puts \(folder) before them again. "
                     + "Write --select \(folder) instead.")
         }
     }
 
-    private func read(
-        _ source: String, named name: String, below selected: [UInt8]
-    ) throws -> (entries: [FileEntry], hasWholeKeys: Bool) {
+    /// A probable mistake only adds keys, unless --prune deletes the right ones too.
+    private func suspect(_ mistake: String) throws(EntryError) {
+        if prune { throw EntryError(mistake) }
+        printError(mistake)
+    }
+
+    private func read(_ source: String, named name: String, below selected: [UInt8]) throws -> SourceContents
+    {
         var status = stat()
         if source != "-", stat(source, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
             if format != nil { throw UsageError("--format goes with a file, and \(source) is a folder.") }
-            return (try KeyFolder(path: source).entries(), false)
+            return SourceContents(try KeyFolder(path: source).entries())
         }
         let bytes = try fileContents(source)
         if format == .backup || format == nil && bytes.starts(with: [0x1F, 0x8B]) {
-            return (try Self.entries(ofBackup: bytes, named: name, below: selected), true)
+            let entries = try Self.entries(ofBackup: bytes, named: name, below: selected)
+            return SourceContents(entries, hasWholeKeys: true)
         }
-        let (entries, found) = try SourceText(bytes, name: name).entries(as: format?.text)
-        return (entries, found == .jsonLines || found == .consul)
+        return try SourceText(bytes, name: name).contents(as: format?.text)
     }
 
     private static func entries(

@@ -11,8 +11,9 @@ struct ImportCommand: ParsableCommand {
         commandName: "import",
         abstract: "Store the keys of a file, a folder or a backup, or copy a running etcd.",
         discussion: """
-            SOURCE is the output of `rast export` or `consul kv export`, a folder, a .env file, a JSON \
-            object, or a backup. All of it is checked before the first write. Unchanged keys are not \
+            SOURCE is the output of `rast export`, a saved list of rast, etcd or Consul, a folder, a .env \
+            file, a JSON object, or a backup. \
+            All of it is checked before the first write. Unchanged keys are not \
             written. Up to 1,000 changes with 4 MiB are atomic. A larger import can be repeated after an \
             interruption. Keys with a lease are left alone.
 

@@ -105,7 +105,7 @@ extension HTTP2Session {
         case NGHTTP2_PING.rawValue where UInt32(header.flags) & NGHTTP2_FLAG_ACK.rawValue != 0:
             let payload = unsafe frame.pointee.ping.opaque_data
             if unsafe withUnsafeBytes(of: payload, { unsafe $0.elementsEqual(Self.farewell) }) {
-                submitGoAway()
+                isFarewellAnswered = true
             }
         default: return
         }

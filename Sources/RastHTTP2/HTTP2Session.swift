@@ -31,6 +31,8 @@ internal import RastHTTP
     var offered = unsafe UnsafeBufferPointer<UInt8>(start: nil, count: 0)
     var written = WrittenHead()
     var responseFields: [nghttp2_nv] = unsafe []
+    /// The client has answered the ping that follows the first GOAWAY.
+    var isFarewellAnswered = false
     /// The library has failed, and may only be released.
     private var hasFailed = false
 
@@ -89,7 +91,9 @@ internal import RastHTTP
             if unsafe nghttp2_session_mem_recv(raw, bytes.baseAddress, bytes.count) < 0 { hasFailed = true }
         }
         if resets.isExceeded || controlFrames.isExceeded { return terminate(.enhanceYourCalm) }
-        writeFrames()
+        // Not in the callback: the library opens streams until the GOAWAY is sent. They would be executed,
+        // and the client would repeat them as unprocessed (RFC 9113 §6.8).
+        if isFarewellAnswered { goAway() } else { writeFrames() }
     }
 
     /// The oldest event. Sending causes events too.
@@ -125,14 +129,11 @@ internal import RastHTTP
 
     /// Ignores further streams. The session is over when the open ones are.
     public func goAway() {
-        submitGoAway()
+        if !hasFailed, !exchange(&hasGoneAway, with: true) {
+            let last = unsafe nghttp2_session_get_last_proc_stream_id(raw)
+            check(unsafe nghttp2_submit_goaway(raw, 0, last, HTTP2ErrorCode.none.rawValue, nil, 0))
+        }
         writeFrames()
-    }
-
-    func submitGoAway() {
-        if hasFailed || exchange(&hasGoneAway, with: true) { return }
-        let last = unsafe nghttp2_session_get_last_proc_stream_id(raw)
-        check(unsafe nghttp2_submit_goaway(raw, 0, last, HTTP2ErrorCode.none.rawValue, nil, 0))
     }
 
     /// Ends the session with all its streams.

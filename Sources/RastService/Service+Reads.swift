@@ -106,6 +106,8 @@ extension Service {
     private mutating func readAgain(_ query: ReadQuery, isLocal: Bool, for ticket: SlotToken) {
         if replica.stateIntegrity != .trusted {
             fail(ticket, .noLeader(replica.view.unavailability))
+        } else if replica.localReadObstacle == .otherCluster {
+            fail(ticket, .noLeader(.otherCluster))
         } else if query.needsLeaseTimes, let failure = unavailability {
             // Only the leader knows how long leases live.
             fail(ticket, failure)

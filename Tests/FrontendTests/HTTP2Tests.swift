@@ -224,6 +224,18 @@ struct HTTP2Tests {
         #expect(upload.status == 201 && upload.isComplete && http.pipe.hasNodeEnded)
     }
 
+    @Test("a write that arrives with the answer to the farewell is not called unprocessed")
+    func writeBehindFarewell() throws {
+        let http = LocalHTTP2(try LocalNode.leader())
+        http.run()
+        http.node.frontend.phase.isLeaving = true
+        http.node.settle()
+        http.client.receive(exchange(&http.pipe.written, with: []))
+        let write = http.ask("PUT", "/kv/a", "1")
+        #expect(write.status == 201)
+        #expect(http.client.goAways.last?.lastStream == write.id)
+    }
+
     @Test(
         "after the last frame, a shutdown waits up to 2 s for the client to close", arguments: [true, false])
     func lingering(closes: Bool) throws {

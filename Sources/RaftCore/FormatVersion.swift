@@ -45,6 +45,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     package static var versions: Self { Self(4) }
     /// Keys of more than 1,024 bytes.
     package static var longKeys: Self { Self(4) }
+    /// Versions name their writers, outlast compactions, and are kept for each folder on its own.
+    package static var folderVersions: Self { Self(5) }
     /// The newest format that this program reads and writes.
-    @inlinable public static var newest: Self { Self(4) }
+    @inlinable public static var newest: Self { Self(5) }
 }

@@ -118,7 +118,7 @@ extension Failures {
             try withCluster(isStarted: false) { cluster in
                 func isMarked(_ id: Int) -> Bool {
                     let text = try? String(contentsOfFile: cluster[id].data + "/rast.json", encoding: .utf8)
-                    return text?.contains("\"format\":4") == true
+                    return text?.contains("\"format\":5") == true
                 }
                 try cluster.start(3, ["--hold-format", "1"])
                 try cluster.start()
@@ -130,7 +130,7 @@ extension Failures {
                 cluster.kill(3)
                 try cluster.start(3)
                 #expect(Clock.poll(seconds: 20) { cluster.ids.allSatisfy(isMarked) })
-                #expect(cluster.logs(2, "format 4 is active"))
+                #expect(cluster.logs(2, "format 5 is active"))
             }
         }
 

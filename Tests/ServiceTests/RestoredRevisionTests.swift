@@ -23,6 +23,15 @@ import Testing
         #expect(first.rawValue > 1_000_001_000)
     }
 
+    @Test("an older backup gets a higher revision than a restored cluster's backup got just before")
+    func olderBackup() {
+        let night = Revision(2)
+        let first = restore(night, at: Self.start)
+        let second = restore(first.next, at: Self.start + 2_000_000, random: 12_345)
+        let third = restore(night, at: Self.start + 2_100_000)
+        #expect([second, third].map { $0.rawValue - first.rawValue } == [2_000_000, 2_100_000])
+    }
+
     @Test("restores of restored clusters do not exhaust the revisions")
     func chain() {
         var revision = Revision(1)
@@ -30,7 +39,7 @@ import Testing
         for number in 0..<10_000 {
             let time = Self.start + (number < 1_000 ? UInt64(number) * 60_000 : UInt64(number) * Self.day)
             let next = restore(revision, at: time, random: UInt64(number) &* 0x9E37_79B9_7F4A_7C15)
-            #expect(next.rawValue - revision.rawValue >= 1_000_000_000)
+            #expect(next > revision)
             revision = next
         }
         #expect(revision.rawValue < Revision.largest.rawValue / 5)

@@ -59,6 +59,7 @@ struct RecoverCommand: ParsableCommand {
         let revision = Revision(highest.rawValue + bump)
         let cluster = ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
         try survivor.rewrite(kept.store, as: cluster, revision: revision)
+        RestoreCommand.warnIfAheadOfClock(revision)
         let protection = kept.members?.roster.protection ?? []
         let options = protection.serveOptions
         try writeLine(

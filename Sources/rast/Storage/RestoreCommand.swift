@@ -76,6 +76,7 @@ struct RestoreCommand: ParsableCommand {
             bar.show(min(1, Double(done) / Double(backup.bytes)), bytes: done)
         }
         bar.clear()
+        if bump == nil { Self.warnIfAheadOfClock(revision) }
         let keys = backup.head.keys
         if output == .json {
             try writeLine(
@@ -111,6 +112,15 @@ struct RestoreCommand: ParsableCommand {
                 "--bump expects at most \(half), half of the remaining revisions, not \(bump).")
         }
         return Revision(backup.rawValue + (bump ?? Self.automaticBump(after: backup, most: half)))
+    }
+
+    static func warnIfAheadOfClock(_ revision: Revision) {
+        guard revision > RestoredRevision.revision(atMicroseconds: wallClockMicroseconds()) ?? .empty else {
+            return
+        }
+        printError(
+            "the revision is ahead of this machine's clock. Check the clock. A later restore of older data "
+                + "needs --bump to get above revision \(revision) and its writes.")
     }
 
     static func automaticBump(after backup: Revision, most: UInt64) -> UInt64 {

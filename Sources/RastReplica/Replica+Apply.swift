@@ -72,6 +72,18 @@ extension Replica {
         }
     }
 
+    /// The cluster time that the store has once it has applied the whole log.
+    ///
+    /// A new leader's clock begins here. With earlier stamps, its writes would be applied at a later cluster
+    /// time than they name, and so get a later time of day than its wall clock has (rule 40).
+    var latestStamp: ClusterTime {
+        var (latest, index) = (store.clusterTime, applied.next)
+        while cache.withCommand(at: index, { latest = max(latest, ClusterTime(stampOf: $0)) }) {
+            index = index.next
+        }
+        return latest
+    }
+
     private mutating func answerWaiting(for index: LogIndex, _ reply: Reply) {
         guard let term = raft.log.term(at: index) else { return }
         let ticket = waiting.applied(index, of: term) {
@@ -82,7 +94,21 @@ extension Replica {
     }
 }
 
-/// Cluster time (rule 21): the last applied time stamp, plus the time measured by this node's clock since
+extension ClusterTime {
+    /// The stamp of a command, also within an author or a leader's clock; zero if it has none.
+    fileprivate init(stampOf command: Span<UInt8>) {
+        // A string cannot contain this text, because its quotes would be escaped.
+        let opening = "{\"at\":".utf8
+        let start = command.indices.dropLast(opening.count).first { start in
+            zip(start..., opening).allSatisfy { command[$0] == $1 }
+        }
+        let digits = (start.map { $0 + opening.count..<command.count } ?? 0..<0).prefix(16)
+            .prefix { command[$0] &- UInt8(ascii: "0") < 10 }
+        self.init(milliseconds: digits.reduce(0) { 10 * $0 + UInt64(command[$1] - UInt8(ascii: "0")) })
+    }
+}
+
+/// Cluster time (rule 21): the last known time stamp, plus the time measured by this node's clock since
 /// then. On a leader it never goes back. On other nodes it is an estimate for display.
 struct ClusterClock: Sendable {
     private var base: ClusterTime
@@ -92,8 +118,8 @@ struct ClusterClock: Sendable {
     init(_ applied: ClusterTime) { base = applied }
 
     /// This node becomes the leader.
-    mutating func begin(at now: Instant, from applied: ClusterTime) {
-        base = applied
+    mutating func begin(at now: Instant, from latest: ClusterTime) {
+        base = latest
         since = now
     }
 

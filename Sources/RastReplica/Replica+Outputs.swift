@@ -218,7 +218,7 @@ extension Replica {
         leading = LeaderTasks()
         health.reset(leads: role == .leader, at: now)
         if role == .leader {
-            clusterClock.begin(at: now, from: store.clusterTime)
+            clusterClock.begin(at: now, from: latestStamp)
         } else {
             stepDownIfDiverged()
         }

@@ -2,10 +2,24 @@
 import RaftCore
 import RastKeyValue
 import RastReplica
+import RastWire
 import Testing
 
 @Suite("Gaps in the clock")
 struct ClockGapTests {
+    @Test("a new leader continues from the stamp of an entry that it has not applied, after a quiet period")
+    func unappliedStamp() {
+        var member = Member(1, of: [1, 2, 3])
+        var block = EntryBlock(first: LogIndex(1))
+        block.begin(index: LogIndex(1), term: Term(1))
+        block.bytes += #"{"epoch":5,"keep":0,"do":{"at":15000,"none":true}}"#.utf8
+        block.end()
+        member.request(by: 2, term: 1, append(after: 0, of: 0, [(1, 1)]), lines: block.bytes)
+        member.elect()
+        #expect(member.replica.store.clusterTime == .zero)
+        #expect(member.replica.clusterTime == ClusterTime(milliseconds: 15_000))
+    }
+
     @Test(
         "a leader records the cluster time when it stops or transfers leadership", arguments: [true, false])
     func recordsTime(stops: Bool) {

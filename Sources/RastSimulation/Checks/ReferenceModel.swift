@@ -31,7 +31,7 @@ struct ReferenceModel {
     /// Keys with this prefix have a TTL, and are never deleted by clients.
     static let ttlPrefix = Array("~passing/".utf8)
     var leases = LeaseHistory()
-    private(set) var versions = VersionModel()
+    var versions = VersionModel()
     /// By the name of a token: the store's revision when it was revoked.
     private(set) var revocations: [String: Revision] = [:]
     /// The limit of the store under which entries were admitted.
@@ -73,20 +73,19 @@ struct ReferenceModel {
             guard index < commands.count, let command = commands[index].first(where: { $0.term == term })
             else { return }
             let bytes = store.dataMemoryBytes
-            apply(command.bytes, index)
-            if !storeLimits.isEmpty {
-                checkLimit(of: EntryID(term: Term(term), index: LogIndex(UInt64(index))), bytes)
-            }
+            let entry = EntryID(term: Term(term), index: LogIndex(UInt64(index)))
+            apply(command.bytes, of: entry)
+            if !storeLimits.isEmpty { checkLimit(of: entry, bytes) }
             applied = index
         }
     }
 
-    private mutating func apply(_ command: [UInt8], _ index: Int) {
-        let before = store
+    private mutating func apply(_ command: [UInt8], of entry: EntryID) {
+        let (before, index) = (store, Int(entry.index.rawValue))
         let reply = store.apply(command.span, index: UInt64(index))
         replies.append((reply, store.revision))
         leases.follow(reply, at: index, in: store)
-        versions.follow(command, reply, from: before, to: store)
+        versions.follow(command, of: entry, reply, from: before, to: store)
         problem = problem ?? versions.problem
         if store.tokens !== before.tokens {
             let names = store.tokens?.valid.map(\.name) ?? []

@@ -13,7 +13,11 @@ struct VersionModel {
     static let expiringKey = prefix + "b/ttl"
     private static let keyBytes = keys.map { Array($0.utf8) }
     private static let versionsMax = 10
+    /// In milliseconds.
+    private static let timeErrorMax = 100
 
+    /// The wall clock of the leader when it proposed each entry, in milliseconds since 1970.
+    var proposalTimes: [EntryID: UInt64] = [:]
     /// In the order of ``keys``, each oldest first.
     private var changes = [[Change]](repeating: [], count: keys.count)
     /// By revision: its time in seconds; 0 before the first clock of a leader.
@@ -38,7 +42,10 @@ struct VersionModel {
     // The log ----------------------------------------------------------------------------------------------
 
     /// Follows a committed entry. Its text is parsed here, and not by the store's reader.
-    mutating func follow(_ command: [UInt8], _ reply: Reply, from before: Store, to store: Store) {
+    mutating func follow(
+        _ command: [UInt8], of entry: EntryID, _ reply: Reply, from before: Store, to store: Store
+    ) {
+        let leaderTime = proposalTimes.removeValue(forKey: entry)
         if command.starts(with: "{\"epoch\":".utf8) {
             let clock = JSONMembers(command)
             if epoch == nil { keptSince = before.revision }
@@ -55,6 +62,12 @@ struct VersionModel {
             }
             if case .deleted = reply { followPurge(command, at: store.revision) }
             return
+        }
+        if let epoch, let leaderTime {
+            let error = Int(store.clusterTime.milliseconds + epoch) - Int(leaderTime)
+            if abs(error) > Self.timeErrorMax {
+                problem = "write time: revision \(store.revision) is \(error) ms from its leader's clock"
+            }
         }
         while times.count <= store.revision.rawValue { times.append(seconds) }
         if Self.isImport(command) { keptSince = max(keptSince, store.revision) }

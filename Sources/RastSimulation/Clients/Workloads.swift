@@ -196,7 +196,14 @@ final class Workloads: SimulationPart {
         let isContender = client.workload == .contestedLeases
         let pause: ClosedRange<UInt64> =
             client.workload == .history ? 10...300 : client.workload == .imports ? 1_000...5_000 : 100...1_000
-        scheduleStep(client, after: isContender ? timeToContest(client) : client.random.draw(pause))
+        let time = isContender ? timeToContest(client) : client.random.draw(pause)
+        scheduleStep(client, after: max(time, restOfQuietPeriod))
+    }
+
+    /// In every sixth run, clients begin no request in the last 3 s of each 10 s. In milliseconds.
+    private var restOfQuietPeriod: UInt64 {
+        let rest = 10_000 - now / millisecond % 10_000
+        return plan.seed % 6 == 5 && hasFaults && !faults.availability.isActive && rest <= 3_000 ? rest : 0
     }
 
     private func scheduleStep(_ client: WorkloadClient, after milliseconds: UInt64) {

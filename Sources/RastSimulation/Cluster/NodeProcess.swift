@@ -26,6 +26,8 @@ final class NodeProcess {
     var iterationBeganAt = Instant(nanoseconds: 0)
     /// By node: when its last message arrived, by this node's clock.
     var heardAt = [Instant?](repeating: nil, count: 9)
+    /// The end of the log when its proposals last got their times.
+    private var timedThrough = LogIndex.zero
 
     var replica: Replica {
         _read { yield service.replica }
@@ -76,6 +78,20 @@ final class NodeProcess {
         service.replica.wallClock = host.wallClockMilliseconds
         service.beginIteration(at: clock)
         frontend.beginIteration(at: clock.nanoseconds, service.state)
+    }
+
+    /// Records the wall clock for the entries that this leader has proposed since the last call.
+    func noteProposalTimes(in times: inout [EntryID: UInt64]) {
+        let (timed, leads) = (timedThrough, leads)
+        timedThrough = read(&replica) { replica in
+            let (last, term) = (replica.raft.log.lastIndex, replica.raft.term)
+            var index = last
+            while leads, index > timed, replica.raft.log.term(at: index) == term {
+                times[EntryID(term: term, index: index)] = replica.wallClock
+                index = index.previous
+            }
+            return last
+        }
     }
 
     /// When the next iteration is due though nothing happens, by the node's clock.

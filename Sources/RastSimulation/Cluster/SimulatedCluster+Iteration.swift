@@ -37,6 +37,7 @@ extension SimulatedCluster {
     func updateClock(of node: SimulatedNode) {
         workloads.noteLeader(node)
         guard let process = node.process else { return }
+        process.noteProposalTimes(in: &model.versions.proposalTimes)
         process.beginIteration(at: node.clock(at: now))
         if network.hasPeerConnections { process.exchanges.beginIteration(for: &process.service) }
         if !node.isIterationDue { process.iterationBeganAt = process.replica.time }
@@ -69,6 +70,7 @@ extension SimulatedCluster {
         process.exchanges.expireTimers(for: &process.service)
         process.exchanges.reportLostRequests(to: &process.service)
         process.service.decide()
+        process.noteProposalTimes(in: &model.versions.proposalTimes)
         for effect in process.service.effects { try observe(effect, node) }
         try checkers.check(node)
         let hasty = bug == nil ? [] : process.service.effects

@@ -272,6 +272,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case lostVersionsTakenForAbsent
     /// The times of writes follow a new leader whose clock is behind (rule 40).
     case timesGoBack
+    /// A new leader's cluster time begins at the last applied stamp, before those in its log (rule 21).
+    case clockIgnoresUnappliedStamps
     /// A revert takes a key whose TTL has ended for one that did not exist (rule 40).
     case endedKeyTakenForAbsent
     /// An import takes the next revision, although its source is further (rule 41).

@@ -1478,9 +1478,14 @@ paths:
         The path is `address`, `lock_address` and `unlock_address` of Terraform and OpenTofu. The state is the key, and
         its lock is the key with `.lock` appended. No node redirects. Writes need format 4.
 
-        The path also takes two methods that OpenAPI cannot describe. Their body is a JSON object with a string `ID`.
-        `LOCK` takes the lock, and `UNLOCK` releases it. Both return `200`, or `423` with the body of the holder's
-        `LOCK`. An `UNLOCK` without a body releases the lock of any holder.
+        The path also takes two methods that OpenAPI cannot describe. Their body describes a lock: a JSON object with a
+        string `ID`. `LOCK` takes the lock, and `UNLOCK` releases it. Both return `200`, or `423` with the body of the
+        holder's `LOCK`. An `UNLOCK` without a body releases the lock of any holder. With `"Operation":
+        "OperationTypeApply"`, `LOCK` returns `409` `too_large` or `store_full` if the state has too little space to grow.
+
+        GitLab's forms mean the same. The path of a lock may have `/lock` appended. `POST` and `PUT` are `LOCK` if their
+        body has `ID` or `Operation`, and neither `serial` nor `lineage`. `DELETE` is `UNLOCK` with such a body, with the
+        field `Content-MD5`, or at a path that ends in `/lock`.
       responses:
         '200':
           description: The state.
@@ -1498,7 +1503,9 @@ paths:
       tags: [keys]
       operationId: putTerraformState
       summary: Store a state, unless another run holds its lock
-      description: With an `ID` whose lock was released, the response is `409` `lock_not_held`.
+      description: |
+        With an `ID` whose lock was released, the response is `409` `lock_not_held`. A body that describes a lock takes
+        the lock instead: see `GET`.
       parameters:
         - { name: ID, in: query, description: The ID of the held lock. Without it the lock must be free., schema: { type: string, minLength: 1, maxLength: 128 } }
         - $ref: '#/components/parameters/Timeout'
@@ -1519,10 +1526,35 @@ paths:
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/WriteTimeout' }
         default: { $ref: '#/components/responses/Problem' }
+    put:
+      tags: [keys]
+      operationId: replaceTerraformState
+      summary: The same as POST, for update_method = "PUT"
+      parameters:
+        - { name: ID, in: query, description: The ID of the held lock. Without it the lock must be free., schema: { type: string, minLength: 1, maxLength: 128 } }
+        - $ref: '#/components/parameters/Timeout'
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object }, example: { version: 4, serial: 1 } } }
+      responses:
+        '200':
+          description: The state is stored.
+          content:
+            application/json:
+              schema: { type: object, required: [revision], properties: { revision: { type: integer, format: int64 } } }
+              example: { revision: 3 }
+        '423':
+          description: Another run holds the lock. The body is that of its `LOCK`.
+          content: { application/json: { schema: { type: object }, example: { ID: run-1 } } }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/WriteTimeout' }
+        default: { $ref: '#/components/responses/Problem' }
     delete:
       tags: [keys]
       operationId: deleteTerraformState
       summary: Delete a state, unless another run holds its lock
+      description: 'A request that describes a lock releases the lock instead: see `GET`.'
       parameters:
         - { name: ID, in: query, description: The ID of the held lock. Without it the lock must be free., schema: { type: string, minLength: 1, maxLength: 128 } }
         - $ref: '#/components/parameters/Timeout'
@@ -1532,7 +1564,7 @@ paths:
           content:
             application/json:
               schema: { type: object, required: [revision], properties: { revision: { type: integer, format: int64 } } }
-              example: { revision: 4 }
+              example: { revision: 5 }
         '423':
           description: Another run holds the lock. The body is that of its `LOCK`.
           content: { application/json: { schema: { type: object }, example: { ID: run-1 } } }

@@ -28,7 +28,7 @@ extension FuzzTarget {
                 try expect(store.apply(command.span, index: index + 1) != .malformed, "a malformed import")
                 store.history.checkInvariants()
             }
-            let lock = try? TerraformRequest(.nothing, .lock, key: [0x61], body: body).transaction
+            let lock = try Self.checkedLock(body)
             guard let request = (try? Transaction(reading: body.span, valueBytesMax: 1_024)) ?? lock else {
                 continue
             }
@@ -55,5 +55,18 @@ extension FuzzTarget {
         }
         try expect(!Notation.list(text).isEmpty, "an empty list")
         _ = (Notation.nanoseconds(text), Notation.isOn(text))
+    }
+
+    /// The transaction of a `LOCK`. Its body means the same with GitLab's methods, unless it is a state too.
+    private static func checkedLock(_ body: [UInt8]) throws(Contradiction) -> Transaction? {
+        func transaction(_ method: Method) -> Transaction? {
+            try? TerraformRequest(.nothing, method, key: [0x61], body: body, hasChecksum: false).transaction
+        }
+        let (lock, post, delete) = (transaction(.lock), transaction(.post), transaction(.delete))
+        let mayBeState = ["serial", "lineage", "\\"].contains { body.firstRange(of: Array($0.utf8)) != nil }
+        if lock == nil || mayBeState { return lock }
+        try expect(post == lock, "the description of a lock replaces a state")
+        try expect(delete == transaction(.unlock), "the description of a lock deletes a state")
+        return lock
     }
 }

@@ -90,7 +90,7 @@ public enum Route: Sendable, Equatable {
         case .getDelete: "GET, HEAD, DELETE, OPTIONS"
         case .getPost: "GET, HEAD, POST, OPTIONS"
         case .getPutDelete: "GET, HEAD, PUT, DELETE, OPTIONS"
-        case .locking: "GET, HEAD, POST, DELETE, LOCK, UNLOCK, OPTIONS"
+        case .locking: "GET, HEAD, PUT, POST, DELETE, LOCK, UNLOCK, OPTIONS"
         case .all: "GET, HEAD, PUT, POST, DELETE, OPTIONS"
         }
     }
@@ -100,7 +100,8 @@ public enum Route: Sendable, Equatable {
         switch (method, definition.methods) {
         case (.options, _), (.put, .getPutDelete), (.post, .post), (.post, .getPost): true
         case (.delete, .delete), (.delete, .getDelete), (.delete, .getPutDelete): true
-        case (.post, .locking), (.delete, .locking), (.lock, .locking), (.unlock, .locking): true
+        case (.put, .locking), (.post, .locking), (.delete, .locking): true
+        case (.lock, .locking), (.unlock, .locking): true
         case (.get, let set), (.head, let set): set != .post && set != .delete && set != .all
         default: false
         }

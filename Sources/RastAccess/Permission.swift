@@ -28,7 +28,7 @@ public enum Permission: Equatable, Sendable {
         case .put, .delete:
             self = .key(
                 key(), request.precondition.isEmpty && !request.isReadingWrite ? .write : .readAndWrite)
-        case .terraform: self = .key(key(), .readAndWrite)
+        case .terraform: self = .key(TerraformAddress(key()).affectedKey, .readAndWrite)
         case .list: self.init(request.listing?.watchedKeys, .read)
         case .deleteRange:
             self.init(request.listing?.watchedKeys, request.isReadingWrite ? .readAndWrite : .write)
@@ -57,6 +57,11 @@ public enum Permission: Equatable, Sendable {
         transaction.comparisons.map { comparison in
             comparison.range.map { .range($0, .read) } ?? .key(comparison.key, .read)
         } + (transaction.then + transaction.otherwise).flatMap { all(of: $0, writing: .write) }
+    }
+
+    /// A lock needs the right to write the state too, so that a run without it fails before its first change.
+    public static func all(of request: TerraformRequest) -> [Permission] {
+        [.key(request.stateKey, .readAndWrite)] + all(of: request.transaction)
     }
 
     private static func all(of step: Transaction.Step, writing use: KeyUse) -> [Permission] {

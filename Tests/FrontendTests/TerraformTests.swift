@@ -1,4 +1,6 @@
 // Terraform's `http` backend on a node in memory: states, locks and grants.
+import RaftCore
+import RastFrontend
 import RastSimulation
 import Testing
 
@@ -52,8 +54,14 @@ struct TerraformTests {
             ("UNLOCK /terraform/a", "{", 400), ("POST /terraform/a", "", 400),
             ("POST /terraform/", "{}", 400),
             ("POST /terraform/a?ID=", "{}", 400), ("POST /terraform/a?id=1", "{}", 400),
-            ("POST /terraform/a.lock", "{}", 400), ("PUT /terraform/a", "{}", 405), ("LOCK /kv/a", "{}", 501),
+            ("POST /terraform/a.lock", "{}", 400), ("PUT /terraform/a", "", 400), ("LOCK /kv/a", "{}", 501),
             ("LOCK /terraform/" + String(repeating: "k", count: 1_020), #"{"ID":"a"}"#, 400),
+            ("GET /terraform/" + String(repeating: "k", count: 1_020), "", 400),
+            ("GET /terraform/a.lock", "", 400),
+            ("POST /terraform/a.lock/lock", #"{"ID":"a"}"#, 400),
+            ("POST /terraform/a", #"{"ID":"a","Who"#, 400),
+            ("POST /terraform/a", #"{"ID":1}"#, 400), ("PUT /terraform/a", #"{"ID":"a"} x"#, 400),
+            ("DELETE /terraform/a", #"{"Operation":"OperationTypePlan"}"#, 400),
         ])
     func refused(line: String, body: String, status: Int) throws {
         #expect(try node.ask(line, body, as: "").status == status)
@@ -77,6 +85,130 @@ struct TerraformTests {
             for method in ["LOCK", "UNLOCK", "POST", "DELETE"] {
                 #expect(try ask(method, first, as: token).status == write, "\(method) \(grant)")
             }
+        }
+    }
+
+    @Test(
+        "with any methods and both addresses, a lock is a lock and the state stays",
+        arguments: [("POST", "DELETE"), ("PUT", "DELETE"), ("LOCK", "UNLOCK")], ["", "/lock", "%2Flock"])
+    func configurations(methods: (String, String), suffix: String) throws {
+        let (lock, unlock) = methods
+        // A member ID does not make a state a lock.
+        let state = #"{"ID":"a","version":4,"serial":1,"lineage":"x"}"#
+        #expect(try ask("POST", state).status == 200)
+        #expect(try ask(unlock, first, query: suffix).status == 200)
+        for _ in 0..<2 { #expect(try ask(lock, first, query: suffix).status == 200) }
+        let others = [
+            try ask(lock, second, query: suffix), try ask(unlock, second, query: suffix),
+            try ask("LOCK", second), try ask("PUT", "{}"),
+        ]
+        #expect(others.allSatisfy { $0.status == 423 && $0.text == first })
+        #expect(try ask("GET").text == state)
+        #expect(try ask("PUT", "[1]", query: "?ID=a").status == 200)
+        for _ in 0..<2 { #expect(try ask(unlock, first, query: suffix).status == 200) }
+        #expect(try ask("GET").text == "[1]")
+        #expect(try node.ask("GET /kv?count", as: "").text.contains(#""count":1"#))
+    }
+
+    @Test(
+        "force-unlock with DELETE releases the lock, and never deletes the state",
+        arguments: [("", "Content-MD5: 1B2M2Y8AsgTpgAmY7PhCfg==\r\n"), ("/lock", "")])
+    func forcedWithDelete(suffix: String, fields: String) throws {
+        #expect(try ask("POST", "[1]").status == 200 && ask("LOCK", first).status == 200)
+        for _ in 0..<2 {
+            #expect(
+                try LocalClient(node).ask("DELETE /terraform/tf/prod\(suffix)", fields: fields).status == 200)
+        }
+        #expect(try ask("GET").text == "[1]")
+        #expect(try ask("LOCK", second).status == 200)
+    }
+
+    @Test("a state may be named lock", arguments: ["/lock", "/lock/lock"])
+    func namedLock(lockSuffix: String) throws {
+        #expect(try ask("LOCK", first, query: lockSuffix).status == 200)
+        #expect(try ask("POST", "[1]", query: "/lock").status == 423)
+        #expect(try ask("POST", "[2]", query: "/lock?ID=a").status == 200)
+        #expect(try ask("UNLOCK", first, query: lockSuffix).status == 200)
+        #expect(try ask("GET", query: "/lock").text == "[2]")
+        #expect(try ask("GET").status == 404)
+    }
+
+    @Test("the address with /lock needs the grants of the state and its lock, and no others")
+    func grantsOfLockAddress() throws {
+        let admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")
+        let cases = [
+            (["tf/prod", "tf/prod.lock"], 200), (["tf/prod/lock", "tf/prod.lock"], 403), (["tf/prod"], 403),
+        ]
+        for (index, (keys, status)) in cases.enumerated() {
+            let grants = keys.map { #"{"prefix":"\#($0)","read":true,"write":true,"exact":true}"# }
+            let token = try node.createToken(
+                #"{"name":"t\#(index)","grants":[\#(grants.joined(separator: ","))]}"#, as: admin)
+            for method in ["POST", "DELETE"] {
+                #expect(
+                    try ask(method, first, query: "/lock", as: token).status == status, "\(method) \(keys)")
+            }
+        }
+    }
+
+    private let apply = #"{"ID":"a","Operation":"OperationTypeApply"}"#
+
+    private func limitedNode(storeBytes: Int = .max) throws -> LocalNode {
+        var settings = FrontendSettings(node: NodeID(1))
+        (settings.valueBytesMax, settings.storeBytesMax) = (10_000, storeBytes)
+        return try LocalNode.leader(settings)
+    }
+
+    private func filler(_ count: Int) -> String { String(repeating: "1", count: count) }
+
+    @Test("a state is logged above 75 % of its limit, and gets no apply above 95 %")
+    func nearLimit() throws {
+        let node = try limitedNode()
+        let client = LocalClient(node)
+        var warnings: [String] { node.host.logged.filter { $0.contains("Terraform") } }
+        #expect(try client.ask("POST /terraform/a", filler(7_500)).status == 200)
+        #expect(warnings == [])
+        #expect(try client.ask("POST /terraform/a", filler(9_500)).status == 200)
+        #expect(warnings.last?.contains("/terraform/a nears its limit: it has 9500 of at most 10000") == true)
+        #expect(try client.ask("LOCK /terraform/a", apply).status == 200)
+        #expect(try client.ask("POST /terraform/a?ID=a", filler(9_501)).status == 200)
+        #expect(try client.ask("LOCK /terraform/a", apply).status == 200, "the holder's repetition")
+        #expect(try client.ask("UNLOCK /terraform/a", apply).status == 200)
+        for line in ["LOCK /terraform/a", "POST /terraform/a/lock"] {
+            let refused = try client.ask(line, apply)
+            #expect(refused.status == 409 && refused.text.contains(#""code":"too_large""#))
+            #expect(refused.text.contains(#""ID":"none. The state has 9501 of at most 10000 bytes"#))
+            #expect(warnings.last?.contains("gets no lock: The state has 9501") == true)
+        }
+        #expect(
+            try client.ask("LOCK /terraform/a", #"{"ID":"b","Operation":"OperationTypePlan"}"#).status == 200)
+    }
+
+    @Test("an apply gets no lock unless the store has space for the state to grow")
+    func fullStore() throws {
+        let client = LocalClient(try limitedNode(storeBytes: 200_000))
+        for key in 0..<19 { #expect(try client.ask("PUT /kv/\(key)", filler(10_000)).status == 201) }
+        let refused = try client.ask("LOCK /terraform/a", apply)
+        #expect(refused.status == 409 && refused.text.contains(#""code":"store_full""#))
+        #expect(try client.ask("GET /kv/a.lock").status == 404)
+        // This state has its memory already.
+        #expect(try client.ask("DELETE /kv/0").status == 200)
+        #expect(try client.ask("POST /terraform/a", filler(9_400)).status == 200)
+        #expect(try client.ask("LOCK /terraform/a", apply).status == 200)
+    }
+
+    @Test("a refused state is logged, and a held lock is not")
+    func refusalsLogged() throws {
+        let node = try limitedNode()
+        var warnings: [String] { node.host.logged.filter { $0.contains("Terraform") } }
+        #expect(try node.ask("POST /terraform/a", first, as: "").status == 200)
+        #expect(try node.ask("POST /terraform/a", second, as: "").status == 423)
+        #expect(warnings == [])
+        for (target, body, status) in [
+            ("a?ID=a", filler(10_001), 413), ("a", "{}", 423), ("b?ID=a", "{}", 409),
+        ] {
+            #expect(try node.ask("PUT /terraform/\(target)", body, as: "").status == status)
+            #expect(
+                warnings.last?.contains("/terraform/\(target.prefix(1)) was refused with \(status)") == true)
         }
     }
 

@@ -72,9 +72,11 @@ import Testing
         let play = ExamplePlayer(contract: contract, caller: try TestClient(node.port))
         let state = Content.example("application/json")
         try play.ask("putTerraformState", at: ["key": "tf"], with: state, gives: 200, like: "")
+        try play.ask("replaceTerraformState", at: ["key": "tf"], with: state, gives: 200, like: "")
         try play.ask("getTerraformState", at: ["key": "tf"], gives: 200, like: "")
         _ = try play.caller.ask("LOCK", "/terraform/tf", Array(#"{"ID":"run-1"}"#.utf8))
         try play.ask("putTerraformState", at: ["key": "tf"], with: state, gives: 423, like: "")
+        try play.ask("replaceTerraformState", at: ["key": "tf"], with: state, gives: 423, like: "")
         try play.ask("deleteTerraformState", at: ["key": "tf"], gives: 423, like: "")
         try play.ask("deleteTerraformState", at: ["key": "tf", "ID": "run-1"], gives: 200, like: "")
     }

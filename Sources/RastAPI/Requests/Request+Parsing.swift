@@ -166,10 +166,15 @@ extension Request {
         _ head: borrowing RequestHead, in bytes: Span<UInt8>, scratch: inout [UInt8]
     ) throws(Refusal) {
         try readKey(head, after: "/terraform/", in: bytes, scratch: &scratch)
+        let key = isKeyEscaped ? scratch : rawKey.map { bytes[$0] }
+        try TerraformAddress(key).validate()
         try readManyFields(head)
-        if head.method == .post { try readContentFields(head, in: bytes) }
         mayRedirect = false
-        if head.method != .post { bodyBytesMax = min(bodyBytesMax, Request.objectBytesMax) }
+        if [.post, .put].contains(head.method) {
+            try readContentFields(head, in: bytes)
+        } else {
+            bodyBytesMax = min(bodyBytesMax, Request.objectBytesMax)
+        }
     }
 
     private mutating func readKey(

@@ -1,109 +1,111 @@
 // A write of Terraform's `http` backend, as a transaction on the state and its lock (terraform.md).
 public import RastHTTP
-internal import RastJSON
 public import RastKeyValue
 
 /// Stores or deletes a state, or takes or releases its lock.
 ///
 /// The lock is the key of the state with `.lock` appended. Its value is the holder's ID, a line feed, and
-/// the body of the `LOCK`, so that a comparison of the store can check the holder.
+/// the description of the run, so that a comparison of the store can check the holder.
 public struct TerraformRequest: Sendable {
+    /// The meaning of a request. The raw value is its method in Terraform's default configuration.
+    enum Kind: String {
+        case store = "POST"
+        case delete = "DELETE"
+        case lock = "LOCK"
+        case unlock = "UNLOCK"
+    }
+
     /// Its `otherwise` branch reads the lock.
     public let transaction: Transaction
+    public let stateKey: [UInt8]
+    /// Whether it takes the lock for a run that changes resources. ``TerraformLimits`` must admit it first.
+    public let beginsApply: Bool
+    let kind: Kind
+    let lockKey: [UInt8]
     /// The ID that the client has named.
     let lockID: [UInt8]?
-    let method: Method
+    private let method: Method
 
-    static let lockSuffix = Array(".lock".utf8)
     private static let idBytesMax = 128
 
     /// - Parameters:
     ///   - request: a request with the action ``RequestAction/terraform``.
     ///   - method: its method.
-    ///   - key: the key of the state.
+    ///   - key: the decoded path after `/terraform/`.
     ///   - body: the state, or the description of a lock.
-    /// - Throws: `400` for an invalid key, ID or body.
-    public init(_ request: Request, _ method: Method, key: [UInt8], body: [UInt8]) throws(Refusal) {
-        let lock = key + Self.lockSuffix
-        guard lock.count <= Command.shortKeyBytesMax,
-            Array(key.suffix(Self.lockSuffix.count)) != Self.lockSuffix
-        else {
-            let most = Command.shortKeyBytesMax - Self.lockSuffix.count
-            throw Refusal(400, .badKey, "A state's key has at most \(most) bytes, and does not end in .lock.")
-        }
-        // `terraform force-unlock` sends no body.
-        let hasInfo = method == .lock || method == .unlock && !body.isEmpty
-        self.method = method
-        lockID = hasInfo ? try Self.id(in: body.span) : request.keyOptions?.lockID
+    ///   - hasChecksum: whether the request has the field `Content-MD5`.
+    /// - Throws: `400` for an invalid ID or body.
+    public init(
+        _ request: Request, _ method: Method, key: [UInt8], body: [UInt8], hasChecksum: Bool
+    ) throws(Refusal) {
+        let address = TerraformAddress(key)
+        let kind = Kind(method, address, body: body.span, hasChecksum: hasChecksum)
+        let isAboutLock = kind == .lock || kind == .unlock
+        // `terraform force-unlock` sends no description.
+        let lock =
+            kind == .lock || kind == .unlock && !body.isEmpty ? try TerraformLock(reading: body.span) : nil
+        (self.kind, self.method) = (kind, method)
+        stateKey = isAboutLock ? address.parent?.key ?? key : key
+        lockKey = address.lockKey
+        lockID = lock?.id ?? request.keyOptions?.lockID
+        beginsApply = kind == .lock && lock?.isApply == true
         if let lockID, !(1...Self.idBytesMax).contains(lockID.count) || lockID.contains(where: { $0 < 0x20 })
         {
             throw .badRequest("A lock's ID has 1 to \(Self.idBytesMax) bytes, without control characters.")
         }
-        let isFree = Comparison(key: lock, .exists(false))
-        let isHeld = lockID.map {
-            Comparison(key: lock, .value([.init(.ge, $0 + [0x0A]), .init(.lt, $0 + [0x0B])]))
+        // Terraform would take it for an absent state, and create all resources again.
+        if kind == .store, body.isEmpty { throw .badRequest("The state is empty. DELETE removes a state.") }
+
+        let isFree = Comparison(key: lockKey, .exists(false))
+        let isHeld = lockID.map { [lockKey] id in
+            Comparison(key: lockKey, .value([.init(.ge, id + [0x0A]), .init(.lt, id + [0x0B])]))
         }
-        var (condition, step): (Comparison?, Transaction.Step) = (isHeld ?? isFree, .delete(key: key))
-        if method == .lock {
-            let value = (lockID ?? []) + [0x0A] + body
-            (condition, step) = (isFree, .put(key: lock, value: value, contentType: []))
-        } else if method == .unlock {
-            (condition, step) = (isHeld, .delete(key: lock))
-        } else if method == .post {
-            // Terraform would take it for an absent state, and create all resources again.
-            if body.isEmpty { throw .badRequest("The state is empty. DELETE removes a state.") }
+        let condition: Comparison?
+        let step: Transaction.Step
+        switch kind {
+        case .store:
+            condition = isHeld ?? isFree
             step = .put(key: key, value: body, contentType: Array("application/json".utf8))
+        case .delete:
+            condition = isHeld ?? isFree
+            step = .delete(key: key)
+        case .lock:
+            condition = isFree
+            step = .put(key: lockKey, value: (lockID ?? []) + [0x0A] + body, contentType: [])
+        case .unlock:
+            condition = isHeld
+            step = .delete(key: lockKey)
         }
         transaction = Transaction(
-            comparisons: condition.map { [$0] } ?? [], then: [step], otherwise: [.get(key: lock)])
+            comparisons: condition.map { [$0] } ?? [], then: [step], otherwise: [.get(key: lockKey)])
     }
 
-    private static func id(in body: Span<UInt8>) throws(Refusal) -> [UInt8] {
-        var scanner = try JSONScanner(body: body)
-        var id: [UInt8]?
-        if try scanner.nextToken(ofBody: body) == .objectStart {
-            while case .name(let name) = try scanner.nextToken(ofBody: body) {
-                if name.equals("ID", in: body) {
-                    let offset = scanner.position
-                    guard id == nil, case .string(let text) = try scanner.nextToken(ofBody: body) else {
-                        throw .badJSON(at: offset, "ID is one string")
-                    }
-                    id = text.unescaped(in: body)
-                    continue
-                }
-                do { try scanner.skipValue(in: body) } catch {
-                    throw .badJSON(at: error.offset, "\(error.problem.message)")
-                }
-            }
-            // The scanner throws if anything follows the object.
-            _ = try scanner.nextToken(ofBody: body)
-        }
-        guard let id else { throw .badJSON(at: 0, "an object such as {\"ID\":\"run-1\"} was expected") }
-        return id
+    /// The method and target for the leader; nil if those of the client will do.
+    ///
+    /// They are those of the default configuration. A leader of 0.3.0 would take any other request about a
+    /// lock for a change of the state, and no leader gets `Content-MD5`.
+    public func forwardedLine(query: [UInt8]?) -> [UInt8]? {
+        if kind.rawValue == "\(method.name)" { return nil }
+        let digits = Array("0123456789ABCDEF".utf8)
+        let path = stateKey.flatMap { [UInt8(ascii: "%"), digits[Int($0 >> 4)], digits[Int($0 & 15)]] }
+        return "\(kind.rawValue) /terraform/".utf8 + path + (query.map { [UInt8(ascii: "?")] + $0 } ?? [])
     }
+
+    /// Whether this value of the lock has the client's ID.
+    func isHolder(of lock: [UInt8]) -> Bool { lockID.map { lock.starts(with: $0 + [0x0A]) } ?? false }
 }
 
-extension ResponseWriter {
-    /// `200`, `423` with the holder's description, or `409` for a write whose lock is gone.
-    public func append(_ reply: TransactionReply, for request: TerraformRequest, to out: inout [UInt8]) {
-        var lock: [UInt8]?
-        if !reply.succeeded, case .got(let record?)? = reply.results.first { lock = record.value }
-        let parts = lock?.split(separator: 0x0A, maxSplits: 1, omittingEmptySubsequences: false)
-        // Terraform repeats a request whose outcome is unknown. The repetition succeeds too.
-        let isRepeated =
-            request.method == .lock
-            ? parts?.first.map(Array.init) == request.lockID : request.method == .unlock && lock == nil
-        if reply.succeeded || isRepeated {
-            append(Self.object, JSONWriter.line { $0.field("revision", reply.revision.rawValue) }, to: &out)
-        } else if let holder = parts?.last {
-            append(
-                """
-                HTTP/1.1 423 Locked\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n\
-                X-Content-Type-Options: nosniff\r\n
-                """, Array(holder), to: &out)
-        } else {
-            let detail = "The lock with this ID was released, perhaps by force-unlock. Nothing was changed."
-            append(Refusal(409, .lockNotHeld, detail), to: &out)
+extension TerraformRequest.Kind {
+    /// Users choose Terraform's methods freely, so the method alone never decides to change a state.
+    fileprivate init(_ method: Method, _ address: TerraformAddress, body: Span<UInt8>, hasChecksum: Bool) {
+        switch method {
+        case .lock: self = .lock
+        case .unlock: self = .unlock
+        case .delete:
+            // `force-unlock` sends an empty description with its checksum. A deletion has no checksum.
+            let isUnlock = address.parent != nil || hasChecksum || TerraformLock.isDescribed(by: body)
+            self = isUnlock ? .unlock : .delete
+        default: self = TerraformLock.isDescribed(by: body) ? .lock : .store
         }
     }
 }

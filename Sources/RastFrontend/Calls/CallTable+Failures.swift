@@ -114,7 +114,9 @@ extension CallTable {
         if calls[id].isFromPeer { return }
         guard calls[id].message.hasHead else { return responses.uncounted.append((nil, .other, status, 0)) }
         let duration = now - calls[id].startedAt
-        responses.uncounted.append((calls[id].route, calls[id].message.head.method, status, duration))
+        let route = calls[id].route
+        responses.uncounted.append((route, calls[id].message.head.method, status, duration))
+        if case .terraform? = route { RestAPI.logTerraform(id, status: status, self) }
         if access.settings.isAudited { audit(id, status: status) }
         if duration >= settings.slowRequest.nanoseconds { logSlow(id, status, duration) }
     }

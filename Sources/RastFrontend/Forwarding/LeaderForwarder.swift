@@ -39,11 +39,13 @@ final class LeaderForwarder {
         return calls[id].isFromPeer ? nil : calls.service.otherLeader
     }
 
-    /// Has the leader execute a request, once.
-    func forward(_ id: CallID, to leader: NodeID, _ body: ByteSlice, _ calls: inout CallTable) {
+    /// Has the leader execute a request, once. `line` replaces the client's method and target.
+    func forward(
+        _ id: CallID, to leader: NodeID, as line: [UInt8]? = nil, _ body: ByteSlice, _ calls: inout CallTable
+    ) {
         let milliseconds = calls[id].remainingMilliseconds(at: calls.now)
         let request = Self.request(
-            calls[id].message, body, calls[id].request, calls[id].caller?.token, calls.service.format)
+            calls[id].message, line, body, calls[id].request, calls[id].caller?.token, calls.service.format)
         calls.notify(.forward(request: request, to: leader, timeout: .milliseconds(milliseconds)), for: id)
         calls[id].phase = .forwarded(to: leader)
         calls.setDeadline(id, after: .milliseconds(milliseconds + Self.graceMilliseconds))
@@ -51,15 +53,20 @@ final class LeaderForwarder {
 
     /// The request as the leader gets it: without the fields that concern the client's connection only.
     private static func request(
-        _ message: RequestMessage, _ body: ByteSlice, _ request: Request, _ token: AccessToken?,
+        _ message: RequestMessage, _ line: [UInt8]?, _ body: ByteSlice, _ request: Request,
+        _ token: AccessToken?,
         _ format: FormatVersion
     ) -> [UInt8] {
         let (head, bytes) = (message.head, message.bytes)
         var out: [UInt8] = []
         // Only a token's fields are longer than those that are left out.
         out.reserveCapacity(head.count + body.count + 48)
-        bytes.withSpan {
-            out.append(bytes: $0.extracting(head.methodName.lowerBound..<head.target.upperBound))
+        if let line {
+            out += line
+        } else {
+            bytes.withSpan {
+                out.append(bytes: $0.extracting(head.methodName.lowerBound..<head.target.upperBound))
+            }
         }
         func appendLines(_ name: StaticString, _ field: Field) {
             var line = head[field]

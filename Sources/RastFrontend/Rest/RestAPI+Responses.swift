@@ -31,6 +31,8 @@ extension RestAPI {
             }
         case .store(let store, _) where calls[id].request.action == .tokens:
             calls.respond(id) { $0.append(tokens: store.tokens?.valid ?? [], to: &$1) }
+        case .store(let store, _) where calls[id].request.action == .terraform:
+            admitTerraform(id, in: store, &calls)
         case .store(let store, let staleness):
             if calls.scheduler.postpones(id, &calls) { return }
             let isQuery = calls[id].request.action == .transaction

@@ -63,7 +63,7 @@ enum RestAPI {
         if calls[id].request.action == .revert, try revertRequest(id, body, calls).isDryRun {
             return try revert(id, body, &calls)
         }
-        if calls[id].request.action == .terraform { _ = try terraformRequest(id, body, calls) }
+        if calls[id].request.action == .terraform { return try beginTerraform(id, &calls) }
         calls.forwarder.forward(id, to: leader, body, &calls)
     }
 
@@ -76,7 +76,7 @@ enum RestAPI {
         case .put, .delete, .deleteRange: write(action, id, body, &calls)
         case .revert: try revert(id, body, &calls)
         case .importKeys: try importKeys(id, body, &calls)
-        case .terraform: calls.ask(.transact(try terraformRequest(id, body, calls).transaction, nil), for: id)
+        case .terraform: try beginTerraform(id, &calls)
         case .transaction:
             let transaction = try transaction(id, body, calls)
             if transaction.isReadOnly { return query(transaction, id, &calls) }

@@ -33,4 +33,5 @@ public struct LimitedMessages: Hashable, Sendable, CustomStringConvertible {
     public static let failedHandshakes = LimitedMessages("failed handshakes", countMax: 5)
     public static let refusedPeers = LimitedMessages("refused peers", countMax: 3)
     public static let slowRequests = LimitedMessages("slow requests", countMax: 100)
+    public static let terraform = LimitedMessages("warnings about Terraform", countMax: 20)
 }

@@ -169,7 +169,7 @@ let package = Package(
             "Frontend",
             [
                 "RastFrontend", "RastSimulation", "RastService", "RastAPI", "RastAccess", "RastHTTP",
-                "RastWire", "RastKeyValue", "RastReplica", "RaftCore",
+                "RastWire", "RastKeyValue", "RastReplica", "RaftCore", "TestSupport",
             ]),
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue", "TestSupport"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),

@@ -33,8 +33,13 @@ extension FuzzTarget {
         switch request {
         case .get(let key, _): return [header.range(store.record(key.span))]
         case .watch(let commands):
-            var stream = EtcdWatchStream(commands)
-            return stream.advance(to: store, header, token: nil).map { $0.encoded() }
+            return commands.map { command in
+                guard case .create(let watch) = command else { return header.progress() }
+                let last = watch.lastOmitted(
+                    at: store.revision, floor: store.history.floor, isCompacted: true)
+                return watch.hasEmptyRange
+                    ? header.notCreated(.emptyRange) : header.at(last).created(watch.id)
+            }
         case .query(let transaction, _), .write(let transaction):
             expected = store.evaluate(
                 transaction, answerBytesMax: Transaction.answerBytesMax, scansMax: Transaction.scansMax)

@@ -80,8 +80,8 @@ extension FuzzTarget {
             // A second request names the copy that the first has brought.
             _ = listing.isUnchanged(in: Self.smallStore)
             for _ in 0..<8 where !walk.isOver {
-                walk.appendChunk(
-                    from: Self.smallStore, now: .zero, bytesMax: 100, lines: &scratch, to: &stream)
+                scratch.removeAll()
+                walk.appendLines(from: Self.smallStore, now: .zero, bytesMax: 100, to: &scratch)
             }
         }
     }

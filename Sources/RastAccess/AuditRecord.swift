@@ -75,7 +75,7 @@ public struct AuditRecord: Sendable {
         case _ where isDenied: "denied"
         case nil, 504: "unknown"
         // etcd's API has one status for timeouts and for refusals without a leader.
-        case 503 where path.starts(with: "/v3".utf8): "unknown"
+        case 503 where path.starts(with: "/v3".utf8) || path.starts(with: "/etcdserverpb.".utf8): "unknown"
         case 307: "redirected"
         case 401, 403: "denied"
         case let status?: status < 400 ? "ok" : "failed"

@@ -66,6 +66,16 @@ public struct EtcdCandidate: Sendable {
         throw EtcdError(.invalidArgument, "the name has more than \(Transaction.scansMax) keys below it")
     }
 
+    /// The key of the lock's holder, or of the election's leader.
+    public static func oldest(below prefix: [UInt8], in store: Store) -> Record? {
+        var oldest: Record?
+        store.forEach(in: KeyRange(prefix: prefix)) { record in
+            if record.createdRevision < oldest?.createdRevision ?? .largest { oldest = record }
+            return true
+        }
+        return oldest
+    }
+
     /// The body of a transaction that deletes its key, unless that is the oldest one. A repeated request with
     /// the same lease shares the key, and may have won with it on another node.
     public func withdrawal(of own: Record) -> [UInt8] {

@@ -17,7 +17,7 @@ public struct EtcdLimits: Sendable {
     /// The log's JSON has 64 levels, and each transaction takes three.
     static let nestingMax = 16
     /// The maximum number of keepalives, or of requests about watches, in one body.
-    static let messagesMax = 1_000
+    public static let messagesMax = 1_000
     /// Tokens of JSON, or fields of protobuf. It bounds the time to parse a body. The largest transaction,
     /// with every field, has a third as many.
     static let tokensMax = 100_000

@@ -3,7 +3,7 @@ public import RastAPI
 public import RastKeyValue
 
 /// Encodes complete bodies. Its properties are the fields of their `header`.
-public struct EtcdResponses: Sendable {
+public struct EtcdResponses: Equatable, Sendable {
     let coding: EtcdCoding
     let cluster: UInt64
     let member: UInt64
@@ -21,13 +21,13 @@ public struct EtcdResponses: Sendable {
         self.revision = revision
     }
 
-    func at(_ revision: Revision) -> EtcdResponses {
+    public func at(_ revision: Revision) -> EtcdResponses {
         var header = self
         header.revision = revision
         return header
     }
 
-    private func write(to writer: inout EtcdWriter) {
+    func write(to writer: inout EtcdWriter) {
         writer.object(1, "header") {
             $0.field(1, "cluster_id", cluster)
             $0.field(2, "member_id", member)
@@ -48,20 +48,21 @@ public struct EtcdResponses: Sendable {
     }
 
     /// One message of a stream, which in JSON is a line.
-    private func line(_ fields: (inout EtcdWriter) -> Void) -> PartedText {
-        if coding == .protobuf { return parts(fields) }
-        var line = EtcdWriter.parts(coding) {
+    func line(_ fields: (inout EtcdWriter) -> Void) -> [UInt8] {
+        if coding == .protobuf { return message(fields) }
+        var line = EtcdWriter.message(coding) {
             $0.object(0, "result") { result in
                 write(to: &result)
                 fields(&result)
             }
         }
-        line.bytes.append(UInt8(ascii: "\n"))
+        line.append(UInt8(ascii: "\n"))
         return line
     }
 
-    func streamed(bytes: Int = 0, _ fields: @escaping @Sendable (inout EtcdWriter) -> Void) -> EtcdMessage {
-        EtcdMessage(bytes: 256 + bytes / 3 * 4, revision: revision) { line(fields) }
+    /// The response of `grpc.health.v1.Health`: field 1 is SERVING or NOT_SERVING.
+    public static func health(isServing: Bool) -> [UInt8] {
+        EtcdWriter.message(.protobuf) { $0.field(1, "status", isServing ? 1 : 2) }
     }
 
     /// The release of etcd whose answers are matched. Clients choose their paths by it. From 3.5.13 on,
@@ -80,7 +81,7 @@ public struct EtcdResponses: Sendable {
         line {
             $0.field(2, "ID", lease: id)
             $0.field(3, "TTL", (lease?.ttlMilliseconds ?? 0) / 1_000)
-        }.joined
+        }
     }
 
     public func timeToLive(

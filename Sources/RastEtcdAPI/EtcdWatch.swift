@@ -1,7 +1,7 @@
-// One watch of etcd's API: its request, and its events as messages.
+// One watch of etcd's API: its request, and where it begins.
 internal import RastAPI
 internal import RastAccess
-internal import RastKeyValue
+public import RastKeyValue
 
 /// One message in the body of a request for watches.
 public enum EtcdWatchCommand: Sendable {
@@ -17,109 +17,45 @@ public enum EtcdWatchCommand: Sendable {
 
 public struct EtcdWatch: Sendable {
     /// In a request, 0 lets the stream choose.
-    var id: Int64 = 0
-    var keys = WatchedKeys.key([])
+    public var id: Int64 = 0
+    public fileprivate(set) var keys = WatchedKeys.key([])
     /// 0 for the next change.
-    var start: Int64 = 0
-    var omitsPuts = false
-    var omitsDeletes = false
-    var hasPrevious = false
-    var wantsProgress = false
-    var mayFragment = false
-    /// The client has all events through this revision.
-    var cursor = Revision.empty
-    /// The store's revision when it was created.
-    var createdAt = Revision.empty
-    /// An event without its previous record ends it. Before format 3, no event has one.
-    var needsPrevious = false
-    /// Its next event has lost the previous record that it wants.
-    var lacksPrevious = false
+    fileprivate var start: Int64 = 0
+    public fileprivate(set) var omitsPuts = false
+    public fileprivate(set) var omitsDeletes = false
+    public fileprivate(set) var hasPrevious = false
+    public fileprivate(set) var wantsProgress = false
+    public fileprivate(set) var mayFragment = false
 
     /// The maximum bytes of keys and values in a fragment, unless it has one event.
-    private static let fragmentBytesMax = 2 << 20
+    public static let fragmentBytesMax = 2 << 20
 
     var permission: Permission { .range(keys.range, .read) }
 
-    var memoryBytes: Int {
+    /// An estimate of its memory while it is open.
+    public var memoryBytes: Int {
         switch keys {
-        case .key(let key), .prefix(let key): 256 + key.count
-        case .range(let range): 256 + range.start.count + (range.end?.count ?? 0)
+        case .key(let key), .prefix(let key): 448 + 2 * key.count
+        case .range(let range): 448 + range.start.count + (range.end?.count ?? 0)
         }
     }
 
-    /// Reads whole revisions from the history, until `effort` is spent. Returns the events of each.
-    mutating func nextEvents(in store: Store, effort: inout Int) -> [[Event]] {
-        var revisions: [[Event]] = []
-        store.history.forEach(after: .end(of: cursor)) { event in
-            if event.revision > cursor, effort <= 0 { return false }
-            let complete = Revision(event.revision.rawValue - 1)
-            cursor = event.revision
-            effort -= 1
-            guard keys.contains(event.record), event.kind == .put ? !omitsPuts : !omitsDeletes else {
-                return true
-            }
-            let isFirst = revisions.last?.last?.revision != event.revision
-            if needsPrevious, event.previous == nil, event.kind != .put || event.record.version > 1 {
-                if !isFirst { revisions.removeLast() }
-                (cursor, lacksPrevious) = (complete, true)
-                return false
-            }
-            if isFirst { revisions.append([]) }
-            revisions[revisions.count - 1].append(event)
-            effort -= 32 + bytes(of: event) / 4
-            return true
-        }
-        return revisions
+    public func isAllowed(for token: AccessToken?) -> Bool { token?.has(permission) != false }
+
+    public var hasEmptyRange: Bool {
+        guard case .range(let range) = keys, let end = range.end else { return false }
+        return !range.start.lexicographicallyPrecedes(end)
     }
 
-    /// Joins the revisions before its creation, as etcd does.
-    func joiningPast(_ revisions: [[Event]]) -> [[Event]] {
-        let past = revisions.prefix { $0[0].revision <= createdAt }
-        return past.count < 2 ? revisions : [Array(past.joined())] + revisions[past.count...]
-    }
-
-    private func bytes(of event: Event) -> Int {
-        event.record.byteCount + (hasPrevious ? event.previous?.byteCount ?? 0 : 0)
-    }
-
-    /// Events as one message or as its fragments.
-    func messages(_ events: [Event], _ header: EtcdResponses) -> [EtcdMessage] {
-        var messages: [EtcdMessage] = []
-        var rest = events[...]
-        while !rest.isEmpty {
-            var size = 0
-            let fitting = rest.prefix { event in
-                size += bytes(of: event)
-                return !mayFragment || size <= Self.fragmentBytesMax
-            }
-            let part = rest.prefix(max(1, fitting.count))
-            rest.removeFirst(part.count)
-            messages.append(
-                header.streamed(bytes: part.reduce(0) { $0 + 128 + bytes(of: $1) }) { [rest] in
-                    $0.field(2, "watch_id", signed: id)
-                    $0.field(7, "fragment", !rest.isEmpty)
-                    let shared = part.reduce(0) {
-                        $0 + $1.record.storedBytes + ($1.previous?.storedBytes ?? 0)
-                    }
-                    $0.longArray("events", Array(part), sharedBytes: shared) { list, event in
-                        list.object(11, nil) { write(event, to: &$0) }
-                    }
-                })
-        }
-        return messages
-    }
-
-    private func write(_ event: Event, to writer: inout EtcdWriter) {
-        if event.kind == .put {
-            writer.field(2, "kv", event.record)
-        } else {
-            writer.field(1, "type", choice: ("DELETE", 1))
-            writer.object(2, "kv") { pair in
-                event.record.withKey { pair.field(1, "key", $0) }
-                pair.field(3, "mod_revision", event.revision.rawValue)
-            }
-        }
-        if hasPrevious, let previous = event.previous { writer.field(3, "prev_kv", previous) }
+    /// The revision after which its events begin, in a store with this revision and this floor of the
+    /// history.
+    public func lastOmitted(at revision: Revision, floor: Revision, isCompacted: Bool) -> Revision {
+        if start == 0 { return revision }
+        // The first revision has no events. A negative one is before any history.
+        var last = start > 0 ? max(Revision(clamping: start - 1), .empty) : Revision(0)
+        if start == 1, isCompacted { last = Revision(0) }
+        // A watch may always start at the present revision. In a restored store, that has no events.
+        return start == revision.rawValue ? max(last, floor) : last
     }
 }
 

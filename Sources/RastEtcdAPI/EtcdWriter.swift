@@ -32,9 +32,25 @@ struct EtcdWriter {
         }
         writer.out.bytes.append(literal: "\0\0\0\0\0")
         fields(&writer)
-        let length = writer.out.count - Request.grpcPrefixBytes
-        for index in 1...4 { writer.out.bytes[index] = UInt8(truncatingIfNeeded: length >> (32 - 8 * index)) }
+        setLength(writer.out.count, in: &writer.out.bytes)
         return writer.out
+    }
+
+    /// Completes the prefix of a gRPC message that has `count` bytes with it.
+    static func setLength(_ count: Int, in bytes: inout [UInt8]) {
+        let length = count - Request.grpcPrefixBytes
+        for index in 1...4 { bytes[index] = UInt8(truncatingIfNeeded: length >> (32 - 8 * index)) }
+    }
+
+    /// Appends a part of a message. It must have no long array.
+    static func append(
+        _ coding: EtcdCoding, to bytes: inout [UInt8], isFirst: Bool = true,
+        _ fields: (inout EtcdWriter) -> Void
+    ) {
+        var writer = EtcdWriter(coding: coding, isFirst: isFirst)
+        swap(&writer.out.bytes, &bytes)
+        fields(&writer)
+        swap(&writer.out.bytes, &bytes)
     }
 
     // Structure -------------------------------------------------------------------------------------------
@@ -131,10 +147,7 @@ struct EtcdWriter {
         var list = PartedText()
         list.append(items, ownBytes: ownBytes, sharedBytes: sharedBytes, hasCommas: coding == .json) {
             [coding] item, bytes in
-            var writer = EtcdWriter(coding: coding)
-            swap(&writer.out.bytes, &bytes)
-            write(&writer, item)
-            swap(&writer.out.bytes, &bytes)
+            Self.append(coding, to: &bytes) { write(&$0, item) }
         }
         // The enclosing messages need its length.
         if coding == .protobuf { _ = list.measure(keepingParts: true) }

@@ -1,8 +1,7 @@
 // Client connections: everything between their bytes and the service.
 internal import DequeModule
 internal import RaftCore
-internal import RastAPI
-internal import RastEtcdAPI
+public import RastAPI
 internal import RastIO
 public import RastKeyValue
 internal import RastReplica
@@ -30,8 +29,8 @@ public struct Frontend: ~Copyable {
     var departing: [CallID] = []
     /// Peers' connections that are not registered with the urgent poller yet.
     var newPeers: [SlotToken] = []
-    /// The phase of the shutdown that connections of HTTP/2 have announced.
-    var announcedPhase: (isLeaving: Bool, isStopping: Bool) = (false, false)
+    /// The reasons to leave this node that connections of HTTP/2 have announced.
+    var announced = (isLeaving: false, refusesClients: false)
 
     public init(
         _ settings: FrontendSettings, _ identity: FrontendIdentity, _ credentials: AccessCredentials,
@@ -63,12 +62,12 @@ public struct Frontend: ~Copyable {
     /// Whether there is something to do though no event comes.
     public var hasWork: Bool {
         !calls.requests.isEmpty || !submitting.isEmpty || !calls.schedule.isEmpty || calls.scheduler.hasWork
+            || !calls.multiplexed.unflushed.isEmpty
     }
 
     /// When the next iteration is due though nothing happens.
     public var wakeAt: UInt64 {
-        let owners = min(
-            calls.forwarder.wakeAt, calls.scheduler.wakeAt, calls.watches.wakeAt, calls.leaderless.wakeAt)
+        let owners = min(calls.forwarder.wakeAt, calls.scheduler.wakeAt, calls.watches.wakeAt)
         return min(owners, calls.schedule.timers.next ?? .max, calls.memory.wakeAt(now))
     }
 
@@ -84,27 +83,36 @@ public struct Frontend: ~Copyable {
 
     // Watches ---------------------------------------------------------------------------------------------
 
-    /// While an I/O thread has the history, each batch of writes copies its last chunk and wakes the thread.
-    public var needsHistory: Bool { calls.watches.count > 0 }
+    /// Whether it has subscribers for the events that the store applies.
+    public var needsEvents: Bool { calls.watches.count > 0 }
 
-    /// Whether there is more to read in the history though no write comes.
-    public var hasHistoryWork: Bool { calls.watches.hasHistoryWork }
+    /// Whether a subscriber is behind. While an I/O thread has the history, each batch of writes copies its
+    /// last chunk.
+    public var needsHistory: Bool { calls.watches.needsHistory(calls.service) }
 
-    /// Continues watchers that are behind. The history ends at the revision of the service's last state.
-    public mutating func readHistory(_ history: EventHistory) { calls.watches.catchUp(history, &calls) }
+    /// Whether there are more events to find though no write comes. That may need the history.
+    public var hasHistoryWork: Bool { calls.watches.hasWork(calls.service) }
 
-    /// Writes the new events for the live watchers.
-    public mutating func writeEvents(from history: EventHistory) { calls.watches.write(history, &calls) }
+    /// The number of turns that subscribers have had. Each stands for new events of its keys.
+    public var turnCount: Int { calls.watches.feed.turnCount }
 
-    /// Sends the written events to the live watchers.
+    /// Takes the events that the store has applied since the last call, up to the service's last state.
+    public mutating func take(_ events: [Event]) { calls.watches.take(events, calls) }
+
+    /// Continues subscribers that are behind. The history ends at the revision of the service's last state.
+    public mutating func readHistory(_ history: EventHistory) { calls.watches.read(history, &calls) }
+
+    /// Sends the new events to their subscribers.
     public mutating func serveWatchers() {
         calls.watches.serve(&calls)
         flushFrames()
         removeClosed()
     }
 
-    /// Ends all watches, and all long polls with this failure.
-    public mutating func endWatches(_ failure: ServiceFailure) { calls.watches.endAll(failure, &calls) }
+    /// Ends the streams and long polls that a node with this obstacle cannot serve.
+    public mutating func endWatches(_ obstacle: NoLeader) {
+        calls.watches.endUnserved(after: obstacle, &calls)
+    }
 
     // Beside the service ----------------------------------------------------------------------------------
 
@@ -116,6 +124,7 @@ public struct Frontend: ~Copyable {
             take(&service.replies[0], service.state)
             continueAnswered()
         }
+        requestEvents(of: &service)
     }
 
     /// Sends the responses to everything that the service has decided in this iteration.
@@ -123,14 +132,17 @@ public struct Frontend: ~Copyable {
         if service.pins.update(to: service.replica.store) { limitPins(of: &service) }
         take(&service.replies[0], service.state)
         continueHeld()
+        if !service.replica.progress.newEvents.isEmpty {
+            take(Swift.exchange(&service.replica.progress.newEvents, with: []))
+        }
         if needsHistory { readHistory(service.replica.store.history) }
         flush()
+        requestEvents(of: &service)
     }
 
-    /// Gives the live watchers the events of this iteration.
-    public mutating func serveWatchers(from service: borrowing Service) {
-        if needsHistory { writeEvents(from: service.replica.store.history) }
-        serveWatchers()
+    /// The I/O threads count their subscribers before a client learns of its watch.
+    private func requestEvents(of service: inout Service) {
+        service.replica.progress.keepsEvents = needsEvents || identity.group.watchers > 0
     }
 
     /// Cuts off responses whose copies of the store hold too much memory.
@@ -154,26 +166,25 @@ public struct Frontend: ~Copyable {
     /// Whether a long poll or a lock still needs the service: to read its result, or to withdraw its key. So
     /// do the streams of HTTP/2 that were on their way at the GOAWAY, since gRPC repeats no write.
     public var hasWaits: Bool {
-        for id in calls.ids where calls[id].http2?.awaitsFarewell == true { return true }
-        for id in calls.ids where calls[id].hasRequest {
-            if calls[id].request.wait != nil || calls[id].stream != nil && calls[id].isReceiving {
-                return true
-            }
-            if case .enqueue = calls[id].etcd?.request { return true }
+        if !calls.requests.isEmpty || calls.multiplexed.all.contains(where: \.awaitsFarewell) { return true }
+        return calls.ids.contains { id in
+            guard calls[id].hasRequest else { return false }
+            return calls[id].request.wait != nil || calls[id].handler?.needsCleanup == true
+                || calls[id].stream != nil && calls[id].phase.isReceiving
         }
-        return !calls.requests.isEmpty
     }
 
     public var isBusy: Bool {
-        !calls.schedule.unflushed.isEmpty || !calls.schedule.sending.isEmpty || needsHistory
-            || !calls.schedule.frames.connections.isEmpty
-            || calls.ids.contains {
-                calls[$0].isStreaming || calls[$0].isInFlight || calls[$0].mayHaveUnreadFrames
-            }
+        !calls.schedule.unflushed.isEmpty || !calls.schedule.sending.isEmpty || calls.watches.waiterCount > 0
+            || !calls.multiplexed.unflushed.isEmpty || hasRequestsInFlight
+            || calls.multiplexed.all.contains(where: \.mayHaveUnreadFrames)
+            || calls.ids.contains { calls[$0].phase.isStreaming }
     }
 
     /// Whether a client is still to get a response, or the rest of one.
-    public var hasRequestsInFlight: Bool { calls.ids.contains { calls[$0].isInFlight } }
+    public var hasRequestsInFlight: Bool {
+        calls.ids.contains { calls[$0].isInFlight } || calls.multiplexed.all.contains(where: \.isInFlight)
+    }
 }
 
 /// How far the node's shutdown is, as frontends know it.

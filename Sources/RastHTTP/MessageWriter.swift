@@ -57,21 +57,20 @@ public enum MessageWriter {
     /// Appends a chunk. An empty one is omitted, because it would end the body.
     public static func appendChunk(_ body: Span<UInt8>, to out: inout [UInt8]) {
         guard body.count > 0 else { return }
-        var shift = (63 - body.count.leadingZeroBitCount) & ~3
-        while shift >= 0 {
-            let digit = UInt8(truncatingIfNeeded: body.count >> shift) & 0xF
-            out.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
-            shift -= 4
-        }
-        out.add("\r\n")
+        appendChunkSize(body.count, to: &out)
         out.add(bytes: body)
         out.add("\r\n")
     }
 
-    /// The data of a chunk that ``appendChunk(_:to:)`` has written.
-    public static func data(ofChunk chunk: [UInt8]) -> Range<Int> {
-        guard let end = chunk.firstIndex(of: 0x0A), end + 1 <= chunk.count - 2 else { return 0..<0 }
-        return end + 1..<chunk.count - 2
+    /// Appends the line before a chunk of this many bytes, at least one. A line's end must follow them.
+    public static func appendChunkSize(_ count: Int, to out: inout [UInt8]) {
+        var shift = (63 - count.leadingZeroBitCount) & ~3
+        while shift >= 0 {
+            let digit = UInt8(truncatingIfNeeded: count >> shift) & 0xF
+            out.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
+            shift -= 4
+        }
+        out.add("\r\n")
     }
 
     /// Appends the last chunk. It must not be sent after a stream has failed.

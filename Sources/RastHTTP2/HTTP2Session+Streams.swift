@@ -73,6 +73,16 @@ extension HTTP2Session {
         }
     }
 
+    /// Sends the trailer of a gRPC call that has failed. Without a head before it, it has the head's fields
+    /// too.
+    func send(_ failure: GRPCFailure, on id: Int32, hasHead: Bool) {
+        var fields = [("grpc-status", Array("\(failure.code)".utf8)), ("grpc-message", failure.message)]
+        if !hasHead { fields.insert(("content-type", Array("application/grpc".utf8)), at: 0) }
+        if let cause = failure.cause { fields.append(("rast-error", Array(cause.utf8))) }
+        let bytes = written.list(fields)
+        sendWritten(status: hasHead ? nil : 200, in: bytes.span, on: id, isLast: true)
+    }
+
     private func send(_ fields: UnsafePointer<nghttp2_nv>, count: Int, on id: Int32, isLast: Bool) {
         guard isUsable else { return }
         let flags = UInt8(isLast ? NGHTTP2_FLAG_END_STREAM.rawValue : 0)

@@ -55,14 +55,20 @@ internal import RastHTTP
         // clock. The library still ends a connection after 8 CONTINUATION frames for one head.
         unsafe nghttp2_option_set_stream_reset_rate_limit(option, 1 << 62, 1 << 30)
         unsafe nghttp2_option_set_max_outbound_ack(option, 10_000)
+        // Its limit of glitches reads a clock too, and counts the rest of each refused upload.
+        unsafe rast_nghttp2_allow_glitches(option)
         guard let callbacks = unsafe Self.makeCallbacks() else { return nil }
         defer { unsafe nghttp2_session_callbacks_del(callbacks) }
         let owner = unsafe Unmanaged.passUnretained(self).toOpaque()
         guard unsafe nghttp2_session_server_new2(&session, callbacks, owner, option) == 0 else { return nil }
         unsafe raw = session
-        var window = nghttp2_settings_entry(
-            settings_id: Int32(NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE.rawValue), value: Self.streamWindow)
-        check(unsafe nghttp2_submit_settings(raw, 0, &window, 1))
+        // Without the second setting, the library keeps a tree of priorities, in which a frame can take as
+        // long as there are streams (RFC 9218 §2.1).
+        let settings = [
+            (NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, Self.streamWindow),
+            (NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1),
+        ].map { nghttp2_settings_entry(settings_id: Int32($0.rawValue), value: $1) }
+        check(unsafe nghttp2_submit_settings(raw, 0, settings, settings.count))
         check(unsafe nghttp2_session_set_local_window_size(raw, 0, 0, Self.connectionWindow))
         writeFrames()
     }

@@ -1,15 +1,31 @@
-// Sends a response that was written in the syntax of HTTP/1.1 as the frames of a stream (decision 30).
+// Sends a response as the frames of a stream (decision 30).
 internal import RastHTTP
+
+/// The end of a gRPC call that has failed.
+public struct GRPCFailure: Sendable {
+    let code: UInt64
+    /// With its percent-escapes.
+    let message: [UInt8]
+    /// The value of `rast-error`.
+    let cause: String?
+
+    public init(code: UInt64, message: [UInt8], cause: String?) {
+        self.code = code
+        self.message = message
+        self.cause = cause
+    }
+}
 
 /// The position in one response.
 ///
-/// gRPC always has the status 200. A written response with that status ends with the trailer of success. Any
-/// other one has no body, and its fields have gRPC's status.
+/// A response of gRPC is only its messages: the framer adds the head, and ``finish(_:on:)`` the status. Any
+/// other response begins with a head in the syntax of HTTP/1.1, and its body has no framing.
 public struct ResponseFramer {
     private enum ResponsePart {
         case head
         case body(bytesLeft: Int)
-        case chunks(BodyDecoder)
+        /// A body without a length.
+        case openBody
         case complete
     }
 
@@ -17,8 +33,6 @@ public struct ResponseFramer {
     private let isHead: Bool
     private let isGRPC: Bool
     private var part = ResponsePart.head
-
-    private static let grpcType = Array("content-type: application/grpc\r\n".utf8)
 
     public init(_ id: Int32, isHead: Bool = false, isGRPC: Bool = false) {
         self.id = id
@@ -37,29 +51,21 @@ public struct ResponseFramer {
             guard let window = session.window(of: id) else { return nil }
             let count = min(min(bytes.count, bytesMax) - offset, min(window, session.allowance))
             switch part {
+            case .head where isGRPC: beginMessages(on: session)
             case .head:
                 guard let count = sendHead(bytes.extracting(droppingFirst: offset), session) else {
                     return nil
                 }
                 offset += count
-            case .body where count <= 0, .chunks where count <= 0: return offset
+            case .body where count <= 0, .openBody where count <= 0: return offset
             case .body(let left):
                 let data = bytes.extracting(offset..<offset + min(count, left))
-                session.send(data, on: id, isLast: data.count == left && !isGRPC)
+                session.send(data, on: id, isLast: data.count == left)
                 offset += data.count
-                part = .body(bytesLeft: left - data.count)
-                if data.count == left { complete(session) }
-            case .chunks(var decoder):
-                let output = try? decoder.next(bytes.extracting(first: offset + count), at: &offset)
-                part = .chunks(decoder)
-                switch output {
-                case .data(let range): session.send(bytes.extracting(range), on: id, isLast: false)
-                case .needMore: continue
-                case .complete:
-                    if !isGRPC { session.send(Span(), on: id, isLast: true) }
-                    complete(session)
-                case nil: return nil
-                }
+                part = data.count == left ? .complete : .body(bytesLeft: left - data.count)
+            case .openBody:
+                session.send(bytes.extracting(offset..<offset + count), on: id, isLast: false)
+                offset += count
             case .complete: return nil
             }
         }
@@ -69,59 +75,47 @@ public struct ResponseFramer {
     private mutating func sendHead(_ bytes: Span<UInt8>, _ session: HTTP2Session) -> Int? {
         guard session.written.read(response: bytes) else { return nil }
         let (status, count) = (session.written.status, session.written.count)
-        if status < 200 {
-            session.sendWritten(status: status, in: bytes, on: id, isLast: false)
-        } else if isGRPC, status != 200 {
-            session.sendWritten(status: 200, in: bytes, on: id, isLast: true)
-            endCall(session)
-        } else {
+        if status >= 200 {
             part =
                 switch session.written.framing {
                 case _ where isHead, .none, .length(0): .complete
                 case .length(let count): .body(bytesLeft: count)
-                case .chunked: .chunks(BodyDecoder(.chunked, bodyBytesMax: .max))
+                case .chunked: .openBody
                 }
-            guard isGRPC else {
-                session.sendWritten(status: status, in: bytes, on: id, isLast: isComplete)
-                return count
-            }
-            session.sendGRPCHead(on: id)
-            if isComplete { complete(session) }
         }
+        session.sendWritten(status: status, in: bytes, on: id, isLast: isComplete)
         return count
     }
 
-    private mutating func complete(_ session: HTTP2Session) {
-        part = .complete
-        guard isGRPC else { return }
-        session.sendGRPCSuccess(on: id)
-        endCall(session)
+    /// Sends the head of a gRPC call, unless that is sent.
+    public mutating func beginMessages(on session: HTTP2Session) {
+        guard case .head = part, session.window(of: id) != nil else { return }
+        session.sendGRPCHead(on: id)
+        part = .openBody
     }
 
-    /// The client's half may still be open (RFC 9113 §8.1).
-    private mutating func endCall(_ session: HTTP2Session) {
-        part = .complete
+    /// Ends a response without a length, all of whose bytes are sent. Only gRPC can have a failure.
+    public mutating func finish(_ failure: GRPCFailure?, on session: HTTP2Session) {
+        if isComplete || session.window(of: id) == nil { return }
+        defer { part = .complete }
+        guard isGRPC else { return session.send(Span(), on: id, isLast: true) }
+        if let failure {
+            let hasHead = if case .head = part { false } else { true }
+            session.send(failure, on: id, hasHead: hasHead)
+        } else {
+            beginMessages(on: session)
+            session.sendGRPCSuccess(on: id)
+        }
+        // The client's half may still be open (RFC 9113 §8.1).
         session.reset(id, .none)
-    }
-
-    private mutating func endCall(status: Int?, _ lines: [UInt8], _ session: HTTP2Session) {
-        session.written.read(lines: lines.span)
-        session.sendWritten(status: status, in: lines.span, on: id, isLast: true)
-        endCall(session)
     }
 
     /// Ends the stream before its response or its request is complete.
     ///
-    /// `status` has the fields of gRPC's status. It must be nil if only a part of a message was sent.
-    public mutating func cutOff(status: [UInt8]?, on session: HTTP2Session) {
-        guard session.window(of: id) != nil else { return }
-        switch (part, isGRPC ? status : nil) {
-        case (.complete, _): session.reset(id, .none)
-        case (.head, let status?):
-            endCall(status: 200, Self.grpcType + status, session)
-        case (.chunks, let status?): endCall(status: nil, status, session)
+    /// A client of gRPC gets `failure`, which must be nil if only a part of a message was sent.
+    public mutating func cutOff(_ failure: GRPCFailure?, on session: HTTP2Session) {
+        if isComplete { return session.reset(id, .none) }
         // etcd's clients resume their watches after this code, and not after CANCEL.
-        case (.head, nil), (.chunks, nil), (.body, _): session.reset(id, .internalError)
-        }
+        if isGRPC, let failure { finish(failure, on: session) } else { session.reset(id, .internalError) }
     }
 }

@@ -21,8 +21,19 @@ struct WrittenHead {
         return count <= bytes.count
     }
 
+    /// Takes these fields. Returns the bytes that their positions refer to.
+    mutating func list(_ pairs: [(name: String, value: [UInt8])]) -> [UInt8] {
+        var bytes: [UInt8] = []
+        fields = pairs.map { name, value in
+            let (start, middle) = (bytes.count, bytes.count + name.utf8.count)
+            bytes += name.utf8 + value
+            return (start..<middle, middle..<bytes.count)
+        }
+        return bytes
+    }
+
     /// Reads fields up to an empty line, or to the end of the bytes.
-    mutating func read(lines bytes: Span<UInt8>, from first: Int = 0) {
+    private mutating func read(lines bytes: Span<UInt8>, from first: Int) {
         fields.removeAll(keepingCapacity: true)
         framing = .none
         var start = first

@@ -1,6 +1,6 @@
 // Applies committed entries to the store, each once and in order, and answers the waiting clients.
 internal import RaftCore
-internal import RastKeyValue
+public import RastKeyValue
 internal import RastWire
 
 /// How far committed entries are applied, and the effort that this iteration still has for them.
@@ -12,6 +12,11 @@ public struct ApplyProgress: Sendable {
     public var stopwatch: (@Sendable () -> UInt64)?
     /// The duration of each application of committed entries, since this array was last emptied.
     public var nanoseconds: [UInt64] = []
+    /// Whether ``newEvents`` is filled.
+    public var keepsEvents = false
+    /// The events of the entries that were applied since this array was last emptied. A later entry may have
+    /// dropped them from the history (rule 24).
+    public var newEvents: [Event] = []
     var committed = LogIndex.zero
     var effortLeft = Self.effortMax
 
@@ -39,15 +44,12 @@ extension Replica {
             let next = applied.next
             var reply = Reply.none
             let isAwaited = waiting.hasWrites
-            var mustWait = false
+            let revision = store.revision
             let bytes = cache.lineBytes(at: next) {
-                // Watchers get the events of this iteration before a compaction drops them (rule 24).
-                mustWait = progress.effortLeft < ApplyProgress.effortMax && Command.isCompaction($0)
-                if mustWait { return }
                 reply = store.apply($0, index: next.rawValue, isAwaited: isAwaited)
             }
             guard let bytes else { preconditionFailure("entries that are not applied are in the cache") }
-            if mustWait { break }
+            if progress.keepsEvents { keepEvents(after: revision) }
             applied = next
             if verifier.checkpoints.isCheckpoint(next) {
                 verifier.checkpoints.add(store, in: raft.configuration(at: next).membership.roster.format)
@@ -82,6 +84,16 @@ extension Replica {
             index = index.next
         }
         return latest
+    }
+
+    private mutating func keepEvents(after revision: Revision) {
+        guard store.revision > revision else { return }
+        var events = exchange(&progress.newEvents, with: [])
+        store.history.forEach(after: .end(of: revision)) {
+            events.append($0)
+            return true
+        }
+        progress.newEvents = events
     }
 
     private mutating func answerWaiting(for index: LogIndex, _ reply: Reply) {

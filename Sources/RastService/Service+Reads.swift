@@ -133,8 +133,30 @@ extension Service {
             answer(outcome, of: lease, for: read.ticket)
             return
         }
+        if case .keepAlives(let leases, let arrival) = waitingReads[slot].query {
+            return keepAlive(leases, since: arrival, for: ticket, until: deadline)
+        }
         guard let read = waitingReads.remove(token) else { return }
         answer(read.query, isLocal: read.isLocal, for: read.ticket)
+    }
+
+    /// While the end of one lease is undecided, the others are extended, and all are tried again afterwards.
+    private mutating func keepAlive(
+        _ leases: [UInt64], since arrival: Instant, for ticket: Ticket, until deadline: Instant
+    ) {
+        var found: [Lease?] = []
+        for lease in leases {
+            switch replica.keepAlive(lease, since: arrival, for: ticket, until: deadline) {
+            case .alive(let lease): found.append(lease)
+            case .absent: found.append(nil)
+            case .held: continue
+            case .failed(let failure): return failed(ticket, failure)
+            }
+        }
+        guard found.count == leases.count, let token = ticket.waitingRead,
+            let read = waitingReads.remove(token)
+        else { return }
+        reply(.keptAlive(found, revision: replica.store.revision), to: read.ticket)
     }
 
     mutating func failed(_ ticket: Ticket, _ failure: RequestFailure) {
@@ -211,7 +233,8 @@ extension Service {
             let result = ServiceResult.leases(replica.store, LeaseTimes { $0 == lease ? remaining : nil })
             let isLarge = replica.store.lease(lease)?.keyCount ?? 0 >= ServiceResult.largeEntries
             if isLarge { reply(pinning: result, to: ticket) } else { reply(result, to: ticket) }
-        case .leases: reply(.leases(replica.store, LeaseTimes(replica.remainingTimes)), to: ticket)
+        case .leases, .keepAlives:
+            reply(.leases(replica.store, LeaseTimes(replica.remainingTimes)), to: ticket)
         }
     }
 
@@ -231,7 +254,11 @@ extension Service {
         let current = replica.store.record(bytes.span.extracting(key.range))?.revision
         // Of an absent key, the history tells whether it was deleted since.
         let isKnown = current != nil || replica.store.history.holds(after: .end(of: after))
-        guard isKnown, (current ?? after) <= after else {
+        // A restore skips a million revisions for each second since the last one, and may have brought an
+        // older value back.
+        let skipped = max(replica.store.history.floor, after).rawValue - after.rawValue
+        let isRestored = skipped >= 1_000_000 && current != after
+        guard isKnown, !isRestored, (current ?? after) <= after else {
             reply(.changed, to: ticket)
             return
         }
@@ -263,13 +290,15 @@ extension ReadQuery {
     fileprivate var isWatch: Bool {
         switch self {
         case .watch, .resumedWatch, .currentState: true
-        case .tokens, .record, .records, .change, .events, .store, .backup, .leases, .lease, .keepAlive: false
+        case .tokens, .record, .records, .change, .events, .store, .backup, .leases, .lease, .keepAlive,
+            .keepAlives:
+            false
         }
     }
 
     fileprivate var needsLeaseTimes: Bool {
         switch self {
-        case .leases, .lease, .keepAlive: true
+        case .leases, .lease, .keepAlive, .keepAlives: true
         case .tokens, .record, .records, .change, .events, .store, .backup, .watch, .resumedWatch,
             .currentState:
             false

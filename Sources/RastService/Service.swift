@@ -108,6 +108,10 @@ public struct Service: ~Copyable {
         if state.cluster == 0 { state.cluster = replica.cluster?.high ?? 0 }
         state.revision = replica.store.revision
         state.historyFloor = replica.store.history.floor
+        state.previousFloor = replica.store.history.previousFloor
+        state.isCompacted = replica.store.history.lastCompaction ?? .empty > .empty
+        state.leaderlessReason =
+            state.hasLeader ? nil : replica.obstacle.map(NoLeaderReason.init) ?? .election
         // The entries that were just applied may be stamped by another clock, with a later time.
         state.clusterTime = max(replica.clusterTime, replica.store.clusterTime)
         if replica.stateIntegrity != .trusted {

@@ -235,23 +235,16 @@ func stream() throws {
     let listing = try #require(parsed.request.listing)
     #expect(listing.isStream)
     var walk = ListWalk(listing)
-    var content: [UInt8] = []
-    var lines: [UInt8] = []
+    var plain: [UInt8] = []
     var chunks = 0
     while !walk.isOver {
-        var out: [UInt8] = []
-        walk.appendChunk(from: store, now: .zero, bytesMax: 4_096, lines: &lines, to: &out)
-        #expect(out.count < 4_096 + 300)
-        #expect((out.suffix(5) == Array("0\r\n\r\n".utf8)[...]) == walk.isOver)
-        content += out
+        var lines: [UInt8] = []
+        walk.appendLines(from: store, now: .zero, bytesMax: 4_096, to: &lines)
+        #expect(lines.count < 4_096 + 300)
+        plain += lines
         chunks += 1
     }
     #expect(chunks > 10)
-    var decoder = BodyDecoder(.chunked, bodyBytesMax: .max)
-    var plain: [UInt8] = []
-    var offset = 0
-    while case .data(let range) = try decoder.next(content.span, at: &offset) { plain += content[range] }
-    #expect(decoder.isComplete && offset == content.count)
     let objects = try String(decoding: plain, as: UTF8.self).split(separator: "\n").map {
         try #require(JSONSerialization.jsonObject(with: Foundation.Data($0.utf8)) as? [String: Any])
     }
@@ -288,18 +281,16 @@ func limitedStream() throws {
     }
 }
 
-@Test("an empty stream has only the last chunk")
+@Test("an empty stream has no lines")
 func emptyStream() throws {
     let parsed = try ParsedRequest("GET /kv?delimiter=/", "Accept: application/x-ndjson|")
     var walk = ListWalk(try #require(parsed.request.listing))
     var lines: [UInt8] = []
-    var out: [UInt8] = []
-    walk.appendChunk(from: Store(), now: .zero, bytesMax: 100, lines: &lines, to: &out)
-    #expect(walk.isOver && out == Array("0\r\n\r\n".utf8))
+    walk.appendLines(from: Store(), now: .zero, bytesMax: 100, to: &lines)
+    #expect(walk.isOver && lines.isEmpty)
     walk = ListWalk(try #require(parsed.request.listing))
-    out = []
-    walk.appendChunk(from: store(["a/b", "a/c"]), now: .zero, bytesMax: 100, lines: &lines, to: &out)
-    #expect(String(decoding: out, as: UTF8.self) == "10\r\n{\"prefix\":\"a/\"}\n\r\n0\r\n\r\n")
+    walk.appendLines(from: store(["a/b", "a/c"]), now: .zero, bytesMax: 100, to: &lines)
+    #expect(String(decoding: lines, as: UTF8.self) == "{\"prefix\":\"a/\"}\n")
 }
 
 @Test(

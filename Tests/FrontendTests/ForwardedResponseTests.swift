@@ -24,10 +24,10 @@ struct ForwardedResponseTests {
     @Test("the reason of a 503 comes from its field or its member, never from other text")
     func unavailability() {
         #expect(
-            parse("503 X", "Rast-Error: shutting_down\r\n", #"{"code":14}"#)?.unavailability == .shuttingDown)
-        #expect(parse("503 X", "", #"{"detail":"code","code":"no_leader"}"#)?.unavailability == .noLeader)
-        #expect(parse("503 X", "", #"{"detail":"\"code\":\"no_leader\""}"#)?.unavailability == nil)
-        #expect(parse("200 OK", "", #"{"code":"no_leader"}"#)?.unavailability == nil)
+            parse("503 X", "Rast-Error: shutting_down\r\n", #"{"code":14}"#)?.cause == .shuttingDown)
+        #expect(parse("503 X", "", #"{"detail":"code","code":"no_leader"}"#)?.cause == .noLeader)
+        #expect(parse("503 X", "", #"{"detail":"\"code\":\"no_leader\""}"#)?.cause == nil)
+        #expect(parse("200 OK", "", #"{"code":"no_leader"}"#)?.cause == nil)
     }
 
     @Test("an interim response, and bytes without a complete head, are refused")

@@ -163,11 +163,15 @@ struct GRPCTests {
         #expect(http.call("KV/Put", [1: "a", 2: value(60_000)]).grpcStatus == 0 && stream.grpcStatus == 14)
     }
 
-    @Test("a node without a leader refuses only the calls that need one")
+    @Test("a node without a leader refuses only the calls that need one, and streams only after 3 s")
     func noLeader() throws {
         let lonely = LocalHTTP2(try LocalNode(of: 3))
-        let refused = lonely.call("Watch/Watch", nil, [("hasleader", "true")])
-        #expect(refused.grpcStatus == 14 && refused["grpc-message"] == "etcdserver: no leader")
+        let early = lonely.call("Watch/Watch", nil, [("hasleader", "true")])
+        #expect(lonely.call("KV/Range", [1: "a"], [("hasleader", "true")]).grpcStatus == 14 && !early.isOver)
+        lonely.node.wait(for: .milliseconds(3_100))
+        for stream in [early, lonely.call("Watch/Watch", nil, [("hasleader", "true")])] {
+            #expect(stream.grpcStatus == 14 && stream["grpc-message"] == "etcdserver: no leader")
+        }
         let stream = lonely.call("Watch/Watch")
         #expect(try lonely.send([[1: [1: "a"]]], on: stream).count == 1)
     }
@@ -175,7 +179,8 @@ struct GRPCTests {
     @Test("without a leader, a stream that needs one ends though its last messages are unread")
     func unreadWithoutLeader() throws {
         let slow = LocalHTTP2(http.node, window: 4)
-        let stream = slow.call("Lease/LeaseKeepAlive", [1: 7], [("hasleader", "true")])
+        let stream = slow.call("Lease/LeaseKeepAlive", nil, [("hasleader", "true")])
+        _ = try slow.send([[1: 7]], on: stream)
         let range = slow.call("KV/Range", [1: "a"], [("hasleader", "true")])
         let lonely = try LocalNode(of: 3)
         swap(&http.node.service, &lonely.service)

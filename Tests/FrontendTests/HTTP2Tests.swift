@@ -3,6 +3,7 @@ import RaftCore
 import RastFrontend
 import RastKeyValue
 import RastSimulation
+import TestSupport
 import Testing
 
 @Suite("HTTP/2")
@@ -120,15 +121,22 @@ struct HTTP2Tests {
         #expect(try http.node.metric("rast_http_connection_bytes") == 0)
     }
 
-    @Test("streams beyond the node's limit are refused until others end")
+    @Test("a connection has a share of the streams, and probes have a reserve")
     func streamLimit() throws {
         var settings = FrontendSettings(node: NodeID(1))
         settings.connectionBytesMax = 10 * 4_096
         let http = LocalHTTP2(try LocalNode.leader(settings))
-        let watches = (0..<10).map { _ in http.ask("GET", "/watch?key=a") }
-        #expect(watches.allSatisfy { $0.status == 200 } && http.ask("GET", "/livez").resetCode == 7)
-        http.client.cancel(watches[0])
+        let watches = (0..<40).map { _ in http.ask("GET", "/watch?key=a") }
+        #expect(watches.map(\.status) == Array(repeating: 200, count: 5) + Array(repeating: 503, count: 35))
+        #expect(watches[5].text.contains("--max-connection-memory"))
+        let refused = http.call("Watch/Watch")
+        #expect(
+            refused.grpcStatus == 14 && refused["grpc-message"]?.contains("--max-connection-memory") == true)
         #expect(http.ask("GET", "/livez").status == 200)
+        #expect(LocalHTTP2(http.node).ask("PUT", "/kv/b", "1").status == 201)
+        http.client.cancel(watches[0])
+        http.node.wait(for: .milliseconds(200))
+        #expect(http.ask("GET", "/kv/b").status == 200)
         http.pipe.hasClientEnded = true
         http.run()
         #expect(try http.node.metric("rast_watchers") == 0)
@@ -222,6 +230,31 @@ struct HTTP2Tests {
         http.client.send([1], on: upload, isLast: true)
         http.run()
         #expect(upload.status == 201 && upload.isComplete && http.pipe.hasNodeEnded)
+    }
+
+    @Test("a node that stops sends its settings only to a client that does not wait for them")
+    func mute() throws {
+        let node = try LocalNode.leader()
+        node.frontend.phase.isStopping = true
+        let (waiting, hasty) = (LocalHTTP2(node), LocalHTTP2(node))
+        #expect(hasty.ask("GET", "/readyz").status == 503)
+        waiting.run()
+        node.wait(for: .milliseconds(300))
+        waiting.run()
+        #expect(waiting.pipe.hasNodeEnded && !waiting.client.hasSettings)
+    }
+
+    @Test("priorities cost no time, however many streams they name")
+    func priorities() throws {
+        let http = LocalHTTP2(try LocalNode.leader())
+        let streams = (0..<4_000).map { _ in http.client.open("PUT", "/kv/a", hasBody: true) }
+        let opening = Clock.processorSeconds { http.run() }
+        for (earlier, later) in zip(streams, streams.dropFirst()) {
+            let parent = [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: (earlier.id | 1 << 31) >> $0) }
+            http.client.send(.priority, on: later.id, parent + [1])
+        }
+        #expect(Clock.processorSeconds { http.run() } < opening)
+        #expect(http.client.goAways.isEmpty)
     }
 
     @Test("a write that arrives with the answer to the farewell is not called unprocessed")

@@ -12,6 +12,7 @@ final class ThreeNodes {
     private var unanswered: [(sender: LocalNode, request: PeerRequest)] = []
     /// The messages from and to this node wait.
     var delayed: LocalNode?
+    private(set) var deliveredCount = 0
 
     var leader: LocalNode? { nodes.first { $0.service.state.isLeader } }
     var follower: LocalNode? { nodes.first { !$0.service.state.isLeader } }
@@ -48,6 +49,7 @@ final class ThreeNodes {
                 receiver.receive(request, body: request.head + request.body.flatMap { $0.bytes[$0.range] })
                 finishIteration(of: receiver)
                 hasDelivered = true
+                deliveredCount += 1
             }
         }
         return hasDelivered

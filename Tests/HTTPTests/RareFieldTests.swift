@@ -56,13 +56,3 @@ func namedTypes(field: String, isNamed: Bool) throws {
     let found = Accept(try head(bytes)).names("text/event-stream", in: bytes.span)
     #expect(found == isNamed)
 }
-
-@Test("the content of a chunk is found again, whatever it contains")
-func chunkContents() {
-    for content in ["a", "\n", "\r\n\r\n", String(repeating: "x\r\n", count: 5_000)] {
-        var chunk: [UInt8] = []
-        MessageWriter.appendChunk(Array(content.utf8).span, to: &chunk)
-        #expect(text(MessageWriter.data(ofChunk: chunk), of: chunk) == content)
-    }
-    #expect(MessageWriter.data(ofChunk: []).isEmpty)
-}

@@ -49,18 +49,18 @@ struct ApplyTests {
         #expect(isReadable(member.takeEffects()))
     }
 
-    @Test("a compaction is not applied in the iteration of the events that it drops")
+    @Test("the events that a compaction of the same iteration drops are kept for watchers")
     func compaction() {
         var member = Member(1, of: [1])
         member.elect()
         member.advance(10)
+        member.replica.progress.keepsEvents = true
         for key in ["a", "b"] { member.transact([.put(key: Array(key.utf8), value: [], contentType: [])]) }
         member.replica.administer(in: .pastRevisions, for: Ticket(2), until: member.later(10_000)) {
             Command.appendCompact(before: Revision(3), at: $0, to: &$1)
         }
         member.endIteration()
-        #expect(member.replica.store.history.count == 2 && member.replica.hasUnappliedEntries)
-        member.advance(10)
-        #expect(member.replica.store.history.count == 1 && !member.replica.hasUnappliedEntries)
+        #expect(member.replica.store.history.count == 1)
+        #expect(member.replica.progress.newEvents.map(\.revision) == [Revision(2), Revision(3)])
     }
 }

@@ -1,5 +1,5 @@
 // Errors as the status of a gRPC call.
-internal import RastHTTP
+public import RastHTTP
 internal import RastJSON
 
 extension EtcdError {
@@ -18,33 +18,42 @@ extension EtcdError {
         }
     }
 
-    /// The fields `grpc-status` and `grpc-message`, as lines.
-    public var grpcFields: [UInt8] {
-        var lines: [UInt8] = []
-        lines.append("grpc-status: ", code.rawValue)
-        lines.append(literal: "\r\ngrpc-message: ")
+    /// The status in a response that the leader has written for a forwarded call; nil if it has none.
+    public init?(grpc fields: Fields, in bytes: Span<UInt8>) {
+        guard let number = fields.next(named: "grpc-status", after: 0, in: bytes) else { return nil }
+        var text: [UInt8] = []
+        if let message = fields.next(named: "grpc-message", after: 0, in: bytes) {
+            _ = try? appendDecoded(message, in: bytes, plusIsSpace: false, to: &text)
+        }
+        let code = unsignedInteger(number, in: bytes).flatMap(RPCCode.init)
+        self.init(code ?? .unknown, String(decoding: text, as: UTF8.self))
+    }
+
+    /// The value of the field `grpc-message`.
+    public var grpcMessage: [UInt8] {
+        var encoded: [UInt8] = []
         // Clients limit the size of fields, and a text can quote a request.
         let bytes = text.utf8.prefix(1 << 10)
         for (offset, byte) in bytes.enumerated() {
             let isInnerSpace = byte == 0x20 && offset > 0 && offset < bytes.count - 1
             if isInnerSpace || (0x21...0x7E).contains(byte) && byte != UInt8(ascii: "%") {
-                lines.append(byte)
+                encoded.append(byte)
             } else {
-                lines += "%\(byte < 16 ? "0" : "")\(String(byte, radix: 16, uppercase: true))".utf8
+                encoded += "%\(byte < 16 ? "0" : "")\(String(byte, radix: 16, uppercase: true))".utf8
             }
         }
-        lines.append(literal: "\r\n")
-        return lines
+        return encoded
     }
 }
 
 extension ResponseWriter {
-    /// The status of HTTP is for metrics, logs and a node that has forwarded the call. The client gets 200.
+    /// The response to the node that has forwarded the call.
     func append(grpc error: EtcdError, cause: ErrorCode?, to out: inout [UInt8]) {
         MessageWriter.appendStatusLine(error.code.status, to: &out)
         begin("Content-Type: application/grpc\r\n", to: &out)
         if let cause { out.append(text: "Rast-Error: \(cause.rawValue)\r\n") }
-        out += error.grpcFields
+        field("grpc-status: ", error.code.rawValue, to: &out)
+        out += "grpc-message: ".utf8 + error.grpcMessage + "\r\n".utf8
         end(bodyBytes: 0, to: &out)
     }
 }

@@ -19,7 +19,8 @@ public struct EtcdError: Error, Equatable, Sendable {
         case unavailable = 14
         case unauthenticated = 16
 
-        var status: Int {
+        /// The status in JSON, between peers, and in metrics and logs.
+        public var status: Int {
             switch self {
             case .unknown: 500
             case .invalidArgument, .outOfRange: 400
@@ -56,6 +57,8 @@ public struct EtcdError: Error, Equatable, Sendable {
         case 409: self.init(.failedPrecondition, refusal.detail)
         case 413: self = .tooLarge
         case 429: self.init(.resourceExhausted, "etcdserver: too many requests")
+        case 503 where refusal.code == .tooManyConnections:
+            self.init(.unavailable, "etcdserver: \(refusal.detail)")
         case 408, 503, 504: self.init(.unavailable, "etcdserver: request timed out")
         case 507: self.init(.resourceExhausted, "etcdserver: mvcc: database space exceeded")
         default: self.init(.invalidArgument, refusal.detail)
@@ -82,7 +85,6 @@ extension ResponseWriter {
         return parts(head: head, body: message)
     }
 
-    /// The framer of gRPC sends the same fields for every success.
     private var etcdHead: StaticString { options.isForGRPC ? "HTTP/1.1 200 OK\r\n" : Self.object }
 
     /// `200` and the head of a stream of messages.
@@ -94,8 +96,6 @@ extension ResponseWriter {
 
     /// The response to `/health`.
     public func appendEtcdHealth(_ isHealthy: Bool, to out: inout [UInt8]) {
-        // A message of two bytes, whose field 1 is SERVING or NOT_SERVING.
-        if options.isForGRPC { return append(etcd: [0, 0, 0, 0, 2, 0x08, isHealthy ? 1 : 2], to: &out) }
         beginEtcd(isHealthy ? 200 : 503, to: &out)
         end(Array("{\"health\":\"\(isHealthy)\"}".utf8).span, to: &out)
     }
@@ -118,7 +118,6 @@ extension ResponseWriter {
 
     /// Unknown paths and methods get plain text, as from etcd.
     func append(forEtcd refusal: Refusal, to out: inout [UInt8]) {
-        if options.isForGRPC { return append(grpc: EtcdError(grpc: refusal), cause: refusal.code, to: &out) }
         guard refusal.code == .noRoute || refusal.allowing != nil else {
             return append(etcd: EtcdError(refusal), cause: refusal.code, to: &out)
         }

@@ -79,7 +79,7 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
     }
 
     /// The procedure of a method's path; nil if there is none.
-    static func find(method path: Span<UInt8>) -> EtcdCall? {
+    public static func find(method path: Span<UInt8>) -> EtcdCall? {
         var number: UInt8 = 0
         while let call = EtcdCall(rawValue: number) {
             let isFolder = call == .memberChange || call == .users

@@ -19,8 +19,11 @@ extension Request {
 
     /// Interprets a request whose content type is that of gRPC. Its host is not checked, since it need not
     /// have one: a web page shows itself by its origin.
+    ///
+    /// A client's deadline, `milliseconds` from now, extends the usual timeout up to the longest one.
     public init(
-        grpc head: borrowing RequestHead, in bytes: Span<UInt8>, limits: RequestLimits
+        grpc head: borrowing RequestHead, in bytes: Span<UInt8>, limits: RequestLimits,
+        within milliseconds: UInt64 = 0
     ) throws(Refusal) {
         if let origin = head[.origin] {
             try OriginPolicy.checkOrigin(bytes.extracting(origin), head, in: bytes, limits.originPolicy)
@@ -34,7 +37,9 @@ extension Request {
             )
         }
         self.init(.etcd, route)
-        (etcdCall, mayRedirect, timeoutMilliseconds) = (call, false, Request.etcdTimeoutMilliseconds)
+        (etcdCall, mayRedirect) = (call, false)
+        let wanted = call?.isDuplex == true ? 0 : min(milliseconds, Request.timeoutMillisecondsMax)
+        timeoutMilliseconds = max(wanted, Request.etcdTimeoutMilliseconds)
         // etcd reads a message that exceeds its limit by 512 KiB. The other routes need no token.
         let messageBytesMax = max(3 << 19, limits.valueBytesMax) + (512 << 10)
         bodyBytesMax = route == .etcd ? Request.grpcPrefixBytes + messageBytesMax : Request.objectBytesMax

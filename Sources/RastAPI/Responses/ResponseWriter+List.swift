@@ -137,18 +137,6 @@ private struct ListPage {
 }
 
 extension ListWalk {
-    /// Appends the next lines as one chunk of about `bytesMax` bytes, with at least one line. At the end of
-    /// the list, it also appends the last chunk. `lines` is overwritten.
-    public mutating func appendChunk(
-        from store: borrowing Store, now: ClusterTime, bytesMax: Int, lines: inout [UInt8],
-        to out: inout [UInt8]
-    ) {
-        lines.removeAll(keepingCapacity: true)
-        appendLines(from: store, now: now, bytesMax: bytesMax, to: &lines)
-        MessageWriter.appendChunk(lines.span, to: &out)
-        if isOver { MessageWriter.appendLastChunk(to: &out) }
-    }
-
     /// Appends lines until `lines` has about `bytesMax` bytes.
     public mutating func appendLines(
         from store: borrowing Store, now: ClusterTime, bytesMax: Int, to lines: inout [UInt8]

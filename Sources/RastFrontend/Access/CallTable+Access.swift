@@ -2,7 +2,6 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess
-internal import RastEtcdAPI
 internal import RastHTTP
 internal import RastIO
 internal import RastKeyValue
@@ -46,30 +45,17 @@ extension CallTable {
 
     /// Checks the keys, the range or the route against the grants. A transaction's body is checked when it is
     /// parsed.
-    func authorize(_ id: CallID) throws(Refusal) {
+    mutating func authorize(_ id: CallID) throws(Refusal) {
         guard !calls[id].isFromPeer, let caller = calls[id].caller,
             caller.token != nil || settings.access.isAudited
         else { return }
-        if let exchange = calls[id].etcd { return try authorize(exchange.request, exchange.call, caller) }
+        if let handler = calls[id].handler {
+            return try withCall(id) { call throws(Refusal) in try handler.checkRights(call) }
+        }
         if calls[id].hasRequest {
             caller.permission = Permission(for: calls[id].request, key: calls[id].key.copied)
         }
-        try caller.token?.require(caller.permission ?? .admin)
-    }
-
-    /// A stream checks each of its watches itself.
-    func authorize(_ request: EtcdRequest, _ call: EtcdCall, _ caller: Caller) throws(Refusal) {
-        let permissions = request.permissions
-        let isSingle = permissions.count == 1 && call != .watch
-        if isSingle {
-            caller.permission = permissions[0]
-        } else {
-            caller.audit { $0.operations = permissions }
-        }
-        guard let token = caller.token, let lacking = permissions.first(where: { !token.has($0) }) else {
-            return
-        }
-        if call == .watch { caller.audit { $0.isDenied = true } } else { try token.require(lacking) }
+        try caller.requirePermission()
     }
 
     /// The sender on a connection that may be older than the cluster's first token.
@@ -105,7 +91,7 @@ extension CallTable {
     @inline(never)
     private mutating func renewAccess(_ id: CallID) -> Bool {
         guard let refusal = lapse(id) else { return true }
-        if calls[id].isReceiving, mayAskForTokens(after: refusal, id) {
+        if calls[id].phase.isReceiving, mayAskForTokens(after: refusal, id) {
             askForTokens(id)
         } else {
             refuse(id, refusal)
@@ -135,30 +121,25 @@ extension CallTable {
     /// connections of peers whose secret was removed.
     mutating func reviewAccess() {
         guard access.beginsReview(at: now) else { return }
-        for id in ids where calls.contains(id) && !calls[id].isFromPeer {
+        for id in ids where !calls[id].isFromPeer {
             if let secret = calls[id].caller?.session?.secret,
                 access.credentials.secrets?.all.contains(secret) != true
             {
                 close(id)
                 continue
             }
-            let isRead =
-                calls[id].request.action.traits.contains(.read) || calls[id].etcd?.needsLeader == false
-            let isUnchecked = calls[id].tokenCheck.generation == nil
-            switch calls[id].phase {
-            case .watching, .following, .streaming, .encoding, .listening:
+            let phase = calls[id].phase
+            if calls[id].hasOpenStream || phase.isStreaming {
                 if let refusal = lapse(id) { cutOff(id, EtcdError(grpc: refusal)) }
-            // A write is judged at its place in the log. Any other reply is checked when it comes.
-            case .waiting where !isRead, .idle, .submitting, .forwarded, .multiplexing:
                 continue
-            // It has asked for the tokens, or waits for a leader that it can ask.
-            case .waiting where isUnchecked, .receiving where isUnchecked: continue
-            case .polling, .receiving, .waiting:
-                guard let refusal = lapse(id) else { continue }
-                watches.leave(&calls[id])
-                // A further request on this connection would get the service's late reply.
-                refuse(id, refusal, closing: true)
             }
+            // A write is judged at its place in the log. Without a generation, the call has asked for the
+            // tokens, or waits for a leader that it can ask.
+            guard phase.isPolling || phase.isReceiving || phase.isWaiting && !phase.mayHaveWritten,
+                calls[id].tokenCheck.generation != nil, let refusal = lapse(id)
+            else { continue }
+            // A further request on this connection would get the service's late reply.
+            refuse(id, refusal, closing: true)
         }
     }
 
@@ -176,7 +157,7 @@ extension CallTable {
     /// Has the request begin again when this node has all tokens that the leader has.
     mutating func askForTokens(_ id: CallID) {
         calls[id].tokenCheck = TokenCheck(generation: nil, confirmation: .awaited)
-        ask(.read(.tokens, .current), for: id)
+        ask(.read(.tokens, .current), isWrite: false, for: id)
     }
 
     /// Takes the reply to ``askForTokens(_:)``. After a failure, only a node whose tokens

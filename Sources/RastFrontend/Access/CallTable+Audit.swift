@@ -59,7 +59,7 @@ extension CallTable {
             record.memberURL = new.map { Array($0.url.utf8) }
         case .transfer: record.member = calls[id].message.body?.withSpan { (try? TransferRequest($0))?.id }
         case .changeTokens where request.route == .tokens:
-            let token = try? RestAPI.token(in: calls[id].message.body ?? ByteSlice([]))
+            let token = try? AccessToken.wanted(in: calls[id].message.body ?? ByteSlice([]))
             record.changedToken = token.map { Array($0.name.utf8) }
         case .changeTokens: record.changedToken = calls[id].key.copied
         default: return

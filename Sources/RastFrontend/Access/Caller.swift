@@ -55,6 +55,9 @@ public final class Caller {
         self.isAtPeerPort = isAtPeerPort
     }
 
+    /// Requires the right that the head of its latest request needs.
+    func requirePermission() throws(Refusal) { try token?.require(permission ?? .admin) }
+
     /// The same proofs, for a stream that has a token of its own.
     func forStream() -> Caller {
         let copy = Caller(address: address, isLoopback: isLoopback, isAtPeerPort: isAtPeerPort)

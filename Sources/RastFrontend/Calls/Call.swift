@@ -1,7 +1,6 @@
 // One request and its response, independent of the connection that carries them (decision 27).
 internal import RaftCore
 internal import RastAPI
-internal import RastEtcdAPI
 internal import RastHTTP
 internal import RastIO
 internal import RastJSON
@@ -17,33 +16,6 @@ typealias CallID = SlotToken
 /// An HTTP/1.1 connection uses one call for all its requests. A forwarded request has a call of its own, and
 /// so has each open stream of HTTP/2.
 struct Call: ~Copyable {
-    enum CallPhase {
-        /// There is no request. Earlier responses may still be unsent.
-        case idle
-        /// The head is checked. The request is dispatched once its body is complete.
-        case receiving
-        /// The service or an owner has the call, and continues it.
-        case waiting
-        /// The service is about to take a peer's request.
-        case submitting
-        /// The leader has the request.
-        case forwarded(to: NodeID)
-        /// A long poll: the read waits for its key to change.
-        case polling
-        /// Events are sent as they come.
-        case watching
-        /// A request of etcd's API reads the store again, once the kernel has its last messages.
-        case following
-        /// A list is sent in chunks.
-        case streaming(ListStream)
-        /// Another thread makes the response.
-        case encoding(BackgroundResponse)
-        /// A call of gRPC waits for its client's next message.
-        case listening
-        /// The connection speaks HTTP/2. Its requests are those of other calls.
-        case multiplexing(HTTP2Connection)
-    }
-
     /// The state of the other end, which outlasts a request.
     struct Sender {
         /// It has sent a request of a peer, so it may be idle for longer.
@@ -52,7 +24,6 @@ struct Call: ~Copyable {
         var isReserved = false
         /// It sends no more; its earlier bytes may still be unread.
         var isEnding = false
-        var usesHTTP2 = false
     }
 
     /// Nil for a request that a peer has forwarded, and for a stream.
@@ -62,12 +33,11 @@ struct Call: ~Copyable {
     var origin: PeerRequestID?
     var sender = Sender()
     var caller: Caller?
-    var phase = CallPhase.idle
+    var phase = CallPhase()
     var message = RequestMessage()
     var sink: ResponseSink
     var memory = CallMemory()
-    /// When it times out, and the soonest moment for which a timer is set.
-    var timer = (deadline: UInt64.max, firesAt: UInt64.max)
+    var deadline = Deadline()
     /// The deadline that a client of gRPC has set. No timer is later.
     var expiresAt = UInt64.max
     /// It is in ``Schedule/runnable``, or ``ResponseScheduler`` has paused it.
@@ -80,27 +50,32 @@ struct Call: ~Copyable {
     var startedAt: UInt64 = 0
     /// When it first had to wait for the next leader; 0 if it did not.
     var heldAt: UInt64 = 0
-    /// The long poll is over, and the key is read now.
-    var hasPolled = false
     /// ``ResponseScheduler`` counts its response among the long ones.
     var isLong = false
     var tokenCheck = TokenCheck()
-    /// The token that the request creates, until the cluster has it.
-    var newToken: NewToken?
-    var etcd: EtcdExchange?
     /// Its response is made from an old state of the store.
     var pin: StorePin?
-    var watcher: Watcher?
+    /// The state of its API; nil for a request that needs none.
+    var handler: (any CallHandler)?
+    /// Its subscriptions, while it waits for changes.
+    var waiter: Waiter?
+    /// Its handler is to get ``CallChange/woken``.
+    var isWoken = false
+
+    /// Forgets the request's head and body.
+    mutating func releaseRequest() {
+        message.clear()
+        stream?.clear()
+        (hasRequest, heldAt) = (false, 0)
+        (memory.inputBytes, memory.parsedBytes) = (0, 0)
+    }
 
     /// Forgets the request.
     mutating func clear() {
-        phase = .idle
-        message.clear()
-        stream?.clear()
-        (hasRequest, heldAt, hasPolled, expiresAt) = (false, 0, false, .max)
-        (memory.inputBytes, memory.parsedBytes) = (0, 0)
-        newToken = nil
-        etcd = nil
+        phase.finish()
+        releaseRequest()
+        (expiresAt, isWoken) = (.max, false)
+        handler = nil
         pin = nil
     }
 
@@ -108,43 +83,23 @@ struct Call: ~Copyable {
 
     /// Whether a peer has checked and forwarded it.
     var isFromPeer: Bool { origin != nil }
-    var isIdle: Bool { if case .idle = phase { true } else { false } }
-    var isReceiving: Bool { if case .receiving = phase { true } else { false } }
-    var isWaiting: Bool { if case .waiting = phase { true } else { false } }
-    var isForwarded: Bool { if case .forwarded = phase { true } else { false } }
-    var isPolling: Bool { if case .polling = phase { true } else { false } }
-    var isListening: Bool { if case .listening = phase { true } else { false } }
+    /// Whether its response is sent as the messages and the status of gRPC.
+    var speaksGRPC: Bool { stream != nil && message.isGRPC }
     /// Whether its client sends messages while it gets responses.
-    var isDuplex: Bool { stream != nil && message.isGRPC && request.etcdCall?.isDuplex == true }
-    var coding: EtcdCoding { message.isGRPC ? .protobuf : .json }
-    var http2: HTTP2Connection? { if case .multiplexing(let http2) = phase { http2 } else { nil } }
-    var background: BackgroundResponse? { if case .encoding(let response) = phase { response } else { nil } }
+    var isDuplex: Bool { speaksGRPC && request.etcdCall?.isDuplex == true }
+    /// Whether it has sent the head of a stream that has no end of its own.
+    var hasOpenStream: Bool { waiter?.terms != nil }
 
-    /// Whether chunks of a response are still to be made.
-    var isStreaming: Bool { if case .streaming = phase { true } else { background != nil } }
-
-    /// A client of HTTP/2 answers frames. If that met a closed socket, the reset would drop the responses
-    /// that it has not read. So after the last frame, it has until the connection's deadline to close first.
-    var mayHaveUnreadFrames: Bool {
-        sender.usesHTTP2 && (http2 == nil || sink.transport?.unacknowledgedBytes ?? 0 > 0)
-    }
-
-    /// Whether a response is owed, or not sent completely. Incomplete requests do not count.
+    /// Whether a response is owed, or not sent completely. Incomplete requests do not count. Peers always
+    /// have further requests, and repeat them.
     var isInFlight: Bool {
-        switch phase {
-        case .waiting, .submitting, .forwarded, .following: true
-        // The kernel does not take everything, or there are further requests. Peers always have further ones,
-        // and repeat them.
-        case .idle, .receiving, .polling, .watching, .streaming, .encoding, .listening, .multiplexing:
-            sink.blockedSince != nil || sink.isSending || isRunnable && !sender.isPeer
-                || http2?.awaitsFarewell == true
-        }
+        phase.awaitsReply || sink.blockedSince != nil || sink.isSending || isRunnable && !sender.isPeer
     }
 
     /// Since when its client does not read, or a body or a message is incomplete; nil if neither holds.
     var stalledSince: UInt64? {
         if let since = sink.blockedSince { return since }
-        if isReceiving, !isFromPeer { return startedAt }
+        if phase.isReceiving, !isFromPeer { return startedAt }
         return isDuplex && stream?.body.isEmpty == false ? stream?.pendingSince : nil
     }
 
@@ -153,7 +108,7 @@ struct Call: ~Copyable {
         let unsent = sink.buffer.bytesHeld
         return memory.requestBytes + sink.peerRequests.bytesHeld
             + (stream == nil ? BufferPool.excess(unsent) : HTTP2Stream.excess(unsent))
-            + (background?.bytesHeld(besideUnsent: unsent) ?? 0)
+            + (phase.background?.bytesHeld(besideUnsent: unsent) ?? 0)
     }
 
     // The request -----------------------------------------------------------------------------------------

@@ -26,16 +26,52 @@ struct ResponseContext {
 }
 
 extension CallTable {
-    /// Answers that there is no result: where else to ask, or what is known of the outcome.
-    mutating func fail(_ id: CallID, _ failure: ServiceFailure) {
-        if let exchange = calls[id].etcd, exchange.isStreaming {
-            return EtcdAPI.interrupt(exchange, by: failure, id, &self)
+    /// Answers that there is no result, unless the call can go on: in another way, or with the next leader.
+    mutating func fail(_ id: CallID, _ cause: ServiceFailure) {
+        if recovers(id, from: cause) { return }
+        let failure = calls[id].phase.failure(cause)
+        if !calls[id].hasRequest || !forwarder.holds(id, failure, &self) { reject(id, failure) }
+    }
+
+    mutating func recovers(_ id: CallID, from cause: ServiceFailure) -> Bool {
+        guard let handler = calls[id].handler else { return false }
+        return withCall(id) { handler.recovers(from: cause, $0) }
+    }
+
+    /// Answers with a refusal. `closing`: nothing more can be read on the connection.
+    mutating func refuse(_ id: CallID, _ refusal: Refusal, closing: Bool = false) {
+        if refusal.deniesAccess { calls[id].caller?.audit { $0.isDenied = true } }
+        // A peer would take the refusal for the response to an earlier request, which may be applied.
+        guard calls[id].sink.peerRequests.isEmpty else {
+            count(id, status: refusal.status)
+            return stopReading(id)
         }
-        guard calls[id].hasRequest, !forwarder.holds(id, failure, &self) else { return }
+        reject(id, calls[id].phase.failure(.refused(refusal)), closing: closing)
+    }
+
+    /// Sends a failure, which may precede the end of its request.
+    mutating func reject(_ id: CallID, _ failure: CallFailure, closing: Bool = false) {
+        if calls[id].phase.isClosed { return }
+        if calls[id].hasOpenStream { return interruptStream(id, .failure(failure.cause)) }
+        let isLast = closing || calls[id].message.isUnreadable
+        if calls[id].message.isGRPC {
+            let isStream = calls[id].speaksGRPC && calls[id].message.isDuplex
+            append(id, Response(grpc: failure, isStream: isStream))
+        } else {
+            appendHTTP(failure, id, closing: isLast)
+        }
+        if let handler = calls[id].handler { withCall(id) { handler.cancel($0) } }
+        if isLast { stopReading(id) } else { finish(id) }
+    }
+
+    private mutating func appendHTTP(_ failure: CallFailure, _ id: CallID, closing: Bool) {
         let (message, request) = (calls[id].message, calls[id].request)
+        if invitesBody(before: failure, message) {
+            MessageWriter.appendContinue(to: &calls[id].sink.buffer.bytes)
+        }
         let mayRedirect = request.mayRedirect && !calls[id].isFromPeer
-        respondEarly(id, closing: false, continuing: true) { writer, out in
-            switch failure {
+        append(id, closing: closing) { writer, out in
+            switch failure.cause {
             case .notLeader(let leader, let url?, _) where mayRedirect:
                 message.bytes.withSpan {
                     writer.appendRedirect(
@@ -47,57 +83,23 @@ extension CallTable {
                 writer.appendTimeout(request.action.traits.contains(.read) ? nil : outcome, to: &out)
             case .storeFull(let bytes, let bytesMax):
                 writer.appendStoreFull(bytes: UInt64(bytes), bytesMax: UInt64(bytesMax), to: &out)
+            case .refused(let refusal) where refusal.code == .unauthorized:
+                let offersBasic = message.field(named: "x-requested-with") == nil
+                writer.appendUnauthorized(refusal, offersBasic: offersBasic, to: &out)
             case .refused(let refusal): writer.append(refusal, to: &out)
             }
         }
     }
 
-    /// Answers with a refusal. `closing`: nothing more can be read on the connection.
-    mutating func refuse(_ id: CallID, _ refusal: Refusal, closing: Bool = false) {
-        if refusal.deniesAccess { calls[id].caller?.audit { $0.isDenied = true } }
-        // A stream that has begun can only be cut off.
-        if calls[id].etcd?.isStreaming == true { return endMessages(id, EtcdError(grpc: refusal)) }
-        // A peer would take the refusal for the response to an earlier request, which may be applied.
-        guard calls[id].sink.peerRequests.isEmpty else {
-            count(id, status: refusal.status)
-            return stopReading(id)
-        }
-        // A caller without access is not invited to send its body, unless it would hang otherwise.
-        let isInvited =
-            !refusal.deniesAccess
-            || calls[id].message.field(named: "user-agent")?.starts(with: "Java".utf8) == true
-        let isUnauthorized = refusal.code == .unauthorized
-        let offersBasic = isUnauthorized && calls[id].message.field(named: "x-requested-with") == nil
-        respondEarly(id, closing: closing, continuing: isInvited) {
-            guard isUnauthorized else { return $0.append(refusal, to: &$1) }
-            $0.appendUnauthorized(refusal, offersBasic: offersBasic, to: &$1)
-        }
-    }
-
-    /// Writes a response that may precede the end of its request.
-    ///
-    /// Without `100 Continue` before it, Java 17's HttpClient never returns. Other clients see the response
-    /// at the same moment, and stop sending. For a very large body it is left out, so that none is sent.
-    private mutating func respondEarly(_ id: CallID, closing: Bool, continuing: Bool, _ write: Writing) {
-        let isLast = closing || calls[id].message.isUnreadable
-        if continuing, calls[id].message.awaitsContinue {
-            var bodyBytes = 0
-            if case .length(let length) = calls[id].message.head.framing { bodyBytes = length }
-            if bodyBytes <= 8 << 20 { MessageWriter.appendContinue(to: &calls[id].sink.buffer.bytes) }
-        }
-        append(id, closing: isLast, write)
-        if let exchange = calls[id].etcd, exchange.standing != nil {
-            // A further request of this connection would get the reply to the withdrawal.
-            EtcdAPI.withdraw(exchange, id, &self)
-            return stopReading(id)
-        }
-        if isLast { stopReading(id) } else { finish(id) }
-    }
-
-    /// Ends a stream of etcd's API after the messages that are written. Only gRPC can name the reason.
-    mutating func endMessages(_ id: CallID, _ status: EtcdError) {
-        calls[id].stream?.endStatus = status
-        stopReading(id)
+    /// Without `100 Continue` before a failure, Java 17's HttpClient never returns. Other clients see the
+    /// failure at the same moment, and stop sending. For a very large body it is left out, so that none is
+    /// sent.
+    private func invitesBody(before failure: CallFailure, _ message: RequestMessage) -> Bool {
+        guard message.awaitsContinue else { return false }
+        if case .length(let length) = message.head.framing, length > 8 << 20 { return false }
+        // A caller without access is not invited, unless it would hang otherwise.
+        guard case .refused(let refusal) = failure.cause, refusal.deniesAccess else { return true }
+        return message.field(named: "user-agent")?.starts(with: "Java".utf8) == true
     }
 
     /// Drops the request, and ends the connection or the stream after the responses that are written.
@@ -116,7 +118,7 @@ extension CallTable {
         let duration = now - calls[id].startedAt
         let route = calls[id].route
         responses.uncounted.append((route, calls[id].message.head.method, status, duration))
-        if case .terraform? = route { RestAPI.logTerraform(id, status: status, self) }
+        if case .terraform? = route { withCall(id) { RestAPI.logTerraform(status: status, $0) } }
         if access.settings.isAudited { audit(id, status: status) }
         if duration >= settings.slowRequest.nanoseconds { logSlow(id, status, duration) }
     }

@@ -112,19 +112,27 @@ extension CallTable {
     ///
     /// A request that `isLasting` is never slow, so it must not hold the memory that others wait for.
     mutating func holdRequest(parsedBytes bytes: Int, isLasting: Bool, _ id: CallID) -> Bool {
-        if bytes > (isLasting ? MemoryBudget.smallLastingBytesMax : BufferPool.bufferBytes) {
-            guard hasMemory(for: shares.required(for: bytes), id) else { return false }
-            calls[id].memory.parsedBytes = bytes
-            updateMemory(id)
-        }
-        let held = calls[id].memory.requestBytes
+        let parsed =
+            bytes > (isLasting ? MemoryBudget.smallLastingBytesMax : BufferPool.bufferBytes) ? bytes : 0
         // A stream of gRPC is counted again with each batch of its messages.
-        let more = held - calls[id].memory.lastingBytes
-        guard isLasting, more != 0 else { return true }
-        guard more < 0 || memory.lastingBytes + more <= shares.lastingBytesMax else { return false }
-        calls[id].memory.lastingBytes = held
-        memory.add(lasting: more)
+        let growth = parsed - calls[id].memory.parsedBytes
+        let lasting = isLasting ? calls[id].memory.inputBytes + parsed - calls[id].memory.lastingBytes : 0
+        if growth == 0, lasting == 0 { return true }
+        guard lasting <= 0 || memory.lastingBytes + lasting <= shares.lastingBytesMax else {
+            logLimit("watches and waiting requests hold a quarter of --max-connection-memory")
+            return false
+        }
+        guard growth <= 0 || reserve(shares.required(for: growth), for: id) else { return false }
+        calls[id].memory.parsedBytes = parsed
+        calls[id].memory.lastingBytes += lasting
+        memory.add(lasting: lasting)
+        updateMemory(id)
         return true
+    }
+
+    /// Tells the operator which limit has refused a client.
+    func logLimit(_ text: String) {
+        host.log(LogMessage(.warning, "refused a client: \(text)", limitedAs: LimitedMessages(text)))
     }
 
     /// Whether so many responses are unread or owed that the next request must wait.
@@ -141,29 +149,33 @@ extension CallTable {
         memory.bytesHeld > shares.cutOffBytes && calls[id].memory.bytesCounted > 0 && !calls[id].sender.isPeer
     }
 
-    /// Whether a call may hold `count` further bytes. Slow calls are closed for it if need be.
-    mutating func hasMemory(for count: Int, _ id: CallID) -> Bool {
+    /// Whether a call may hold `count` further bytes. Slow calls lose their buffers for it if need be.
+    mutating func reserve(_ count: Int, for id: CallID) -> Bool {
         let limit = bytesMax(id)
-        if memory.bytesHeld + count <= limit { return true }
+        return memory.bytesHeld + count <= limit || evict(downTo: limit - count, sparing: id)
+    }
+
+    /// The same, except that small buffers and responses are always granted.
+    mutating func reserve(ifLarge count: Int, for id: CallID) -> Bool {
+        count <= BufferPool.bufferBytes || reserve(count, for: id)
+    }
+
+    /// Returns how large a response may become whose size is not known in advance.
+    mutating func reserveResponse(_ id: CallID) -> Int {
+        _ = reserve(ListRequest.pageBytesMax, for: id)
+        return max(bytesMax(id) - memory.bytesHeld, BufferPool.bufferBytes)
+    }
+
+    /// Returns whether all connections together hold at most `bytesMax` afterwards. `one` is a call, or the
+    /// name of a connection of HTTP/2.
+    mutating func evict(downTo bytesMax: Int, sparing one: SlotToken) -> Bool {
         releaseLargeEvents(isMemoryShort: true)
         if now >= memory.checkedAt + ConnectionMemory.checkInterval {
             memory.checkedAt = now
-            closeSlow(except: id, downTo: limit - count)
-            memory.reclaimFromOthers(downTo: limit - count, host)
+            closeSlow(except: one, downTo: bytesMax)
+            memory.reclaimFromOthers(downTo: bytesMax, host)
         }
-        return memory.bytesHeld + count <= limit
-    }
-
-    /// The opposite of ``hasMemory(for:_:)``, except that small buffers and responses are always granted.
-    mutating func lacksMemory(forLarge count: Int, _ id: CallID) -> Bool {
-        count > BufferPool.bufferBytes && !hasMemory(for: count, id)
-    }
-
-    /// How large a response may become whose size is not known in advance.
-    mutating func responseBytesMax(_ id: CallID) -> Int {
-        // Has slow calls closed where memory is short.
-        _ = hasMemory(for: ListRequest.pageBytesMax, id)
-        return max(bytesMax(id) - memory.bytesHeld, BufferPool.bufferBytes)
+        return memory.bytesHeld <= bytesMax
     }
 
     private func bytesMax(_ id: CallID) -> Int {
@@ -179,32 +191,32 @@ extension CallTable {
 
     /// Releases large events that no watcher needs, and updates the sum.
     mutating func releaseLargeEvents(isMemoryShort: Bool = false) {
-        watches.releaseLargeEvents(at: now, isMemoryShort: isMemoryShort)
+        largePortions.releaseUnused(at: now, isMemoryShort: isMemoryShort)
         updateEventMemory()
     }
 
     mutating func updateEventMemory() {
-        let bytes = watches.bytesHeld
+        let bytes = largePortions.bytesHeld
         memory.add(bytes - exchange(&memory.eventBytes, with: bytes))
     }
 
     /// Ends a response for which there is no memory.
     mutating func abandon(_ id: CallID) {
-        if let response = calls[id].background { response.abandon(id, &self) } else { close(id) }
+        if let response = calls[id].phase.background { response.abandon(id, &self) } else { close(id) }
     }
 
     /// Ends the responses whose copies of the store hold too much.
     mutating func abandonRevoked() {
         guard memory.takeRevocations() else { return }
-        for id in ids where calls.contains(id) && calls[id].pin?.isRevoked == true { abandon(id) }
+        for id in ids where calls[id].pin?.isRevoked == true { abandon(id) }
     }
 
     // Streams without memory ------------------------------------------------------------------------------
 
     /// Whether there is memory for the next part of a stream. If not, the stream continues when there is.
-    mutating func hasStreamMemory(for count: Int, _ id: CallID) -> Bool {
+    mutating func reserveForStream(_ count: Int, for id: CallID) -> Bool {
         let count = shares.required(for: count)
-        if isNextForPeer(id), hasMemory(for: count, id) { return true }
+        if isNextForPeer(id), reserve(count, for: id) { return true }
         if exchange(&calls[id].memory.bytesAwaited, with: count) == nil { memory.starved.append(id) }
         return false
     }
@@ -213,28 +225,28 @@ extension CallTable {
     ///
     /// Responses go to a peer in order. One that is made early would hold memory that an earlier one awaits.
     private func isNextForPeer(_ id: CallID) -> Bool {
-        guard let origin = calls[id].origin, calls.contains(origin.call) else { return true }
+        guard let origin = calls[id].origin, isOpen(origin.call) else { return true }
         return calls[origin.call].sink.peerRequests.isFirst(origin.number)
             && calls[origin.call].sink.buffer.count < ResponseSink.unsentBytesMax
     }
 
     /// Whether the connection of a forwarded request has ended.
-    func hasLostPeer(_ id: CallID) -> Bool { calls[id].origin.map { !calls.contains($0.call) } ?? false }
+    func hasLostPeer(_ id: CallID) -> Bool { calls[id].origin.map { !isOpen($0.call) } ?? false }
 
     /// Continues streams for which there is memory now.
     mutating func resumeStarved() {
-        guard let first = memory.starved.first(where: { calls.contains($0) }) else {
+        guard let first = memory.starved.first(where: { isOpen($0) }) else {
             memory.starved = []
             return
         }
-        // Has slow calls closed for the one that has waited for the longest time.
-        _ = hasMemory(for: calls[first].memory.bytesAwaited ?? 0, first)
+        // For the one that has waited for the longest time.
+        _ = reserve(calls[first].memory.bytesAwaited ?? 0, for: first)
         var free = settings.connectionBytesMax - memory.bytesHeld
-        for id in exchange(&memory.starved, with: []) where calls.contains(id) {
+        for id in exchange(&memory.starved, with: []) where isOpen(id) {
             // A stream that needs more than there is waits on. It would keep the loop busy otherwise.
             let bytes = calls[id].memory.bytesAwaited ?? 0
             let mustWait = bytes > free + bytesMax(id) - settings.connectionBytesMax || !isNextForPeer(id)
-            if mustWait, !hasLostPeer(id), calls[id].background?.delaysPeer(id, self) != true {
+            if mustWait, !hasLostPeer(id), calls[id].phase.background?.delaysPeer(id, self) != true {
                 memory.starved.append(id)
             } else {
                 if !mustWait { free -= bytes }
@@ -252,49 +264,68 @@ extension CallTable {
         if bytesMax == .max { return }
         releaseLargeEvents(isMemoryShort: true)
         if memory.bytesHeld > bytesMax { closeSlow(except: nil, downTo: bytesMax) }
-        // A lower size has rung the doorbell again.
+        // If this fails, another thread wants more memory and will wake us.
         _ = identity.share.wantedBytesMax.compareExchange(
             expected: bytesMax, desired: .max, ordering: .releasing)
     }
 
-    /// Whether a further stream may begin. At the limit, those end that only wait for their clients.
-    mutating func admitsStream() -> Bool {
-        var isFull: Bool { identity.group.streams.load(ordering: .relaxed) >= shares.streamsMax }
-        guard isFull, now >= memory.streamsCheckedAt + ConnectionMemory.slowWatcherNanoseconds else {
-            return !isFull
+    /// How many further streams a connection may open; 0 or less if it has its share.
+    ///
+    /// A connection has at most as many as remain free for the others, and always one. Where that is short,
+    /// streams end that only wait for their clients.
+    mutating func reserveStreams(on connection: HTTP2Connection) -> Int {
+        var room: Int {
+            let free = shares.streamsMax - identity.group.streams.load(ordering: .relaxed)
+            return max(free, 1) - connection.callCount
+        }
+        guard room <= 0, now >= memory.streamsCheckedAt + ConnectionMemory.slowWatcherNanoseconds else {
+            return room
         }
         memory.streamsCheckedAt = now
         for id in ids where calls[id].stream != nil {
-            let isKept = calls[id].isIdle && calls[id].sink.isEmpty
-            let isOwed = calls[id].isIdle || calls[id].isReceiving
+            let isKept = calls[id].phase.isIdle && calls[id].sink.isEmpty && !calls[id].sink.isUnflushed
+            let isOwed = calls[id].phase.isIdle || calls[id].phase.isReceiving
             let since = calls[id].stalledSince ?? now
             if isKept || isOwed && since + ConnectionMemory.slowNanoseconds <= now { close(id) }
         }
-        return !isFull
+        return room
     }
 
-    /// Closes slow calls, the slowest first, until all together hold at most `bytesMax`.
-    private mutating func closeSlow(except one: CallID?, downTo bytesMax: Int) {
-        var slow: [(isWatcher: Bool, since: UInt64, id: CallID)] = []
-        // A stream would end with its connection.
-        let own = one.flatMap { calls[$0].stream?.connection.id }
-        for id in ids where id != one && id != own {
-            guard calls[id].memory.bytesCounted > 0 || !calls[id].sink.largeEvents.isEmpty,
+    /// Closes slow calls and connections, the slowest first, until all together hold at most `bytesMax`.
+    private mutating func closeSlow(except one: SlotToken?, downTo bytesMax: Int) {
+        var slow: [(isWatcher: Bool, since: UInt64, id: SlotToken, connection: HTTP2Connection?)] = []
+        for id in ids where id != one {
+            guard calls[id].memory.bytesCounted > 0 || !calls[id].sink.largePortions.isEmpty,
                 let since = calls[id].stalledSince
             else { continue }
             let lastProgress = calls[id].sink.progress.at
-            if calls[id].watcher?.form != nil, lastProgress + ConnectionMemory.slowWatcherNanoseconds <= now {
-                slow.append((true, lastProgress, id))
+            if calls[id].hasOpenStream, calls[id].sink.blockedSince != nil,
+                lastProgress + ConnectionMemory.slowWatcherNanoseconds <= now
+            {
+                slow.append((true, lastProgress, id, nil))
             } else if since + ConnectionMemory.slowNanoseconds <= now {
-                slow.append((false, since, id))
+                slow.append((false, since, id, nil))
             }
+        }
+        // A stream would end with its connection.
+        let own = one.flatMap { isOpen($0) ? calls[$0].stream?.connection.name : $0 }
+        for connection in multiplexed.all where connection.name != own && connection.bytesCounted > 0 {
+            guard let since = connection.sink.blockedSince, since + ConnectionMemory.slowNanoseconds <= now
+            else { continue }
+            slow.append((false, since, connection.name, connection))
         }
         slow.sort { $0.isWatcher == $1.isWatcher ? $0.since < $1.since : $0.isWatcher }
         // A little more than needed, or the next request would look for slow calls again.
         let goal = bytesMax - settings.connectionBytesMax / 8
         var count = 0
-        for (isWatcher, _, id) in slow where memory.bytesHeld > goal && calls.contains(id) {
-            if calls[id].isReceiving { refuse(id, .bodyMemoryFull, closing: true) } else { close(id) }
+        for (isWatcher, _, id, connection) in slow where memory.bytesHeld > goal {
+            if let connection {
+                connection.close(&self)
+            } else if calls[id].phase.isReceiving, calls[id].handler == nil {
+                refuse(id, .bodyMemoryFull, closing: true)
+            } else {
+                close(id)
+            }
             if isWatcher { releaseLargeEvents(isMemoryShort: true) }
             count += 1
         }

@@ -11,9 +11,11 @@ internal import RastWire
 extension CallTable {
     /// The call's message has a complete head. Afterwards the call is receiving, waiting or refused.
     mutating func begin(_ id: CallID) {
-        calls[id].phase = .receiving
+        calls[id].phase.receive()
         calls[id].startedAt = now
-        calls[id].sink.hasChunks = !calls[id].message.head.isVersion10
+        if calls[id].stream == nil {
+            calls[id].sink.framing = calls[id].message.head.isVersion10 ? .untilClose : .chunks
+        }
         calls[id].tokenCheck = TokenCheck(generation: access.generation)
         var (isParsed, unknownToken) = (false, Refusal?.none)
         do throws(Refusal) {
@@ -23,7 +25,8 @@ extension CallTable {
             let (bytes, range) = (calls[id].message.bytes.bytes, calls[id].message.bytes.range)
             if calls[id].message.isGRPC {
                 calls[id].request = try Request(
-                    grpc: calls[id].message.head, in: bytes.span.extracting(range), limits: limits.requests)
+                    grpc: calls[id].message.head, in: bytes.span.extracting(range), limits: limits.requests,
+                    within: millisecondsLeft(id))
             } else {
                 calls[id].request = try Request(
                     calls[id].message.head, in: bytes.span.extracting(range),
@@ -32,14 +35,17 @@ extension CallTable {
             (isParsed, calls[id].hasRequest) = (true, true)
             if isChecked, unknownToken == nil { try authorize(id) }
             if isChecked, calls[id].message.head.framing == .chunked { limitChunks(id) }
-            if calls[id].sender.isReserved { try admitBeyondLimit(id) }
+            if calls[id].sender.isReserved || calls[id].stream?.isBeyondShare == true {
+                try admitBeyondLimit(id)
+            }
             if unknownToken != nil { return askForTokens(id) }
             if calls[id].message.awaitsContinue { checkExpectation(id) }
         } catch {
             if !isParsed { calls[id].request = .nothing }
             calls[id].hasRequest = false
             let refusal = isParsed ? error : unknownToken ?? error
-            refuse(id, refusal, closing: calls[id].sender.isReserved || error.code == .tlsRequired)
+            let isBeyondLimit = calls[id].sender.isReserved || calls[id].stream?.isBeyondShare == true
+            refuse(id, refusal, closing: isBeyondLimit || error.code == .tlsRequired)
         }
     }
 
@@ -52,13 +58,25 @@ extension CallTable {
             calls[id].request.bodyBytesMax, AccessControl.visitorBodyBytesMax)
     }
 
+    /// The time until the deadline that a client of gRPC has set; 0 without one.
+    private func millisecondsLeft(_ id: CallID) -> UInt64 {
+        if calls[id].isFromPeer { return calls[id].message.forwardedTimeout ?? 0 }
+        return calls[id].expiresAt == .max ? 0 : (calls[id].expiresAt - now) / 1_000_000 + 1
+    }
+
+    /// Only peers and probes are served beyond the limits of connections and streams.
     private mutating func admitBeyondLimit(_ id: CallID) throws(Refusal) {
         // A client's next connection can be accepted before an I/O thread has closed its last one.
-        if identity.group.connections <= settings.connectionsMax {
-            calls[id].sender.isReserved = false
-        } else if !calls[id].request.action.traits.contains(.servedBeyondLimit) {
+        if identity.group.connections <= settings.connectionsMax { calls[id].sender.isReserved = false }
+        let request = calls[id].request
+        if request.action.traits.contains(.servedBeyondLimit) || request.route == .health { return }
+        if calls[id].sender.isReserved {
+            logLimit("this node has \(settings.connectionsMax) connections (--max-connections)")
             throw .tooManyConnections
         }
+        guard calls[id].stream?.isBeyondShare == true else { return }
+        logLimit("a connection has its share of the \(shares.streamsMax) streams (--max-connection-memory)")
+        throw .tooManyStreams
     }
 
     /// The client waits for `100 Continue` before it sends its body (RFC 9110 §10.1.1). It may be refused
@@ -66,15 +84,15 @@ extension CallTable {
     private mutating func checkExpectation(_ id: CallID) {
         let request = calls[id].request
         let isPut = request.action == .put && service.isLeader
-        if request.action.traits.contains(.forLeader), !service.isLeader, forwarder.target(id, self) == nil {
+        if request.action.traits.contains(.forLeader), !service.isLeader, service.otherLeader == nil {
             // There is no leader to forward the request to, and the service explains why.
-            ask(.offer(key: calls[id].key, valueBytes: 0), for: id)
+            ask(.offer(key: calls[id].key, valueBytes: 0), isWrite: false, for: id)
         } else if isPut, service.lacksDiskSpace {
             refuse(id, .diskFull)
         } else if isPut, request.idempotencyKey == nil,
             case .length(let count) = calls[id].message.head.framing
         {
-            ask(.offer(key: calls[id].key, valueBytes: count), for: id)
+            ask(.offer(key: calls[id].key, valueBytes: count), isWrite: false, for: id)
         } else {
             inviteBody(id)
         }
@@ -82,10 +100,10 @@ extension CallTable {
 
     /// Sends `100 Continue`, if there is memory for the body.
     mutating func inviteBody(_ id: CallID) {
-        if case .length(let count) = calls[id].message.head.framing, lacksMemory(forLarge: count, id) {
+        if case .length(let count) = calls[id].message.head.framing, !reserve(ifLarge: count, for: id) {
             return refuse(id, .bodyMemoryFull)
         }
-        calls[id].phase = .receiving
+        calls[id].phase.receive()
         calls[id].message.awaitsContinue = false
         MessageWriter.appendContinue(to: &calls[id].sink.buffer.bytes)
         flushLater(id)

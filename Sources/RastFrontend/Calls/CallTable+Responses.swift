@@ -1,9 +1,10 @@
-// Writes responses and streams to the sinks of calls, and sends them (http-api.md §2, §5, §10).
+// Writes responses to the sinks of calls, and sends them (http-api.md §2, §5, §10).
 internal import DequeModule
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
 internal import RastIO
+internal import RastKeyValue
 internal import RastService
 internal import RastWire
 
@@ -24,10 +25,14 @@ extension CallTable {
         // carried out (RFC 9112 §9.6).
         let isLast = closing || phase.isStopping || phase.isLeaving && calls[id].message.surplus <= 0
         options.keepAlive = !isLast && calls[id].message.hasHead && calls[id].message.head.keepAlive
-        options.isVersion10 = !calls[id].sink.hasChunks
+        options.isVersion10 = calls[id].sink.framing == .untilClose
         if case .watch = calls[id].request.route { return writer(forBrowser: id, options) }
         if limits.requests.originPolicy != nil { return writer(forBrowser: id, options) }
         return ResponseWriter(responses.commonFields, options, now: service.clusterTime)
+    }
+
+    func encoder(_ id: CallID) -> ResponseEncoder {
+        ResponseEncoder(writer: writer(id), speaksGRPC: calls[id].speaksGRPC)
     }
 
     /// Adapts a writer to an `EventSource`, and to a web page that --allow-origin accepts.
@@ -53,11 +58,44 @@ extension CallTable {
     mutating func respond(_ id: CallID, _ write: Writing) {
         let start = calls[id].sink.buffer.bytes.count
         write(writer(id), &calls[id].sink.buffer.bytes)
-        if lacksMemory(forLarge: calls[id].sink.buffer.bytes.count - start, id) {
+        guard reserve(ifLarge: calls[id].sink.buffer.bytes.count - start, for: id) else {
             calls[id].sink.buffer.truncate(from: start)
-            writer(id).append(Refusal.bodyMemoryFull, to: &calls[id].sink.buffer.bytes)
+            return refuse(id, .bodyMemoryFull)
         }
         noteResponse(id, from: start)
+        finish(id)
+        sendIfLarge(id)
+    }
+
+    /// The same for a response that is a value. One that `isReplaceable` may be refused for lack of memory.
+    mutating func respond(_ id: CallID, _ response: Response, isReplaceable: Bool) {
+        if isReplaceable, !reserve(ifLarge: response.bytes, for: id) {
+            return refuse(id, .bodyMemoryFull)
+        }
+        append(id, response)
+        finish(id)
+        sendIfLarge(id)
+    }
+
+    /// Passes on the leader's response.
+    mutating func respond(_ id: CallID, _ response: ForwardedResponse) {
+        let count = response.bytes.count
+        // The leader has executed the request. To keep its response for later would take the memory too.
+        if count > TimeBudget.largeBytes, !reserve(shares.required(for: count), for: id) {
+            return refuse(id, .bodyMemoryFull)
+        }
+        guard !calls[id].speaksGRPC else {
+            let value: Response =
+                response.status == 200
+                ? Response(message: response.body.copied)
+                : .error(response.grpcError ?? .interrupted, cause: response.cause)
+            return respond(id, value, isReplaceable: false)
+        }
+        let (bytes, writer) = (response.bytes.bytes, writer(id))
+        writer.append(
+            forwarded: bytes.span.extracting(response.bytes.range), to: &calls[id].sink.buffer.bytes)
+        self.count(id, status: response.status)
+        flushLater(id)
         finish(id)
         sendIfLarge(id)
     }
@@ -75,8 +113,21 @@ extension CallTable {
         noteResponse(id, from: start)
     }
 
+    mutating func append(_ id: CallID, _ response: Response) {
+        if case .message(let message, let written) = response, !calls[id].speaksGRPC {
+            writer(id).append(etcd: message.joined, written: written, to: &calls[id].sink.buffer.bytes)
+            count(id, status: 200)
+        } else {
+            let encoded = encoder(id).encode(response)
+            calls[id].sink.buffer.append(whole: encoded.text.joined)
+            calls[id].stream?.end = encoded.end
+            count(id, status: encoded.status)
+        }
+        flushLater(id)
+    }
+
     private mutating func noteResponse(_ id: CallID, from start: Int) {
-        count(id, status: ResponseSink.status(of: calls[id].sink.buffer.bytes, at: start))
+        count(id, status: Response.status(ofHTTP: calls[id].sink.buffer.bytes, at: start))
         flushLater(id)
     }
 
@@ -97,43 +148,9 @@ extension CallTable {
     /// Drops the request, with the memory that it holds.
     mutating func endRequest(_ id: CallID) {
         if calls[id].isLong { scheduler.endLong(&calls[id]) }
+        if calls[id].waiter != nil { endWait(id) }
         calls[id].clear()
         if calls[id].memory.bytesCounted > 0 { updateMemory(id) }
-    }
-
-    // Streams ---------------------------------------------------------------------------------------------
-
-    /// Writes the head of a stream. Returns whether chunks follow: a HEAD has none.
-    mutating func beginStream(_ id: CallID, _ write: Writing) -> Bool {
-        append(id, write)
-        if calls[id].message.isHead {
-            finishStream(id)
-            return false
-        }
-        // Watches and the streams of etcd's API are never complete.
-        if calls[id].etcd == nil, calls[id].request.action != .watch { calls[id].sink.resetWhenClosed(true) }
-        return true
-    }
-
-    /// Sends parts of a stream, each in a chunk of its own.
-    mutating func send(chunks: [[UInt8]], _ id: CallID) {
-        for chunk in chunks { calls[id].sink.appendChunk(chunk) }
-        flushLater(id)
-        sendIfLarge(id)
-    }
-
-    /// Sends the last chunk.
-    mutating func endStream(_ id: CallID) {
-        calls[id].sink.appendLastChunk()
-        flushLater(id)
-        finishStream(id)
-        makeRunnable(id)
-    }
-
-    /// A stream is complete. In HTTP/1.0, the end of the connection says so.
-    mutating func finishStream(_ id: CallID) {
-        finish(id)
-        if !calls[id].sink.hasChunks { calls[id].sink.closesWhenSent = true }
     }
 
     // Sending ---------------------------------------------------------------------------------------------
@@ -163,6 +180,7 @@ extension CallTable {
     /// Sends the output, and continues a call that has waited for that. Returns whether everything is sent.
     @discardableResult
     mutating func flush(_ id: CallID) -> Bool {
+        guard isOpen(id) else { return false }
         switch calls[id].sink.send() {
         case .blocked:
             extendDeadline(id)
@@ -175,7 +193,7 @@ extension CallTable {
         case .sent:
             if calls[id].sink.noteSent() { calls[id].pin?.noteSent(at: now) }
             if calls[id].memory.bytesCounted > 0 { updateMemory(id) }
-            if let watcher = calls[id].watcher { watcher.noteSent(&self) }
+            if let waiter = calls[id].waiter { noteSent(to: waiter) }
             return true
         }
         return false
@@ -189,8 +207,8 @@ extension CallTable {
 
     /// The kernel is still to take a part of the output: the client has as much time as an idle one.
     private mutating func extendDeadline(_ id: CallID) {
-        // The deadline is that of the next request, whose client has chosen it.
-        if calls[id].isPolling || calls[id].isForwarded { return }
-        setDeadline(id, at: max(calls[id].timer.deadline, now + settings.idleTime.nanoseconds))
+        // The deadline is that of the next request, or the next moment at which an open stream is looked at.
+        if calls[id].phase.isPolling || calls[id].phase.isListening || calls[id].phase.isForwarded { return }
+        setDeadline(id, at: max(calls[id].deadline.at, now + settings.idleTime.nanoseconds))
     }
 }

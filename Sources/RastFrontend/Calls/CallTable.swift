@@ -1,20 +1,24 @@
 // All calls of a frontend: their storage, their requests to the service, and their deadlines (decision 27).
 internal import RaftCore
 internal import RastAPI
-internal import RastEtcdAPI
+internal import RastAccess
 internal import RastIO
 internal import RastKeyValue
 internal import RastService
 internal import Synchronization
 
-/// The calls of one frontend, and everything that their steps need. It has no connections.
+/// The calls of one frontend, and everything that their steps need. It knows no API.
 ///
-/// The three owners are classes: a step that needs memory closes slow calls, and so enters their owner again.
+/// No call is removed during a step: a closed one ignores what is done with it, until ``remove(_:)``. The
+/// three owners are classes, because an API that they call may call them again.
 struct CallTable: ~Copyable {
     var calls = SlotMap<Call>()
     let watches = WatchHub()
     let forwarder = LeaderForwarder()
     let scheduler = ResponseScheduler()
+    /// They hold memory beside that of their streams' calls.
+    let multiplexed = HTTP2Connections()
+    var largePortions = LargePortions()
 
     /// For the service, which empties it.
     var requests: [ServiceRequest] = []
@@ -31,11 +35,10 @@ struct CallTable: ~Copyable {
     var access: AccessControl
     var auditTime: (milliseconds: UInt64, text: String) = (0, "")
     var schedule = Schedule()
-    var leaderless = LeaderlessTimer()
     var budget: TimeBudget
     var memory: ConnectionMemory
     var responses: ResponseContext
-    /// For decoded parameters, and lines of lists and events.
+    /// For decoded parameters, and lines of streams.
     var scratch: [UInt8] = []
 
     init(
@@ -72,69 +75,68 @@ struct CallTable: ~Copyable {
         @inline(__always) unsafeMutableAddress { unsafe calls.address(of: id) }
     }
 
-    var ids: [CallID] { calls.tokens }
+    /// The open calls.
+    var ids: [CallID] { calls.tokens.filter { !calls[$0].phase.isClosed } }
 
-    func contains(_ id: CallID) -> Bool { calls.contains(id) }
+    /// Whether an id that was kept since an earlier step still names an open call.
+    func isOpen(_ id: CallID) -> Bool { calls.contains(id) && !calls[id].phase.isClosed }
 
     mutating func insert(_ call: consuming Call) -> CallID {
         let id = calls.insert(call)
-        if !calls[id].isFromPeer { schedule.timers.set(calls[id].timer.firesAt, for: id.rawValue) }
+        if !calls[id].isFromPeer { schedule.timers.set(calls[id].deadline.firesAt, for: id.rawValue) }
         updateMemory(id)
         return id
     }
 
-    /// Removes a call that another frontend can continue.
+    /// Removes a call between two steps: a closed one, or one that another frontend continues.
     mutating func remove(_ id: CallID) -> Call? {
+        guard calls.contains(id) else { return nil }
+        if let handler = calls[id].handler { withCall(id) { handler.cancel($0) } }
+        endWait(id)
         guard var call = calls.remove(id) else { return nil }
         memory.remove(&call.memory)
-        if call.stream != nil {
-            identity.group.streams.subtract(1, ordering: .relaxed)
-        } else if !call.isFromPeer {
-            identity.share.connections.subtract(1, ordering: .relaxed)
-        }
         (call.isRunnable, call.sink.isUnflushed, call.sink.isSending) = (false, false, false)
         return call
     }
 
-    /// Ends a call without a further response, and has its connection or its stream closed. Later replies are
-    /// ignored.
+    /// Ends a call without a further response, and has its connection or its stream closed. It loses its
+    /// buffers at once. Later replies are ignored.
     mutating func close(_ id: CallID) {
-        calls[id].http2?.closeStreams(&self)
-        calls[id].stream?.cutOff(isBetweenMessages: calls[id].sink.isEmpty && calls[id].background == nil)
+        if calls[id].phase.isClosed { return }
+        let background = calls[id].phase.background
+        calls[id].phase.close()
+        if let stream = calls[id].stream {
+            stream.cutOff(isBetweenMessages: calls[id].sink.isEmpty && background == nil)
+            stream.connection.callCount -= 1
+            identity.group.streams.subtract(1, ordering: .relaxed)
+        }
         if calls[id].caller?.unaudited != nil { audit(id, status: nil) }
-        if let exchange = calls[id].etcd { EtcdAPI.withdraw(exchange, id, &self) }
-        calls[id].background?.end(id, &self)
+        background?.end(id, &self)
         scheduler.endLong(&calls[id])
-        watches.leave(&calls[id])
-        if let connection = calls[id].connection { schedule.closed.append(connection) }
-        _ = remove(id)
+        calls[id].releaseRequest()
+        calls[id].sink.discard()
+        calls[id].pin = nil
+        updateMemory(id)
+        schedule.closed.append(id)
     }
 
-    /// Closes a stream whose client has left. A candidate for a lock goes on without it, until it knows its
-    /// key and can withdraw it.
+    /// Closes a stream whose client has left, unless its handler must go on without it.
     mutating func dismiss(_ id: CallID) {
-        guard let stream = calls[id].stream, let exchange = calls[id].etcd, case .enqueue = exchange.request,
-            exchange.standing == nil
-        else { return close(id) }
+        guard let stream = calls[id].stream, calls[id].handler?.outlivesClient == true else {
+            return close(id)
+        }
         stream.cutOff(isBetweenMessages: true)
         if stream.slot < stream.connection.streams.count { stream.connection.streams[stream.slot] = nil }
         (calls[id].sender.isEnding, calls[id].expiresAt) = (true, .max)
         setDeadline(id, after: settings.headTime)
     }
 
-    /// Closes a call whose response has begun. A client of gRPC learns the reason.
-    mutating func cutOff(_ id: CallID, _ status: EtcdError) {
-        calls[id].stream?.endStatus = status
-        // A short rest, such as the head, does not take the place of the status.
-        if calls[id].stream != nil { _ = calls[id].sink.send() }
-        close(id)
-    }
-
     // Waiting ---------------------------------------------------------------------------------------------
 
     /// Passes a request to the service, and waits for its result.
-    mutating func ask(_ operation: consuming ServiceOperation, for id: CallID) {
-        calls[id].phase = .waiting
+    mutating func ask(_ operation: consuming ServiceOperation, isWrite: Bool, for id: CallID) {
+        if calls[id].phase.isClosed { return }
+        calls[id].phase.ask(isWrite: isWrite)
         notify(operation, as: calls[id].caller?.token, for: id)
     }
 
@@ -147,9 +149,11 @@ struct CallTable: ~Copyable {
         if calls[id].stream != nil { budget.noteStreamRequest() }
     }
 
-    /// Reads state that only the leader has.
-    mutating func readFromLeader(_ query: ReadQuery, _ id: CallID) {
-        ask(.read(query, .linearizable(atLeast: Revision(0), requestsReadIndex: false)), for: id)
+    mutating func writeForNode(_ operation: ServiceOperation) {
+        let deadline = Instant(nanoseconds: now) + .milliseconds(Request.timeoutMillisecondsDefault)
+        requests.append(
+            ServiceRequest(ticket: .withoutConnection, deadline: deadline, operation: operation, token: .node)
+        )
     }
 
     /// Continues a call in the next iteration.
@@ -158,17 +162,9 @@ struct CallTable: ~Copyable {
         schedule.runnable.append(id)
     }
 
-    /// Begins the request again.
+    /// Begins the request, or its handler's present step, again.
     mutating func redispatch(_ id: CallID) {
-        calls[id].phase = .receiving
-        makeRunnable(id)
-    }
-
-    /// Reads the store again, once the client has the last messages.
-    mutating func follow(_ id: CallID) {
-        calls[id].pin = nil
-        calls[id].phase = .following
-        setDeadline(id, after: settings.idleTime)
+        calls[id].phase.receive()
         makeRunnable(id)
     }
 
@@ -190,21 +186,14 @@ struct CallTable: ~Copyable {
     }
 
     mutating func setDeadline(_ id: CallID, at deadline: UInt64) {
-        let deadline = min(deadline, calls[id].expiresAt)
-        calls[id].timer.deadline = deadline
-        // A timer that fires earlier checks the deadline then. The service ends a forwarded request in time.
-        guard deadline < calls[id].timer.firesAt, !calls[id].isFromPeer else { return }
-        calls[id].timer.firesAt = deadline
-        schedule.timers.set(deadline, for: id.rawValue)
+        // The service ends a forwarded request in time.
+        if calls[id].isFromPeer { return }
+        let moment = min(deadline, calls[id].expiresAt)
+        calls[id].deadline.set(moment, for: id, in: &schedule.timers)
     }
 
     /// A timer has fired. Returns whether the call's deadline has come; then the call needs a new one.
     mutating func timerFired(_ id: CallID) -> Bool {
-        // Otherwise an earlier timer was set since. It has fired, and set the next one.
-        guard calls.contains(id), calls[id].timer.firesAt <= now else { return false }
-        calls[id].timer.firesAt = .max
-        if calls[id].timer.deadline <= now { return true }
-        setDeadline(id, at: calls[id].timer.deadline)
-        return false
+        isOpen(id) && calls[id].deadline.fire(at: now, for: id, in: &schedule.timers)
     }
 }

@@ -9,19 +9,15 @@ internal import RastWire
 extension Frontend {
     /// Runs the next step of a call that needs no input. Returns whether another step may follow.
     mutating func advance(_ id: CallID) -> Bool {
-        switch calls[id].phase {
-        case .idle, .waiting, .submitting, .forwarded, .listening: break
-        case .multiplexing(let http2): read(http2)
-        case .receiving: if let body = calls[id].message.body { return dispatch(id, body) }
-        case .polling, .watching: calls.watches.resume(id, &calls)
-        case .following:
-            // Leases must not expire for lack of memory.
-            guard calls[id].sink.isEmpty,
-                calls[id].etcd?.call == .keepAlive || calls.hasStreamMemory(for: ListStream.chunkBytes, id)
-            else { break }
-            EtcdAPI.follow(id, &calls)
-        case .streaming(let list): return list.sendChunk(id, &calls)
-        case .encoding(let response): response.requestChunk(id, &calls)
+        if let waiter = calls[id].waiter { calls.watches.resume(waiter, &calls) }
+        switch calls[id].phase.step {
+        case .none: break
+        case .dispatch: if let body = calls[id].message.body { return dispatch(id, body) }
+        case .resume:
+            guard Swift.exchange(&calls[id].isWoken, with: false) else { break }
+            calls.report(.woken, to: id)
+        case .sendLines(let lines): return lines.sendChunk(id, &calls)
+        case .requestChunk(let response): response.requestChunk(id, &calls)
         }
         return false
     }
@@ -37,9 +33,15 @@ extension Frontend {
         case _ where !calls.keepsAccess(id): break
         case .etcd where !servesEtcd(id):
             calls.refuse(id, Refusal(404, .noRoute, "This port does not serve etcd's API: see --etcd-api."))
-        case .etcd: EtcdAPI.begin(id, body, &calls)
         case .options(.peer(let call)): respondToChallenge(id, .peer(call))
-        default: RestAPI.begin(id, body, &calls)
+        case .etcd:
+            calls.withCall(id) {
+                if let handler = $0.handler { handler.begin($0) } else { EtcdAPI.begin($0) }
+            }
+        default:
+            calls.withCall(id) {
+                if let handler = $0.handler { handler.begin($0) } else { RestAPI.begin($0) }
+            }
         }
         return true
     }
@@ -66,27 +68,27 @@ extension Frontend {
     private mutating func deliver(_ reply: ServiceReply) {
         let id = reply.ticket
         // The client may have left meanwhile.
-        guard calls.contains(id) else { return }
+        guard calls.isOpen(id) else { return }
         switch reply.result {
         case .peerResponse(let body, let number):
             respond(to: PeerRequestID(call: id, number: number), body, contentType: "application/json")
         case .peerRefusal(let refusal, let number): refuse(PeerRequestID(call: id, number: number), refusal)
         case .forwardedRequest(let request, let number):
             execute(request, for: PeerRequestID(call: id, number: number))
-        case .leaderResponse(let response): calls.forwarder.leaderResponded(response, id, &calls)
+        case .leaderResponse(let response):
+            if calls.forwarder.leaderResponded(response, id, &calls) { deliver(toAPI: reply.result, id) }
         case .notForwarded(let wasSent, let noLeader):
             calls.forwarder.lostResponse(id, wasSent: wasSent, noLeader, &calls)
-        case .failed(let failure) where calls[id].isForwarded: calls.fail(id, failure)
-        default: if calls[id].isWaiting { deliver(reply.result, to: id) }
+        case .failed where calls[id].phase.isForwarded: deliver(reply.result, to: id)
+        default: if calls[id].phase.isWaiting { deliver(reply.result, to: id) }
         }
-        guard calls.contains(id) else { return }
         guard let token = calls[id].connection else {
-            if calls[id].stream != nil, calls[id].isReceiving { answered.append(id) }
+            if calls[id].stream != nil, calls[id].phase.isReceiving { answered.append(id) }
             return
         }
-        if calls[id].isIdle ? connections[token].hasUnread : calls[id].isReceiving {
+        if calls[id].phase.isIdle ? connections[token].hasUnread : calls[id].phase.isReceiving {
             answered.append(id)
-        } else if calls[id].isPolling {
+        } else if calls[id].phase.isPolling {
             connections[token].releaseInput(&calls)
         }
     }
@@ -97,15 +99,16 @@ extension Frontend {
         case .pinned(let result, let pin):
             calls[id].pin = pin
             deliver(result, to: id)
-            guard calls.contains(id) else { return }
             // The call keeps the pin if its response goes on.
-            let isNeeded = calls[id].isStreaming || calls[id].watcher?.hasCurrentKeys == true
+            let isNeeded = calls[id].phase.isStreaming
             calls[id].pin = isNeeded ? pin : nil
             if isNeeded, pin.isRevoked { calls.abandon(id) }
         case .failed(let failure) where calls[id].tokenCheck.confirmation == .awaited:
             calls.receivedTokens(failure, id)
         case .accepted where calls[id].tokenCheck.confirmation == .awaited: calls.receivedTokens(nil, id)
-        case .failed(let failure): calls.fail(id, failure)
+        case .failed(let failure):
+            calls[id].phase.noteRefusal(failure)
+            calls.fail(id, failure)
         case .accepted: if calls.keepsAccess(id) { calls.inviteBody(id) }
         case .written(.tokenRefused(.unauthorized), _): calls.refusedByTokens(id)
         case .written(let reply, _):
@@ -122,8 +125,22 @@ extension Frontend {
 
     @inline(__always)
     private mutating func deliver(toAPI result: ServiceResult, _ id: CallID) {
-        guard let exchange = calls[id].etcd else { return RestAPI.receive(result, id, &calls) }
-        EtcdAPI.receive(result, exchange, id, &calls)
+        calls.withCall(id) {
+            if let handler = $0.handler { handler.receive(result, $0) } else { RestAPI.receive(result, $0) }
+        }
+    }
+
+    /// Has the oldest postponed calls read their state again.
+    mutating func resumePostponed() {
+        for id in calls.scheduler.resumePostponed(&calls) {
+            calls.withCall(id) {
+                if let handler = $0.handler {
+                    handler.changed(.turnHasCome, $0)
+                } else {
+                    RestAPI.readAgain($0)
+                }
+            }
+        }
     }
 
     /// Takes the chunks that other threads have made.
@@ -131,8 +148,11 @@ extension Frontend {
         for chunk in chunks {
             switch chunk.receiver {
             case .call(let id):
-                if calls.contains(id) { calls[id].background?.receive(chunk.bytes, id, &calls) }
-            case .watchers(let number): calls.watches.receive(chunk.bytes ?? [], ofEvent: number, &calls)
+                if calls.isOpen(id) { calls[id].phase.background?.receive(chunk.bytes, id, &calls) }
+            case .watchers(let number):
+                let waiting = calls.largePortions.receive(chunk.bytes ?? [], of: number, at: now)
+                for id in waiting where calls.isOpen(id) { calls.makeRunnable(id) }
+                calls.updateEventMemory()
             }
         }
     }

@@ -12,6 +12,9 @@ struct MemoryBudget {
     /// The most that requests hold together while they wait for changes.
     var lastingBytesMax: Int { bytesMax / 4 }
 
+    /// Beyond this size, new events that wait for live watchers are left to the history, which shares them.
+    var queuedEventBytesMax: Int { max(bytesMax / 4, 16 << 20) }
+
     /// The most streams of HTTP/2 on all connections together.
     var streamsMax: Int { bytesMax / HTTP2Stream.overheadBytes }
 

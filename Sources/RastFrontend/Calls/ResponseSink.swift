@@ -1,16 +1,25 @@
 // The output of a call: unsent bytes, the framing of streams, and backpressure (RFC 9112 §6.3, §7.1).
 internal import RastHTTP
 internal import RastIO
+internal import RastJSON
 
 /// Takes the bytes of a call's responses, and reports whether the client takes them.
 struct ResponseSink: ~Copyable {
+    /// How the parts of a body without a length are delimited.
+    enum Framing {
+        case chunks
+        /// In HTTP/1.0, the end of the connection ends the body.
+        case untilClose
+        /// The transport has frames of its own.
+        case frames
+    }
+
     /// Nil for a forwarded request, whose response becomes the body of a response to the peer.
     let transport: (any Transport)?
     var buffer = SendBuffer()
     /// The responses to a peer's pipelined requests.
     var peerRequests = PeerRequestQueue()
-    /// Whether streams are sent in chunks. In HTTP/1.0, the end of the connection ends a stream.
-    var hasChunks = true
+    var framing: Framing
     /// The connection ends when everything is sent.
     var closesWhenSent = false
     /// It is in ``Schedule/unflushed``.
@@ -21,25 +30,20 @@ struct ResponseSink: ~Copyable {
     private(set) var blockedSince: UInt64?
     /// When the kernel last took a part of the output, and how much was unsent then.
     private(set) var progress: (at: UInt64, unsent: Int) = (0, 0)
-    /// The large events in the unsent output.
-    private(set) var largeEvents: [LargeEvent] = []
+    /// The owners of the shared bytes in the unsent output.
+    private(set) var largePortions: [LargePortion] = []
 
     /// The most bytes that may wait to be sent before further requests are read.
     static let unsentBytesMax = 256 << 10
     /// The kernel copies this many bytes in a fraction of a millisecond.
     private static let sentBytesMax = 512 << 10
 
-    init(_ transport: (any Transport)?) { self.transport = transport }
+    init(_ transport: (any Transport)?, framing: Framing = .chunks) {
+        self.transport = transport
+        self.framing = framing
+    }
 
     var isEmpty: Bool { buffer.isEmpty }
-
-    /// The status for metrics and logs: the digits after `HTTP/1.1 ` of the response that begins at `start`.
-    static func status(of response: [UInt8], at start: Int = 0) -> Int {
-        guard response.count >= start + 12 else { return 0 }
-        let hundreds = Int(response[start + 9] &- 0x30)
-        let tens = Int(response[start + 10] &- 0x30)
-        return hundreds * 100 + tens * 10 + Int(response[start + 11] &- 0x30)
-    }
 
     // Writing ---------------------------------------------------------------------------------------------
 
@@ -49,28 +53,34 @@ struct ResponseSink: ~Copyable {
     }
 
     /// Appends a part of a stream, with its framing.
-    mutating func appendChunk(_ part: [UInt8]) {
-        if hasChunks { MessageWriter.appendChunk(part.span, to: &buffer.bytes) } else { buffer.bytes += part }
-    }
-
-    mutating func appendLastChunk() { if hasChunks { MessageWriter.appendLastChunk(to: &buffer.bytes) } }
-
-    /// Appends a chunk with its framing, which other watchers send too.
-    mutating func append(framed chunk: [UInt8]) {
-        if hasChunks {
-            buffer.append(whole: chunk)
+    mutating func appendPart(_ part: [UInt8]) {
+        if framing == .chunks {
+            MessageWriter.appendChunk(part.span, to: &buffer.bytes)
         } else {
-            buffer.append(chunk, MessageWriter.data(ofChunk: chunk))
+            buffer.bytes += part
         }
     }
 
-    mutating func append(_ large: LargeEvent) {
-        if hasChunks {
-            buffer.append(reference: large.chunk ?? [])
+    /// Appends events as one part. Their bytes are copied only if they are few.
+    mutating func append(_ portion: EventPortion, opening: [UInt8], closing: StaticString) {
+        let count = opening.count + portion.bytes.count + closing.utf8CodeUnitCount
+        if framing == .chunks { MessageWriter.appendChunkSize(count, to: &buffer.bytes) }
+        buffer.bytes.append(bytes: opening.span)
+        if let large = portion.large {
+            buffer.append(reference: portion.bytes)
+            largePortions.append(large)
         } else {
-            append(framed: large.chunk ?? [])
+            buffer.append(portion.bytes, portion.bytes.indices)
         }
-        largeEvents.append(large)
+        if closing.utf8CodeUnitCount > 0 { buffer.bytes.append(literal: closing) }
+        if framing == .chunks { buffer.bytes.append(literal: "\r\n") }
+    }
+
+    mutating func endParts() { if framing == .chunks { MessageWriter.appendLastChunk(to: &buffer.bytes) } }
+
+    /// Drops all unsent bytes, and their memory.
+    mutating func discard() {
+        (buffer, peerRequests, largePortions, blockedSince) = (SendBuffer(), PeerRequestQueue(), [], nil)
     }
 
     /// Takes the response to a peer's request. Returns false if there is no such request.
@@ -79,7 +89,7 @@ struct ResponseSink: ~Copyable {
     }
 
     /// Has a stream without chunks end with an error, so that it cannot look complete when it is cut off.
-    func resetWhenClosed(_ resets: Bool) { if !hasChunks { transport?.resetWhenClosed(resets) } }
+    func resetWhenClosed(_ resets: Bool) { if framing == .untilClose { transport?.resetWhenClosed(resets) } }
 
     // Sending ---------------------------------------------------------------------------------------------
 
@@ -96,7 +106,7 @@ struct ResponseSink: ~Copyable {
 
     /// The kernel has everything. Returns whether the sink was blocked.
     mutating func noteSent() -> Bool {
-        if !largeEvents.isEmpty { largeEvents = [] }
+        if !largePortions.isEmpty { largePortions = [] }
         return blockedSince.take() != nil
     }
 }

@@ -9,13 +9,12 @@ struct Schedule {
     var unflushed: [CallID] = []
     /// Their output is large, and is sent in parts: each iteration continues the oldest ones.
     var sending: Deque<CallID> = []
-    /// They are continued in the next iteration, before new events.
+    /// They are continued in the next iteration, before new events. Connections of HTTP/2 are among them.
     var runnable: [CallID] = []
     /// Peers have forwarded them, and get their responses at the end of the iteration.
     var forwardedResponses: [CallID] = []
-    /// The connections of closed calls.
-    var closed: [SlotToken] = []
-    let frames = UnflushedFrames()
+    /// They are removed between two steps. Connections of HTTP/2 are among them.
+    var closed: [CallID] = []
     var timers = Timers()
 
     /// The most calls that an iteration continues, and the most whose time is over: as many as the poller
@@ -24,7 +23,34 @@ struct Schedule {
 
     var isEmpty: Bool {
         unflushed.isEmpty && sending.isEmpty && runnable.isEmpty && forwardedResponses.isEmpty
-            && frames.connections.isEmpty
+            && closed.isEmpty
+    }
+}
+
+/// The moment at which a call or a connection times out. Moving it later sets no timer.
+struct Deadline {
+    private(set) var at: UInt64
+    /// The soonest moment for which a timer is set.
+    private(set) var firesAt: UInt64
+
+    /// Its owner must set the first timer.
+    init(_ moment: UInt64 = .max) { (at, firesAt) = (moment, moment) }
+
+    mutating func set(_ moment: UInt64, for owner: SlotToken, in timers: inout Timers) {
+        at = moment
+        guard moment < firesAt else { return }
+        firesAt = moment
+        timers.set(moment, for: owner.rawValue)
+    }
+
+    /// A timer has fired. Returns whether the deadline has come; then its owner needs a new one.
+    mutating func fire(at now: UInt64, for owner: SlotToken, in timers: inout Timers) -> Bool {
+        // Otherwise an earlier timer was set since. It has fired, and set the next one.
+        guard firesAt <= now else { return false }
+        firesAt = .max
+        if at <= now { return true }
+        set(at, for: owner, in: &timers)
+        return false
     }
 }
 

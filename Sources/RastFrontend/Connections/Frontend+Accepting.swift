@@ -23,7 +23,7 @@ extension Frontend {
         var call = Call(
             sender: Call.Sender(isReserved: excess >= 0), caller: caller, sink: ResponseSink(transport))
         let deadline = now + calls.headTime(isReserved: excess >= 0).nanoseconds
-        call.timer = (deadline, deadline)
+        call.deadline = Deadline(deadline)
         // Reserved connections stay here, so that a silent one can be closed for the next.
         lastFrontend = excess >= 0 ? 0 : identity.group.leastLoaded(after: lastFrontend)
         identity.group.shares[lastFrontend].connections.add(1, ordering: .relaxed)
@@ -32,7 +32,7 @@ extension Frontend {
 
     /// Closes the oldest reserved connection that has sent nothing. Returns whether there is one.
     private mutating func closeSilent() -> Bool {
-        for id in reserved where calls.contains(id) && calls[id].isIdle && calls[id].sink.isEmpty {
+        for id in reserved where calls.isOpen(id) && calls[id].phase.isIdle && calls[id].sink.isEmpty {
             guard calls[id].sender.isReserved, !calls[id].sender.isPeer, let token = calls[id].connection,
                 connections[token].isSilent
             else { continue }
@@ -49,11 +49,11 @@ extension Frontend {
         let token = connections.insert(connection.http)
         (connections[token].id, calls[id].connection) = (id, token)
         // The handshake or another thread may have read a request, and then no event reports it.
-        if calls[id].caller?.usesTLS == true || !calls[id].isIdle { calls.makeRunnable(id) }
+        if calls[id].caller?.usesTLS == true || !calls[id].phase.isIdle { calls.makeRunnable(id) }
         // The secret may have been removed while neither thread had the connection.
         if calls[id].caller?.session != nil { calls.access.reviewSoon() }
         if calls[id].sender.isReserved {
-            reserved = reserved.filter { calls.contains($0) && calls[$0].sender.isReserved } + [id]
+            reserved = reserved.filter { calls.isOpen($0) && calls[$0].sender.isReserved } + [id]
         }
         return token
     }
@@ -62,9 +62,10 @@ extension Frontend {
     /// again, and keeps the connection: so later messages cross no threads.
     public mutating func takeDepartingPeer() -> Connection? {
         while let id = departing.popLast() {
-            guard var call = calls.remove(id), let token = call.connection,
+            guard calls.isOpen(id), var call = calls.remove(id), let token = call.connection,
                 let http = connections.remove(token)
             else { continue }
+            identity.share.connections.subtract(1, ordering: .relaxed)
             identity.group.shares[0].connections.add(1, ordering: .relaxed)
             call.sender.isPeer = false
             return Connection(frontend: 0, http: http, call: call)
@@ -80,11 +81,14 @@ extension Frontend {
         return nil
     }
 
-    /// Closes the connections whose calls were closed.
+    /// Removes the closed calls, and closes their connections. No step may be under way.
     mutating func removeClosed() {
-        while let token = calls.schedule.closed.popLast() {
+        while let name = calls.schedule.closed.popLast() {
+            let token = name.multiplexedConnection ?? calls.remove(name)?.connection
+            guard let token else { continue }
             connections[token].discardInput(to: &calls.memory.pool)
             _ = connections.remove(token)
+            identity.share.connections.subtract(1, ordering: .relaxed)
         }
     }
 }

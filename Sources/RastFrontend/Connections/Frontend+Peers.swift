@@ -45,7 +45,7 @@ extension Frontend {
         markAsPeer(id, token)
         let certificate = caller?.session == nil ? caller?.peerCertificate?.certificate : nil
         let number = calls[id].sink.peerRequests.add()
-        calls[id].phase = .submitting
+        calls[id].phase.submit()
         submitting.append(id)
         let operation = ServiceOperation.peer(call, body: body, number: number, certificate)
         calls.requests.append(
@@ -78,7 +78,7 @@ extension Frontend {
 
     private mutating func complete(_ request: PeerRequestID, status: Int, _ response: consuming [UInt8]) {
         let id = request.call
-        guard calls.contains(id), let token = calls[id].connection else { return }
+        guard calls.isOpen(id), let token = calls[id].connection else { return }
         let (wasFull, count) = (calls[id].sink.peerRequests.isFull, response.count)
         calls[id].caller?.session?.sign(response: &response, status: status, to: request.number)
         guard calls[id].sink.answerPeer(request.number, response) else { return }
@@ -87,7 +87,7 @@ extension Frontend {
         if calls[id].sink.peerRequests.isEmpty {
             if connections[token].hasEnded { calls[id].sink.closesWhenSent = true }
             // Otherwise each response would cost an empty iteration.
-            if !calls[id].isIdle || connections[token].hasInput { calls.makeRunnable(id) }
+            if !calls[id].phase.isIdle || connections[token].hasInput { calls.makeRunnable(id) }
         } else if wasFull {
             calls.makeRunnable(id)
         }
@@ -113,7 +113,7 @@ extension Frontend {
         } catch {
             calls.refuse(id, Refusal(error, limits: calls.limits.messages))
         }
-        guard calls.contains(id), calls[id].sink.isEmpty, !calls[id].isWaiting else { return }
+        guard calls.isOpen(id), calls[id].sink.isEmpty, !calls[id].phase.isWaiting else { return }
         calls.close(id)
         refuse(origin, .badRequest("the forwarded request is not complete, or may not be forwarded"))
     }
@@ -121,7 +121,7 @@ extension Frontend {
     /// Sends the responses to forwarded requests to the peers that wait for them.
     mutating func deliverForwardedResponses() {
         if calls.schedule.forwardedResponses.isEmpty { return }
-        for id in calls.schedule.forwardedResponses where calls.contains(id) {
+        for id in calls.schedule.forwardedResponses where calls.isOpen(id) {
             guard let origin = calls[id].origin else { continue }
             let response = calls[id].sink.buffer.bytes
             calls.close(id)

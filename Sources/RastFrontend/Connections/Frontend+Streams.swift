@@ -5,15 +5,30 @@ internal import RastHTTP
 internal import RastHTTP2
 internal import RastIO
 internal import RastJSON
+internal import RastService
 internal import RastWire
 internal import Synchronization
 
 extension Frontend {
     // The connection --------------------------------------------------------------------------------------
 
+    /// The connection that a name in the timers or in the schedule stands for; nil if it is removed.
+    func connection(named name: SlotToken) -> HTTP2Connection? {
+        guard let token = name.multiplexedConnection, connections.contains(token) else { return nil }
+        return connections[token].successor
+    }
+
+    mutating func take(_ readiness: TransportEvent, of connection: HTTP2Connection) {
+        if readiness.isHungUp { return connection.close(&calls) }
+        if readiness.isEnding { connection.sender.isEnding = true }
+        if readiness.isWritable, !connection.sink.isEmpty { connection.flushLater() }
+        guard readiness.isReadable else { return }
+        if calls.budget.isOver { connection.makeRunnable(&calls) } else { read(connection) }
+    }
+
     /// Reads as far as the bytes and the limits allow.
     mutating func read(_ connection: HTTP2Connection) {
-        let id = connection.id
+        guard connection.isOpen else { return connection.discardInput(&calls) }
         connection.flushLater()
         var (mayHaveMore, readsLeft, isDense) = (true, HTTP2Connection.readsMax, true)
         repeat {
@@ -23,14 +38,14 @@ extension Frontend {
             }
             if connection.inbound.isEmpty {
                 connection.inbound.release(to: &calls.memory.pool)
-                guard mayHaveMore || calls[id].sender.isEnding else { return }
+                guard mayHaveMore || connection.sender.isEnding else { return }
                 readsLeft -= 1
                 switch connection.transport.receive(into: &connection.inbound, pool: &calls.memory.pool) {
                 case .received(_, let hasMore): mayHaveMore = hasMore
                 case .nothing, .full: return connection.inbound.release(to: &calls.memory.pool)
                 // A client that sends no more cannot open its windows, so it has left.
                 case .ended: return connection.session.terminate(.none)
-                case .broken: return calls.close(id)
+                case .broken: return connection.close(&calls)
                 }
             }
             let count = min(connection.inbound.count, isDense ? HTTP2Connection.sliceBytes : .max)
@@ -39,49 +54,48 @@ extension Frontend {
             input.withSpan { connection.session.receive($0, at: now) }
             isDense = connection.session.frameCount > framesBefore
             takeEvents(of: connection, in: input)
-            guard calls.contains(id) else { return }
+            guard connection.isOpen else { return }
             connection.noteReceived(&calls)
             if connection.session.isOver { return }
             calls.budget.checkClock()
         } while !calls.budget.isOver && (readsLeft > 0 || !connection.inbound.isEmpty)
-        calls.makeRunnable(id)
+        connection.makeRunnable(&calls)
     }
 
     /// Sends the frames of all connections, each with one write.
     mutating func flushFrames() {
-        if announcedPhase != (calls.phase.isLeaving, calls.phase.isStopping) { announceEnd() }
-        while let id = calls.schedule.frames.connections.popLast() {
-            guard calls.contains(id), let connection = calls[id].http2 else { continue }
+        if announced != (calls.phase.isLeaving, calls.refusesClients) { announceEnd() }
+        while let connection = calls.multiplexed.unflushed.popLast() {
             takeEvents(of: connection, in: ByteSlice([]))
             connection.flush(&calls)
         }
     }
 
-    /// Tells the clients once that this node is shutting down. Later ones learn it with their first request.
+    /// Tells the clients once that they should use another node. Later ones learn it with their first
+    /// request.
     private mutating func announceEnd() {
-        announcedPhase = (calls.phase.isLeaving, calls.phase.isStopping)
-        for id in calls.ids where calls.contains(id) {
-            calls[id].http2?.announceEnd(&calls)
-            if calls[id].isListening, calls.phase.isStopping { calls.refuse(id, .shuttingDown) }
-        }
+        announced = (calls.phase.isLeaving, calls.refusesClients)
+        guard announced != (false, false) else { return }
+        for connection in calls.multiplexed.all { connection.announceEnd(&calls) }
     }
 
     private mutating func takeEvents(of connection: HTTP2Connection, in input: ByteSlice) {
         func call(in slot: Int, _ calls: borrowing CallTable) -> CallID? {
             guard slot < connection.streams.count, let id = connection.streams[slot] else { return nil }
-            return calls.contains(id) ? id : nil
+            return calls.isOpen(id) ? id : nil
         }
-        while calls.contains(connection.id), let event = connection.session.nextEvent() {
+        while connection.isOpen, let event = connection.session.nextEvent() {
             switch event {
             case .request(let slot, let start):
+                connection.noteRequest()
                 guard let id = call(in: slot, calls) ?? addCall(to: connection, in: slot) else {
                     connection.session.reset(start.id, .refusedStream)
                     continue
                 }
                 begin(id, start)
-                if announcedPhase != (false, false), calls.contains(connection.id) {
-                    connection.announceEnd(&calls)
-                }
+                // So a burst beyond the share does not use up the reserve.
+                if calls[id].stream?.isBeyondShare == true, calls[id].sink.closesWhenSent { flushStream(id) }
+                if announced != (false, false) { connection.announceEnd(&calls) }
             case .data(let slot, let range):
                 guard let id = call(in: slot, calls) else { continue }
                 input.withSpan { receive($0.extracting(range), id) }
@@ -97,15 +111,18 @@ extension Frontend {
 
     // Streams ---------------------------------------------------------------------------------------------
 
-    /// Nil if the node has too many streams.
+    /// Nil if the connection has its share of streams, and too many beyond it that do not read their refusal.
     private mutating func addCall(to connection: HTTP2Connection, in slot: Int) -> CallID? {
-        guard calls.admitsStream() else { return nil }
+        let room = calls.reserveStreams(on: connection)
+        guard room > -HTTP2Connection.reservedStreams else { return nil }
         identity.group.streams.add(1, ordering: .relaxed)
+        connection.callCount += 1
         let stream = HTTP2Stream(of: connection, slot: slot)
+        stream.isBeyondShare = room <= 0
         var call = Call(
-            stream: stream, caller: calls[connection.id].caller?.forStream(), sink: ResponseSink(stream))
-        let deadline = now + calls.settings.headTime.nanoseconds
-        call.timer = (deadline, deadline)
+            stream: stream, caller: connection.caller?.forStream(),
+            sink: ResponseSink(stream, framing: .frames))
+        call.deadline = Deadline(now + calls.settings.headTime.nanoseconds)
         stream.call = calls.insert(call)
         while connection.streams.count <= slot { connection.streams.append(nil) }
         connection.streams[slot] = stream.call
@@ -117,9 +134,8 @@ extension Frontend {
         let connection = stream.connection
         let heads = connection.session.heads
         stream.head.append(bytes: heads.span.extracting(start.head))
-        (stream.hasEnded, stream.endStatus, stream.endsWithoutLeader) = (false, nil, false)
-        stream.requiresLeader = start.grpc?.requiresLeader == true
-        calls[id].sender.isReserved = calls[connection.id].sender.isReserved
+        (stream.hasEnded, stream.end, stream.needsLeader) = (false, nil, start.grpc?.requiresLeader == true)
+        calls[id].sender.isReserved = connection.sender.isReserved
         calls[id].message.isGRPC = start.grpc != nil
         let head = stream.head
         do throws(MessageError) {
@@ -136,12 +152,13 @@ extension Frontend {
         calls[id].message.begin(connection.parser.head, ByteSlice(head))
         stream.framer = ResponseFramer(start.id, isHead: calls[id].message.isHead, isGRPC: start.grpc != nil)
         calls[id].message.surplus = start.hasBody ? -1 : 0
-        calls[id].message.awaitsContinue = start.hasBody && connection.parser.head.expectation == .continue
+        calls[id].message.awaitsContinue =
+            start.hasBody && start.grpc == nil && connection.parser.head.expectation == .continue
         if let timeout = start.grpc?.timeoutNanoseconds { calls[id].expiresAt = now + timeout }
         calls.begin(id)
-        guard calls.contains(id), calls[id].hasRequest, holdsInput(of: stream, id) else { return }
+        guard calls[id].hasRequest, holdsInput(of: stream, id) else { return }
         if calls[id].isDuplex { completeRequest(id, body: []) }
-        if !start.hasBody, calls.contains(id) { endBody(id) }
+        if !start.hasBody { endBody(id) }
     }
 
     private mutating func receive(_ data: Span<UInt8>, _ id: CallID) {
@@ -157,10 +174,18 @@ extension Frontend {
         if stream.body.isEmpty { stream.pendingSince = now }
         stream.body.append(capacity: data.count) { $0.write(bytes: data) }
         guard holdsInput(of: stream, id), calls[id].isDuplex else { return }
-        if stream.body.count > bytesMax, !EtcdAPI.hasMessages(id, calls) {
+        if stream.body.count > bytesMax, !stream.hasMessages {
             return refuseBody(id, .tooLarge(bytesMax: bytesMax))
         }
-        EtcdAPI.messagesArrived(id, &calls)
+        if stream.hasMessages { wake(id) }
+    }
+
+    /// A duplex call has messages, or the end of its request.
+    private mutating func wake(_ id: CallID) {
+        calls[id].isWoken = true
+        guard calls[id].phase.isListening else { return }
+        calls.budget.noteStep()
+        if calls.budget.isOver { calls.makeRunnable(id) } else { process(id) }
     }
 
     /// Counts the memory of a request, and sets the time for its body. Returns false if it is refused.
@@ -172,22 +197,22 @@ extension Frontend {
         guard Swift.exchange(&calls[id].memory.inputBytes, with: held) != held else { return true }
         calls.updateMemory(id)
         // Probes must get through, and their heads are small.
-        if held <= 2 * HTTP2Stream.smallBytesMax || calls.hasMemory(for: 0, id) { return true }
+        if held <= 2 * HTTP2Stream.smallBytesMax || calls.reserve(0, for: id) { return true }
         refuseBody(id, .bodyMemoryFull)
         return false
     }
 
     private mutating func refuseBody(_ id: CallID, _ refusal: Refusal) {
-        if calls[id].etcd?.isStreaming == true { return calls.cutOff(id, EtcdError(grpc: refusal)) }
+        if calls[id].hasOpenStream { return calls.cutOff(id, EtcdError(endingStream: .refused(refusal))) }
         // A further stream of this call would get the service's late reply.
-        calls.refuse(id, refusal, closing: !calls[id].isReceiving)
+        calls.refuse(id, refusal, closing: !calls[id].phase.isReceiving)
     }
 
     private mutating func endBody(_ id: CallID) {
         guard let stream = calls[id].stream else { return }
         stream.hasEnded = true
         guard calls[id].hasRequest else { return }
-        if calls[id].isDuplex { return EtcdAPI.messagesArrived(id, &calls) }
+        if calls[id].isDuplex { return wake(id) }
         completeRequest(id, body: stream.body)
     }
 
@@ -195,15 +220,16 @@ extension Frontend {
         (calls[id].message.surplus, calls[id].message.awaitsContinue) = (0, false)
         calls[id].message.body = ByteSlice(body)
         calls.setDeadline(id, after: calls.settings.idleTime)
-        guard calls[id].isReceiving else { return }
+        guard calls[id].phase.isReceiving else { return }
         calls.budget.noteStep()
         if calls.budget.isOver { calls.makeRunnable(id) } else { process(id) }
     }
 
     /// A call whose response is complete serves the slot's next stream. Any other one has lost its client.
     private mutating func closeStream(_ id: CallID, in slot: Int) {
-        guard calls[id].isIdle, calls[id].stream?.framer.isComplete == true, calls[id].sink.isEmpty,
-            !calls[id].sink.closesWhenSent, slot < HTTP2Connection.keptCallsMax
+        guard calls[id].phase.isIdle, calls[id].stream?.framer.isComplete == true, calls[id].sink.isEmpty,
+            !calls[id].sink.closesWhenSent, slot < HTTP2Connection.keptCallsMax,
+            calls[id].stream?.isBeyondShare == false
         else { return calls.dismiss(id) }
         calls.setDeadline(id, after: calls.settings.headTime)
     }

@@ -43,6 +43,8 @@ struct HTTP1Connection: ~Copyable {
     private var isNew = true
     /// Everything is read, so the connection ends when the peer's requests are answered.
     private(set) var hasEnded = false
+    /// The connection speaks HTTP/2. This type has no further part in it.
+    private(set) var successor: HTTP2Connection?
 
     /// The most reads from one connection in an iteration, for the sake of the others.
     private static let readsMax = 16
@@ -88,7 +90,7 @@ struct HTTP1Connection: ~Copyable {
         case .head:
             if inbound.isEmpty, !inbound.bytes.isEmpty { releaseInput(&calls) }
             return readHead(&calls)
-        case .body(let bytes) where !calls[id].isIdle: return readBody(bytes, &calls)
+        case .body(let bytes) where !calls[id].phase.isIdle: return readBody(bytes, &calls)
         case .chunks(let decoder): return readChunks(decoder, &calls)
         case .body, .closing:
             releaseInput(&calls)
@@ -102,7 +104,7 @@ struct HTTP1Connection: ~Copyable {
         switch mayRead ? transport.receive(into: &inbound, pool: &calls.memory.pool) : .nothing {
         case .received(_, let mayHaveMore):
             if !mayHaveMore, !calls[id].sender.isEnding { mayRead = false }
-            // A client that sends single bytes gains no time by it.
+            // The header timeout starts at the first byte, against slowloris.
             if wasSilent {
                 calls.setDeadline(id, after: calls.headTime(isReserved: calls[id].sender.isReserved))
             }
@@ -145,25 +147,23 @@ struct HTTP1Connection: ~Copyable {
         }
         noteMemory(&calls)
         // The minimum buffer is granted even when all connections together hold too much.
-        if calls[id].bytesHeld > 0, !calls.hasMemory(for: 0, id) { return refuse(.bodyMemoryFull, &calls) }
+        if calls[id].bytesHeld > 0, !calls.reserve(0, for: id) { return refuse(.bodyMemoryFull, &calls) }
         // A head that began behind another request has no more time than others.
         let time = calls.headTime(isReserved: calls[id].sender.isReserved).nanoseconds
-        calls.setDeadline(id, at: min(calls[id].timer.deadline, calls.now + time))
+        calls.setDeadline(id, at: min(calls[id].deadline.at, calls.now + time))
         return .read
     }
 
     private var hasPreface: Bool { inbound.bytes[inbound.unread].starts(with: HTTP2Session.prefaceLine.utf8) }
 
-    /// Leaves the bytes to HTTP/2. This type is needed again only to end the connection.
+    /// Leaves the connection to HTTP/2, whose streams have calls of their own.
     private mutating func switchToHTTP2(_ calls: inout CallTable) -> NextStep {
-        let bytes = exchange(&inbound, with: ReceiveBuffer())
-        guard let http2 = HTTP2Connection(id, transport, bytes, calls.schedule.frames) else {
-            calls.close(id)
-            return .wait
+        if let session = HTTP2Session(), let token = calls[id].connection.take() {
+            let bytes = exchange(&inbound, with: ReceiveBuffer())
+            successor = HTTP2Connection(token, transport, session, bytes, replacing: id, &calls)
         }
-        (calls[id].phase, calls[id].sender.usesHTTP2, mayRead) = (.multiplexing(http2), true, true)
-        noteMemory(&calls)
-        return .next
+        calls.close(id)
+        return .wait
     }
 
     private mutating func beginRequest(_ calls: inout CallTable) -> NextStep {
@@ -177,7 +177,7 @@ struct HTTP1Connection: ~Copyable {
         if framing == .chunked, calls[id].hasRequest {
             phase = .chunks(BodyDecoder(.chunked, bodyBytesMax: calls[id].request.bodyBytesMax))
             calls[id].message.detach()
-        } else if inbound.count >= length, calls[id].isReceiving {
+        } else if inbound.count >= length, calls[id].phase.isReceiving {
             return readBody(length, &calls)
         } else {
             phase = .body(bytes: length)
@@ -195,7 +195,7 @@ struct HTTP1Connection: ~Copyable {
         // The buffer grows with the bytes that arrive: a client that announces much and sends nothing holds
         // nothing.
         let capacity = ReceiveBuffer.capacity(holding: count, of: length, bytesHeld: held)
-        if capacity > max(held, BufferPool.bufferBytes), !calls.hasMemory(for: capacity - held, id) {
+        if capacity > max(held, BufferPool.bufferBytes), !calls.reserve(capacity - held, for: id) {
             calls.refuse(id, .bodyMemoryFull)
             return .next
         }
@@ -220,7 +220,7 @@ struct HTTP1Connection: ~Copyable {
         phase = .chunks(decoder)
         inbound.reserve(hasLargeChunks ? Self.chunkBytes : BufferPool.bufferBytes, pool: &calls.memory.pool)
         noteMemory(headBytes: parser.head.count, &calls)
-        if hasLargeChunks, !calls.hasMemory(for: 0, id) { return refuse(.bodyMemoryFull, &calls) }
+        if hasLargeChunks, !calls.reserve(0, for: id) { return refuse(.bodyMemoryFull, &calls) }
         return awaitBody(after: decoded.count, &calls)
     }
 
@@ -258,7 +258,7 @@ struct HTTP1Connection: ~Copyable {
     /// idle connections hold no buffers.
     mutating func releaseInput(_ calls: inout CallTable) {
         if calls[id].message.hasHead {
-            guard calls[id].isPolling, calls[id].memory.inputBytes == 0 else { return }
+            guard calls[id].waiter != nil, calls[id].memory.inputBytes == 0 else { return }
             calls[id].message.detach()
             return inbound.shrinkToFit(to: &calls.memory.pool)
         }
@@ -284,7 +284,7 @@ struct HTTP1Connection: ~Copyable {
     /// Refuses a request whose end cannot be found.
     @discardableResult
     private func refuse(_ refusal: Refusal, _ calls: inout CallTable) -> NextStep {
-        if calls[id].isIdle { calls[id].message.bytes = ByteSlice(inbound.bytes, inbound.unread) }
+        if calls[id].phase.isIdle { calls[id].message.bytes = ByteSlice(inbound.bytes, inbound.unread) }
         calls.refuse(id, refusal, closing: true)
         return .next
     }
@@ -318,11 +318,11 @@ struct HTTP1Connection: ~Copyable {
     /// The deadline has come while the call has no complete request.
     mutating func expire(_ calls: inout CallTable) {
         switch phase {
-        case .head where calls[id].isIdle && !calls[id].sink.peerRequests.isEmpty: return
-        case .head where calls[id].isIdle && inbound.isEmpty:
+        case .head where calls[id].phase.isIdle && !calls[id].sink.peerRequests.isEmpty: return
+        case .head where calls[id].phase.isIdle && inbound.isEmpty:
             if calls[id].sink.isEmpty { transport.announceEnd() }
             calls.close(id)
-        case .body where calls[id].isIdle, .closing: calls.close(id)
+        case .body where calls[id].phase.isIdle, .closing: calls.close(id)
         case .head, .body, .chunks:
             // Otherwise the client does not read its responses.
             guard calls[id].sink.isEmpty else { return calls.close(id) }

@@ -1,40 +1,75 @@
-// An HTTP/2 connection: its session, the calls of its streams, and its end (decision 30).
+// An HTTP/2 connection: its session, its unsent frames, its timer, and its end (decision 30).
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
 internal import RastHTTP2
 internal import RastIO
+internal import RastService
 
-/// The connections that have frames for the next flush. A stream adds its connection while its call is being
-/// changed, and so cannot reach the table.
-final class UnflushedFrames {
-    var connections: [CallID] = []
+/// The HTTP/2 connections of a frontend.
+final class HTTP2Connections {
+    fileprivate(set) var all: [HTTP2Connection] = []
+    /// Those with frames for the next flush.
+    var unflushed: [HTTP2Connection] = []
 }
 
-/// The call of the connection has its timer and its unsent frames. Each stream has a call of its own.
+extension SlotToken {
+    /// No table has so many slots.
+    fileprivate static let multiplexedBit: UInt32 = 1 << 30
+
+    /// If this is the ``HTTP2Connection/name`` of a connection: its token.
+    var multiplexedConnection: SlotToken? {
+        slot & Self.multiplexedBit == 0
+            ? nil : SlotToken(slot: slot ^ Self.multiplexedBit, generation: generation)
+    }
+}
+
+/// Each of its streams has a call.
 final class HTTP2Connection {
     private enum Liveness {
+        /// This node cannot serve clients, and sends nothing before a request. A client of gRPC sends none
+        /// before the server's settings, so it uses its other endpoints.
+        case mute
         case heard
         /// The client has been silent for the idle time.
         case pinged
         /// The first GOAWAY is sent. The second one follows at the deadline, if the client does not answer.
         case leaving
+        /// The session is over, and its last frames are being sent.
+        case ending
+        /// Further input is discarded. If a frame of the client met a closed socket, the reset would drop the
+        /// responses that it has not read.
+        case lingering
+        case closed
     }
 
-    let id: CallID
+    /// Stands for it among the ids of calls, in the timers and in the schedule.
+    let name: SlotToken
     let transport: any Transport
     let session: HTTP2Session
+    let caller: Caller?
+    var sender: Call.Sender
     var inbound: ReceiveBuffer
+    private(set) var sink: ResponseSink
     @safe @exclusivity(unchecked) var parser = RequestParser()
     /// The call of each slot. It may be closed, or wait for the slot's next stream.
     @safe @exclusivity(unchecked) var streams: [CallID?] = []
+    /// The number of those that are open.
+    var callCount = 0
     /// The streams that wait for the connection's window, or for the kernel to take its frames.
     var blocked: [CallID] = []
     /// It reads on when its frames are sent.
     var isPaused = false
+    /// It is in ``Schedule/runnable``.
+    var isRunnable = false
+    /// Its part of the memory of all connections.
+    private(set) var bytesCounted = 0
     private(set) lazy var localPort = transport.localPort
-    private var isUnflushed = false
-    private let unflushed: UnflushedFrames
+    private var deadline = Deadline()
+    @safe @exclusivity(unchecked) private var isUnflushed = false
+    private unowned let owner: HTTP2Connections
+    /// Its index in the owner's list.
+    private var index: Int
     private var liveness = Liveness.heard
     private var frameCount = 0
 
@@ -45,17 +80,29 @@ final class HTTP2Connection {
     static let sliceBytes = 1 << 10
     /// The calls of this many slots are kept for further streams, so that a request allocates little.
     static let keptCallsMax = 512
+    /// The streams beyond its share, for probes and refusals.
+    static let reservedStreams = 16
     private static let keptOutputBytesMax = 4 << 10
     private static let farewellTime: UInt64 = 250_000_000
+    private static let lingerTime: UInt64 = 2_000_000_000
 
-    /// `inbound` begins with the client's preface. Nil without memory.
-    init?(_ id: CallID, _ transport: any Transport, _ inbound: ReceiveBuffer, _ unflushed: UnflushedFrames) {
-        guard let session = HTTP2Session() else { return nil }
-        self.id = id
+    /// Takes over from the call of HTTP/1.1. `inbound` begins with the client's preface.
+    init(
+        _ token: SlotToken, _ transport: any Transport, _ session: HTTP2Session, _ inbound: ReceiveBuffer,
+        replacing id: CallID, _ calls: inout CallTable
+    ) {
+        name = SlotToken(slot: token.slot | SlotToken.multiplexedBit, generation: token.generation)
         self.transport = transport
         self.session = session
         self.inbound = inbound
-        self.unflushed = unflushed
+        (caller, sender) = (calls[id].caller, calls[id].sender)
+        sink = ResponseSink(transport, framing: .frames)
+        owner = calls.multiplexed
+        index = owner.all.count
+        owner.all.append(self)
+        if calls.refusesClients { liveness = .mute }
+        setDeadline(liveness == .mute ? calls.now + Self.farewellTime : calls[id].deadline.at, &calls)
+        makeRunnable(&calls)
     }
 
     /// Heads and acknowledgements need no window, so only this limit keeps a client from piling them up.
@@ -63,33 +110,59 @@ final class HTTP2Connection {
         session.unsentBytes + session.output.count > 2 * HTTP2Session.unsentBytesMax
     }
 
+    /// Whether its session goes on.
+    var isOpen: Bool { liveness != .ending && liveness != .lingering && liveness != .closed }
     /// Whether the client is still to learn which of its streams are served.
-    var awaitsFarewell: Bool { if case .leaving = liveness { !session.hasGoneAway } else { false } }
+    var awaitsFarewell: Bool { liveness == .leaving && !session.hasGoneAway }
+    var isInFlight: Bool { sink.blockedSince != nil || isRunnable || awaitsFarewell }
+    var mayHaveUnreadFrames: Bool { !isOpen || transport.unacknowledgedBytes > 0 }
+
+    func makeRunnable(_ calls: inout CallTable) {
+        if !exchange(&isRunnable, with: true) { calls.schedule.runnable.append(name) }
+    }
+
+    private func updateMemory(_ calls: inout CallTable) {
+        let held = BufferPool.excess(session.bytesHeld) + BufferPool.excess(sink.buffer.bytesHeld)
+        calls.memory.add(held - exchange(&bytesCounted, with: held))
+    }
 
     // Sending ---------------------------------------------------------------------------------------------
 
-    func flushLater() { if !exchange(&isUnflushed, with: true) { unflushed.connections.append(id) } }
+    func flushLater() {
+        if !exchange(&isUnflushed, with: true), liveness != .closed { owner.unflushed.append(self) }
+    }
 
     /// Sends the frames. Once the kernel has all of them, blocked streams and the reading continue.
     func flush(_ calls: inout CallTable) {
-        isUnflushed = false
-        var frames = exchange(&session.output, with: [])
-        calls[id].sink.buffer.append(whole: frames)
-        if session.isOver {
+        if isOpen, session.isOver {
+            liveness = .ending
             closeStreams(&calls)
-            return calls.stopReading(id)
+            setDeadline(calls.now + calls.settings.idleTime.nanoseconds, &calls)
         }
-        let isSent = calls.flush(id)
-        guard calls.contains(id) else { return }
-        session.unsentBytes = calls[id].sink.buffer.count
-        guard isSent else { return }
-        if session.output.isEmpty, frames.capacity <= Self.keptOutputBytesMax {
+        isUnflushed = false
+        if liveness == .mute || liveness == .lingering || liveness == .closed { return }
+        var frames = exchange(&session.output, with: [])
+        sink.buffer.append(whole: frames)
+        let result = sink.send()
+        session.unsentBytes = sink.buffer.count
+        if bytesCounted > 0 || result != .sent { updateMemory(&calls) }
+        switch result {
+        case .broken: return close(&calls)
+        case .paused: return makeRunnable(&calls)
+        case .blocked:
+            sink.noteBlocked(at: calls.now)
+            if bytesCounted > 0, calls.memory.bytesHeld > calls.shares.cutOffBytes { close(&calls) }
+            return
+        case .sent: _ = sink.noteSent()
+        }
+        if liveness == .ending { return linger(&calls) }
+        if frames.capacity <= Self.keptOutputBytesMax {
             frames.removeAll(keepingCapacity: true)
             session.output = frames
         }
-        if exchange(&isPaused, with: false) { calls.makeRunnable(id) }
+        if exchange(&isPaused, with: false) { makeRunnable(&calls) }
         guard !blocked.isEmpty, session.allowance > 0 else { return }
-        for stream in exchange(&blocked, with: []) where calls.contains(stream) {
+        for stream in exchange(&blocked, with: []) where calls.isOpen(stream) {
             calls[stream].stream?.isBlocked = false
             calls.sendLater(stream)
         }
@@ -97,53 +170,107 @@ final class HTTP2Connection {
 
     // Time ------------------------------------------------------------------------------------------------
 
+    private func setDeadline(_ moment: UInt64, _ calls: inout CallTable) {
+        deadline.set(moment, for: name, in: &calls.schedule.timers)
+    }
+
     /// Sets the deadline after bytes have arrived. Only complete frames gain time.
     func noteReceived(_ calls: inout CallTable) {
-        let held = BufferPool.excess(session.bytesHeld)
-        if exchange(&calls[id].memory.parsedBytes, with: held) != held { calls.updateMemory(id) }
-        if held > 0, !calls.hasMemory(for: 0, id) { session.terminate(.enhanceYourCalm) }
-        if awaitsFarewell { return }
-        var deadline = calls[id].timer.deadline
+        updateMemory(&calls)
+        let bytesMax = calls.settings.connectionBytesMax
+        if BufferPool.excess(session.bytesHeld) > 0, calls.memory.bytesHeld > bytesMax,
+            !calls.evict(downTo: bytesMax, sparing: name)
+        {
+            session.terminate(.enhanceYourCalm)
+        }
+        if awaitsFarewell || liveness == .mute { return }
+        var moment = deadline.at
         if exchange(&frameCount, with: session.frameCount) != frameCount {
-            deadline = calls.now + calls.settings.idleTime.nanoseconds
-            if case .pinged = liveness { liveness = .heard }
+            moment = calls.now + calls.settings.idleTime.nanoseconds
+            if liveness == .pinged { liveness = .heard }
         }
         let headEnd = session.isWithinFields ? calls.now + calls.settings.headTime.nanoseconds : .max
-        calls.setDeadline(id, at: min(deadline, headEnd))
-        if calls[id].sender.isReserved, frameCount > 0 { limitReserved(&calls) }
+        setDeadline(min(moment, headEnd), &calls)
+        guard sender.isReserved, frameCount > 0 else { return }
+        // A connection beyond the limit serves the probes that it has begun with.
+        sender.isReserved = calls.identity.group.connections > calls.settings.connectionsMax
+        if sender.isReserved { announceEnd(&calls) }
     }
 
-    /// A connection beyond the limit serves the probes that it has begun with.
-    private func limitReserved(_ calls: inout CallTable) {
-        calls[id].sender.isReserved = calls.identity.group.connections > calls.settings.connectionsMax
-        if calls[id].sender.isReserved { announceEnd(&calls) }
-    }
-
-    /// Clients of gRPC keep silent connections, so one ends only if its client does not answer a ping.
-    func expire(_ calls: inout CallTable) {
+    /// A timer has fired. Clients of gRPC keep silent connections, so one ends only if it answers no ping.
+    func timerFired(_ calls: inout CallTable) {
+        guard deadline.fire(at: calls.now, for: name, in: &calls.schedule.timers) else { return }
+        setDeadline(calls.now + calls.settings.idleTime.nanoseconds, &calls)
         flushLater()
-        if awaitsFarewell { return session.goAway() }
-        if session.isWithinFields || frameCount == 0 { return session.terminate(.protocolError) }
-        if case .pinged = liveness { return calls.close(id) }
-        liveness = .pinged
-        session.ping()
+        switch liveness {
+        case .leaving where awaitsFarewell: session.goAway()
+        case .heard where session.isWithinFields || frameCount == 0: session.terminate(.protocolError)
+        case .heard, .leaving:
+            liveness = .pinged
+            session.ping()
+        case .mute, .pinged, .ending, .lingering, .closed: close(&calls)
+        }
     }
 
     // Ending ----------------------------------------------------------------------------------------------
 
     /// Has the client begin its further streams on another connection.
     func announceEnd(_ calls: inout CallTable) {
-        if awaitsFarewell || session.hasGoneAway { return }
+        if !isOpen || liveness == .mute || awaitsFarewell || session.hasGoneAway { return }
         session.announceEnd()
         liveness = .leaving
-        calls.setDeadline(id, at: calls.now + Self.farewellTime)
+        setDeadline(calls.now + Self.farewellTime, &calls)
         flushLater()
     }
 
-    func closeStreams(_ calls: inout CallTable) {
+    /// A client that does not wait for the settings gets its answer.
+    func noteRequest() { if liveness == .mute { liveness = .heard } }
+
+    private func closeStreams(_ calls: inout CallTable) {
         inbound.discard(to: &calls.memory.pool)
-        for case let stream? in exchange(&streams, with: []) where calls.contains(stream) {
+        for case let stream? in exchange(&streams, with: []) where calls.isOpen(stream) {
             calls.dismiss(stream)
         }
     }
+
+    /// The last frame is sent. The client gets time to close first.
+    private func linger(_ calls: inout CallTable) {
+        transport.announceEnd()
+        transport.shutDownWriting()
+        liveness = .lingering
+        setDeadline(calls.now + Self.lingerTime, &calls)
+        discardInput(&calls)
+    }
+
+    /// Reads after the end of the session.
+    func discardInput(_ calls: inout CallTable) {
+        guard liveness == .lingering else { return flushLater() }
+        for _ in 0..<Self.readsMax {
+            let result = transport.receive(into: &inbound, pool: &calls.memory.pool)
+            inbound.discard(to: &calls.memory.pool)
+            switch result {
+            case .received, .full: continue
+            case .nothing: return
+            case .ended, .broken: return close(&calls)
+            }
+        }
+        makeRunnable(&calls)
+    }
+
+    /// Ends it with its streams. It loses its buffers at once, and is removed after the present step.
+    func close(_ calls: inout CallTable) {
+        if exchange(&liveness, with: .closed) == .closed { return }
+        closeStreams(&calls)
+        sink.discard()
+        calls.memory.add(-exchange(&bytesCounted, with: 0))
+        let last = owner.all.removeLast()
+        if last !== self { (owner.all[index], last.index) = (last, index) }
+        calls.schedule.closed.append(name)
+    }
+}
+
+extension CallTable {
+    /// Whether clients are better served by any other node: this one stops, or has a lasting fault of its
+    /// own.
+    var refusesClients: Bool { phase.isStopping || service.endOfStreams?.reason.isFaultOfNode == true }
 }

@@ -1,5 +1,6 @@
 // One stream of an HTTP/2 connection, as the transport of a call (decision 30).
 internal import RastAPI
+internal import RastEtcdAPI
 internal import RastHTTP
 internal import RastHTTP2
 internal import RastIO
@@ -8,6 +9,12 @@ internal import RastIO
 ///
 /// No access to its fields overlaps another, and checks would cost each request 1,500 instructions.
 final class HTTP2Stream: Transport {
+    /// The end of a response without a length.
+    enum End: Sendable {
+        case success
+        case failure(EtcdError, cause: ErrorCode?)
+    }
+
     let connection: HTTP2Connection
     let slot: Int
     var call = CallID(rawValue: 0)
@@ -20,11 +27,14 @@ final class HTTP2Stream: Transport {
     @safe @exclusivity(unchecked) var pendingSince: UInt64 = 0
     /// Whether the request is complete.
     @safe @exclusivity(unchecked) var hasEnded = false
-    @safe @exclusivity(unchecked) var requiresLeader = false
-    /// A stream of messages with ``requiresLeader``. It stays set while a slow client reads the last ones.
-    @safe @exclusivity(unchecked) var endsWithoutLeader = false
-    /// A client of gRPC gets it if the call is closed.
-    @safe @exclusivity(unchecked) var endStatus: EtcdError?
+    /// `hasleader`, from etcd's clients.
+    @safe @exclusivity(unchecked) var needsLeader = false
+    /// The head of a gRPC stream is due, though no message may follow for long.
+    @safe @exclusivity(unchecked) var owesHead = false
+    /// It follows the bytes in the call's sink.
+    @safe @exclusivity(unchecked) var end: End?
+    /// Its connection had its share of streams already. So it serves only a probe, and only one.
+    @safe @exclusivity(unchecked) var isBeyondShare = false
     /// It is in ``HTTP2Connection/blocked``.
     var isBlocked = false
 
@@ -50,8 +60,18 @@ final class HTTP2Stream: Transport {
         body.removeAll(keepingCapacity: body.capacity <= Self.smallBytesMax)
     }
 
-    /// Removes the first bytes of the body.
-    func take(_ count: Int) -> [UInt8] {
+    /// At the end of the request, an incomplete message counts too. Its reader refuses it.
+    private func messageBytes(batchBytes: Int) -> Int {
+        let count = EtcdCoding.completeMessages(in: body.span, batchBytes: batchBytes)
+        return count == 0 && hasEnded ? body.count : count
+    }
+
+    var hasMessages: Bool { !body.isEmpty && messageBytes(batchBytes: 1) > 0 }
+
+    /// Removes the first messages of gRPC from the body. The last one begins within `batchBytes`.
+    func takeMessages(batchBytes: Int) -> [UInt8]? {
+        let count = messageBytes(batchBytes: batchBytes)
+        if count == 0 { return nil }
         if count == body.count { return exchange(&body, with: []) }
         defer { body.removeFirst(count) }
         return Array(body[..<count])
@@ -59,23 +79,25 @@ final class HTTP2Stream: Transport {
 
     /// Its call is closed. `isBetweenMessages`: the client has only whole messages of gRPC.
     func cutOff(isBetweenMessages: Bool) {
-        let status = isBetweenMessages && !framer.isComplete ? (endStatus ?? .interrupted).grpcFields : nil
-        framer.cutOff(status: status, on: connection.session)
+        let failure = end?.failure ?? End.failure(.interrupted, cause: nil).failure
+        framer.cutOff(isBetweenMessages ? failure : nil, on: connection.session)
         connection.flushLater()
     }
 
     // Transport -------------------------------------------------------------------------------------------
 
     func send(_ buffer: inout SendBuffer, bytesMax: Int) -> FlushResult {
-        if buffer.isEmpty { return .sent }
+        if buffer.isEmpty, end == nil, !owesHead { return .sent }
         let session = connection.session
         connection.flushLater()
+        if exchange(&owesHead, with: false) { framer.beginMessages(on: session) }
         let result = buffer.flush(bytesMax: min(bytesMax, Self.turnBytes)) { buffer, left in
             guard let (bytes, range) = buffer.part(0),
                 let count = framer.send(bytes.span.extracting(range), bytesMax: left, on: session)
             else { return .broken }
             return count == 0 ? .blocked : .sent(bytes: count)
         }
+        if result == .sent, let end = end.take() { framer.finish(end.failure, on: session) }
         // Otherwise an event reports the stream's own window.
         if result == .blocked, session.window(of: framer.id) != 0, !exchange(&isBlocked, with: true) {
             connection.blocked.append(call)
@@ -91,4 +113,11 @@ final class HTTP2Stream: Transport {
     var remote: (address: String, isLoopback: Bool) { connection.transport.remote }
     var localPort: UInt16? { connection.localPort }
     var unacknowledgedBytes: Int { connection.transport.unacknowledgedBytes }
+}
+
+extension HTTP2Stream.End {
+    fileprivate var failure: GRPCFailure? {
+        guard case .failure(let error, let cause) = self else { return nil }
+        return GRPCFailure(code: error.code.rawValue, message: error.grpcMessage, cause: cause?.rawValue)
+    }
 }

@@ -1,281 +1,144 @@
-// Requests of etcd's API become requests to the service, and its replies become responses (decision 17).
+// Parses a request of etcd's API, and gives it to the handler of its kind (decision 17).
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess
 internal import RastEtcdAPI
-internal import RastIO
 internal import RastKeyValue
 internal import RastService
 internal import RastWire
 
-/// The steps of calls of etcd's API. Each step leaves its call answered or waiting.
 enum EtcdAPI {
-    // Requests --------------------------------------------------------------------------------------------
-
-    /// Begins a complete request, or repeats its current step after a change of the leader.
-    static func begin(_ id: CallID, _ body: ByteSlice, _ calls: inout CallTable) {
-        guard let call = calls[id].request.etcdCall else {
-            if calls[id].request.route == .health { return calls.ask(.readiness, for: id) }
-            return respond(id, etcd: EtcdResponses.version, &calls)
-        }
-        if calls[id].stream?.requiresLeader == true, calls[id].etcd == nil, !calls.service.hasLeader {
-            return respond(id, .noLeader, &calls)
-        }
-        do throws(EtcdError) {
-            guard let exchange = try etcdExchange(call, body, id, &calls) else { return }
-            if calls[id].isDuplex, !exchange.isOpen { return open(exchange, id, &calls) }
-            guard exchange.needsLeader else { return try submit(exchange, id, &calls) }
-            // A leader of an older format may not know this API.
-            let format: FormatVersion = calls[id].message.isGRPC ? .tokens : .pastRevisions
-            if calls.service.format < format { return calls.ask(.requireFormat(format), for: id) }
-            if let leader = calls.forwarder.target(id, calls) {
-                return calls.forwarder.forward(id, to: leader, body, &calls)
+    static func begin(_ call: borrowing CallContext) {
+        guard let procedure = call.request.etcdCall else {
+            guard call.request.route == .health else {
+                return call.respond(Response(message: EtcdResponses.version))
             }
-            try submit(exchange, id, &calls)
+            return start(EtcdHealthCheck(), call)
+        }
+        if call.needsLeader, !call.isDuplex, !call.service.hasLeader {
+            // The service explains why, and the call waits if a leader is about to be elected.
+            return call.ask(.requireFormat(.first))
+        }
+        if let obstacle = call.service.otherCluster, !call.isDuplex { return call.fail(.noLeader(obstacle)) }
+        do throws(EtcdError) {
+            guard let request = try parse(procedure, call) else { return }
+            switch request {
+            case .watch(let commands): start(EtcdWatchCall(commands), call)
+            case .keepAlive(let leases): start(EtcdKeepAliveCall(leases, in: call.body), call)
+            case .enqueue(let candidate): start(EtcdLockCall(procedure, candidate), call)
+            case .observe(let prefix): start(EtcdObserveCall(prefix: prefix), call)
+            default: start(EtcdUnaryCall(procedure, request), call)
+            }
         } catch {
-            respond(id, error.reported(by: call), &calls)
+            call.respond(.error(error.reported(by: procedure)))
         }
     }
 
-    /// The exchange under way. For a new one, this parses the body, and checks its keys against the grants.
-    /// Nil if the request is refused.
-    private static func etcdExchange(
-        _ call: EtcdCall, _ body: ByteSlice, _ id: CallID, _ calls: inout CallTable
-    ) throws(EtcdError) -> EtcdExchange? {
-        if let exchange = calls[id].etcd { return exchange }
-        let (bytes, coding) = (body.bytes, calls[id].coding)
+    private static func start(_ handler: some CallHandler, _ call: borrowing CallContext) {
+        call.handler = handler
+        handler.begin(call)
+    }
+
+    /// Parses the body, and checks its keys against the grants. Nil if the request is refused.
+    private static func parse(
+        _ procedure: EtcdCall, _ call: borrowing CallContext
+    ) throws(EtcdError) -> EtcdRequest? {
+        let (body, bytes) = (call.body, call.body.bytes)
         let request = try EtcdRequest(
-            call, body: bytes.span.extracting(body.range), coding: coding,
-            limits: EtcdLimits(valueBytesMax: calls.settings.valueBytesMax))
+            procedure, body: bytes.span.extracting(body.range), coding: call.coding, limits: call.etcdLimits)
         do throws(Refusal) {
-            if !calls[id].isFromPeer, let caller = calls[id].caller {
-                caller.unaudited?.lease = request.lease.map { "\(Int64(bitPattern: $0))" }
-                try calls.authorize(request, call, caller)
-            }
-            let parsedBytes = request.memoryBytes(bodyBytes: body.count, coding: coding)
-            guard calls.holdRequest(parsedBytes: parsedBytes, isLasting: request.isLasting, id) else {
-                throw .bodyMemoryFull
-            }
+            call.caller?.audit { $0.lease = request.lease.map { "\(Int64(bitPattern: $0))" } }
+            try call.authorize(request)
         } catch {
-            guard error.deniesAccess else {
-                calls.refuse(id, error)
-                return nil
-            }
-            calls[id].caller?.unaudited?.isDenied = true
+            call.caller?.audit { $0.isDenied = true }
             throw .permissionDenied
         }
-        let exchange = EtcdExchange(call, request)
-        calls[id].etcd = exchange
-        return exchange
+        let parsedBytes = request.memoryBytes(bodyBytes: body.count, coding: call.coding)
+        if call.reserve(parsedBytes: parsedBytes, isLasting: request.isLasting) { return request }
+        call.refuse(.bodyMemoryFull)
+        return nil
     }
+}
 
-    /// Hands the next step to the service.
-    static func submit(_ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable) throws(EtcdError) {
-        switch exchange.request {
-        case .get(let key, let isSerializable):
-            calls.ask(
-                .read(.record(key: ByteSlice(key)), isSerializable ? .afterOwnWrites : .current), for: id)
-        case .query(_, let isSerializable):
-            calls.ask(.read(.store, isSerializable ? .afterOwnWrites : .current), for: id)
-        case .leases, .watch, .observe: calls.ask(.read(.store, .current), for: id)
-        case .nodeStatus where exchange.call != .status || calls.service.otherLeader == nil:
-            calls.ask(.status, for: id)
-        case .nodeStatus, .hash: calls.ask(.read(.store, .afterOwnWrites), for: id)
-        case .put(let key, let value, let lifetime):
-            let put = PutOperation(
-                key: ByteSlice(key), value: ByteSlice(value), lifetime: lifetime, idempotencyKey: nil)
-            calls.ask(.put(put), for: id)
-        case .write(let transaction): calls.ask(.transact(transaction, nil), for: id)
-        case .compact(let revision): calls.ask(.administer(.compact(before: revision)), for: id)
-        case .grant(let lease, let ttl):
-            calls.ask(.grant(LeaseRequest(id: lease, ttlMilliseconds: ttl), nil), for: id)
-        case .revoke(let lease):
-            let prefixes = calls[id].caller?.token?.writablePrefixes
-            calls.ask(.revoke(lease: lease, within: prefixes, nil), for: id)
-        case .timeToLive(let lease, _): calls.readFromLeader(.lease(lease), id)
-        case .keepAlive(let leases):
-            let (count, lines) = exchange.keptAlive
-            guard count < leases.count else {
-                return exchange.isOpen ? send(keptAlive: lines, id, &calls) : respond(id, etcd: lines, &calls)
-            }
-            calls.readFromLeader(.keepAlive(lease: leases[count], since: calls.arrival(id)), id)
-        case .enqueue(let candidate): submit(candidate, exchange, id, &calls)
-        case .authenticate(let name, let password):
-            guard let token = calls.access.token(named: name, secret: password) else {
-                if calls.mayAskForTokens(after: .unknownToken, id) { return calls.askForTokens(id) }
-                guard calls.access.requiresTokens else { throw .noAuthentication }
-                calls[id].caller?.unaudited?.isDenied = true
-                throw .wrongPassword
-            }
-            calls[id].caller?.token = token
-            // The secret itself is the token, so that every node knows it.
-            respond(id, etcd: Self.header(calls.service.revision, id, calls).token(password), &calls)
-        }
+/// `GET /health`, and `grpc.health.v1.Health`.
+private final class EtcdHealthCheck: CallHandler {
+    func begin(_ call: borrowing CallContext) { call.ask(.readiness) }
+    func changed(_ change: CallChange, _ call: borrowing CallContext) {}
+    func checkRights(_ call: borrowing CallContext) {}
+
+    func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
+        guard case .readiness(let checks) = result else { return }
+        let isReady = Readiness(checks).isReady && !call.isLeaving
+        guard call.message.isGRPC else { return call.respond { $0.appendEtcdHealth(isReady, to: &$1) } }
+        call.respond(Response(message: EtcdResponses.health(isServing: isReady)))
     }
+}
 
-    // Replies ---------------------------------------------------------------------------------------------
+/// The steps that the handlers of this API share.
+extension CallContext {
+    var coding: EtcdCoding { message.isGRPC ? .protobuf : .json }
+    var etcdLimits: EtcdLimits { EtcdLimits(valueBytesMax: settings.valueBytesMax) }
 
-    static func header(_ revision: Revision, _ id: CallID, _ calls: borrowing CallTable) -> EtcdResponses {
+    func header(at revision: Revision) -> EtcdResponses {
         EtcdResponses(
-            calls[id].coding, cluster: calls.service.cluster, member: calls.settings.node.rawValue,
-            term: calls.service.term,
+            coding, cluster: service.cluster, member: settings.node.rawValue, term: service.term,
             revision: revision)
     }
 
-    static func respond(_ id: CallID, etcd message: [UInt8], _ calls: inout CallTable) {
-        calls.respond(id) { $0.append(etcd: message, to: &$1) }
-    }
-
-    private static func respond(_ id: CallID, _ error: EtcdError, _ calls: inout CallTable) {
-        if calls[id].etcd?.isStreaming == true { return calls.endMessages(id, error) }
-        calls.respond(id) { $0.append(etcd: error, to: &$1) }
-    }
-
-    /// Takes the result that a request of this API waits for.
-    static func receive(
-        _ result: ServiceResult, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
-    ) {
-        do throws(EtcdError) {
-            switch result {
-            case .record(let record, let revision, _):
-                let header = Self.header(revision, id, calls)
-                let bytes = record?.valueCount ?? 0
-                guard bytes >= TimeBudget.largeBytes else {
-                    return respond(id, etcd: header.range(record), &calls)
-                }
-                guard calls.hasMemory(for: bytes, id) else { return calls.refuse(id, .bodyMemoryFull) }
-                calls.respondLater(id, bytes: bytes) {
-                    $0.append(etcd: header.range(record), to: &$1)
-                }
-            case .written(let reply, let revision): try receive(reply, revision, exchange, id, &calls)
-            case .store(let store, _): try receive(store, exchange, id, &calls)
-            case .leases(let store, let times):
-                try receive(store, times, store.revision, exchange, id, &calls)
-            case .leaseNotFound(let revision): try receive(nil, nil, revision, exchange, id, &calls)
-            case .leaderResponse(let response): try receive(receipt: response, exchange, id, &calls)
-            case .status(let status):
-                let header = Self.header(Revision(status.revision), id, calls)
-                guard exchange.call == .members else {
-                    return respond(
-                        id, etcd: exchange.call == .alarm ? header.alarms(status) : header.status(status),
-                        &calls)
-                }
-                respond(id, etcd: header.members(calls.host.etcdMembers(status.members)), &calls)
-            // The others answer no step of this API, or are late.
-            default: return
-            }
-        } catch {
-            respond(id, error.reported(by: exchange.call), &calls)
+    /// Checks the rights that a request needs. A stream of watches refuses single ones itself.
+    func authorize(_ request: EtcdRequest) throws(Refusal) {
+        guard !isFromPeer, let caller else { return }
+        let permissions = request.permissions
+        let isWatch = if case .watch = request { true } else { false }
+        if permissions.count == 1, !isWatch {
+            caller.permission = permissions[0]
+        } else {
+            caller.audit { $0.operations = permissions }
         }
-    }
-
-    private static func receive(
-        _ reply: Reply, _ revision: Revision, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
-    ) throws(EtcdError) {
-        if case .leaseForbidden = reply { return calls.refuse(id, .leaseForbidden) }
-        if case .enqueue(let candidate) = exchange.request {
-            return try receive(reply, of: candidate, exchange, id, &calls)
-        }
-        let (header, call) = (Self.header(revision, id, calls), exchange.call)
-        if case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes {
-            if case .write(let written) = exchange.request {
-                calls[id].pin?.pastRevision = written.pastRevision
-            }
-            return calls.respondInParts(id, .write, bytes: transaction.answerBytes) {
-                $0.parts(of: reply, to: call, header, written: revision)
-            }
-        }
-        calls.acknowledge(id) { $0.append(reply, to: call, header, written: revision, to: &$1) }
-    }
-
-    private static func receive(
-        _ store: Store, _ exchange: EtcdExchange, _ id: CallID, _ calls: inout CallTable
-    ) throws(EtcdError) {
-        let header = Self.header(store.revision, id, calls)
-        switch exchange.request {
-        case .query(let transaction, _): evaluate(transaction, exchange.call, in: store, id, &calls)
-        case .observe(let prefix) where !exchange.isStreaming:
-            try EtcdCandidate.checkCount(below: prefix, in: store)
-            fallthrough
-        case .watch, .observe: advanceStream(to: store, exchange, id, &calls)
-        case .enqueue(let candidate): try checkPosition(of: candidate, in: store, exchange, id, &calls)
-        case .hash: respond(id, etcd: header.hash(of: store), &calls)
-        case .nodeStatus: calls.ask(.status, for: id)
-        case .leases:
-            if calls.scheduler.awaitsOthers(id, &calls) { return }
-            calls.respondInParts(id, .read, bytes: 0) {
-                $0.parts(etcd: header.leases(of: store))
-            }
-        case .get, .put, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .authenticate: return
-        }
-    }
-
-    private static func evaluate(
-        _ query: Transaction, _ call: EtcdCall, in store: Store, _ id: CallID, _ calls: inout CallTable
-    ) {
-        if calls.scheduler.postpones(id, &calls) { return }
-        let (header, past) = (Self.header(store.revision, id, calls), query.pastRevision)
-        calls[id].pin?.pastRevision = past
-        calls.evaluate(
-            query, in: past == nil ? store.forNewCluster() : store,
-            answerBytesMax: EtcdLimits.queryAnswerBytesMax,
-            scansMax: 50_000_000, id
-        ) { $0.parts(of: $1, to: call, header) }
-    }
-
-    /// Takes the state of leases. Without a store, the lease of a keepalive is gone.
-    private static func receive(
-        _ store: Store?, _ times: LeaseTimes?, _ revision: Revision, _ exchange: EtcdExchange, _ id: CallID,
-        _ calls: inout CallTable
-    ) throws(EtcdError) {
-        let header = Self.header(revision, id, calls)
-        if case .keepAlive(let leases) = exchange.request {
-            var (count, lines) = exchange.keptAlive
-            exchange.progress = .none
-            lines += header.keptAlive(leases[count], store?.lease(leases[count]))
-            exchange.progress = .keptAlive(count: count + 1, lines: lines)
-            return try submit(exchange, id, &calls)
-        }
-        guard case .timeToLive(let number, let listsKeys) = exchange.request, let store, let times else {
+        guard let token = caller.token, let lacking = permissions.first(where: { !token.has($0) }) else {
             return
         }
-        let (lease, token) = (store.lease(number), calls[id].caller?.token)
-        let (state, left) = (store.forNewCluster(), times.milliseconds(number))
-        calls.respond(id, withKeys: listsKeys ? lease?.keyCount ?? 0 : 0, isRead: true) { writer in
-            let keys = listsKeys ? state.keys(of: number).filter { token?.maySee($0) ?? true } : []
-            let body = header.timeToLive(number, lease, remainingMilliseconds: left, keys: keys)
-            return writer.parts(etcd: body)
+        if isWatch { caller.audit { $0.isDenied = true } } else { try token.require(lacking) }
+    }
+
+    /// Returns whether this node executes a step that needs the leader. Otherwise the step is under way.
+    func executesAsLeader(_ body: ByteSlice, isWrite: Bool) -> Bool {
+        // A leader of an older format may not know this API.
+        let format: FormatVersion = message.isGRPC ? .tokens : .pastRevisions
+        if service.format < format {
+            ask(.requireFormat(format))
+        } else if let leader = otherLeader {
+            forward(to: leader, body, isWrite: isWrite)
+        } else {
+            return true
         }
+        return false
+    }
+
+    /// Writes the head of a response with many messages. Returns false if the call is refused.
+    func openMessages() -> Bool {
+        guard !isFromPeer else {
+            refuse(.badRequest("A stream cannot be forwarded."))
+            return false
+        }
+        return openStream(on: message.isGRPC ? .sound(needsLeader: needsLeader) : .healthy) {
+            $0.appendEtcdStreamHead(to: &$1)
+        }
+    }
+
+    /// Parses the next messages of a duplex call, and writes them to the audit log. Nil if there are none.
+    func takeRequest(_ procedure: EtcdCall) throws(EtcdError) -> (request: EtcdRequest, body: [UInt8])? {
+        guard let body = takeMessages() else { return nil }
+        let request = try EtcdRequest(procedure, body: body.span, coding: .protobuf, limits: etcdLimits)
+        if settings.access.isAudited, let caller, !request.permissions.isEmpty {
+            caller.unaudited = Caller.AuditDetails(lease: request.lease.map { "\(Int64(bitPattern: $0))" })
+            // The call has the right for leases since it began.
+            try? authorize(request)
+            auditMessages()
+        }
+        return (request, body)
     }
 }
 
-extension EtcdExchange {
-    fileprivate var keptAlive: (count: Int, lines: [UInt8]) {
-        if case .keptAlive(let count, let lines) = progress { (count, lines) } else { (0, []) }
-    }
-}
-
-extension ResponseWriter {
-    fileprivate func parts(
-        of reply: Reply, to call: EtcdCall, _ header: EtcdResponses, written: Revision? = nil
-    ) -> PartedText {
-        do throws(EtcdError) {
-            return parts(etcd: try header.parts(to: call, reply), written: written)
-        } catch {
-            var response = PartedText()
-            append(etcd: error.reported(by: call), to: &response.bytes)
-            return response
-        }
-    }
-
-    fileprivate func append(
-        _ reply: Reply, to call: EtcdCall, _ header: EtcdResponses, written: Revision? = nil,
-        to out: inout [UInt8]
-    ) {
-        do throws(EtcdError) {
-            append(etcd: try header.response(to: call, reply), written: written, to: &out)
-        } catch {
-            append(etcd: error.reported(by: call), to: &out)
-        }
-    }
-}
+/// After this many nanoseconds, watches get their progress, and a candidate notices that its own key is gone.
+let etcdReviewTime: UInt64 = 5_000_000_000

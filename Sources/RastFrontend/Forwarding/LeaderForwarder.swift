@@ -2,7 +2,6 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess
-internal import RastEtcdAPI
 internal import RastHTTP
 internal import RastIO
 internal import RastJSON
@@ -27,35 +26,40 @@ final class LeaderForwarder {
 
     // Forwarding ------------------------------------------------------------------------------------------
 
-    /// The leader that executes the request on behalf of this node, which does not lead. A request that was
-    /// forwarded already goes no further.
-    func target(_ id: CallID, _ calls: borrowing CallTable) -> NodeID? {
-        // A leader of an older format would ignore the grants of a revocation. The service explains that.
-        if calls.service.format < .restrictedRevoke, calls[id].request.action == .revoke,
-            calls[id].caller?.token?.writablePrefixes != nil
-        {
-            return nil
-        }
-        return calls[id].isFromPeer ? nil : calls.service.otherLeader
-    }
-
     /// Has the leader execute a request, once. `line` replaces the client's method and target.
     func forward(
-        _ id: CallID, to leader: NodeID, as line: [UInt8]? = nil, _ body: ByteSlice, _ calls: inout CallTable
+        _ id: CallID, to leader: NodeID, as line: [UInt8]?, _ body: ByteSlice, isWrite: Bool,
+        _ calls: inout CallTable
     ) {
+        if calls[id].phase.isClosed { return }
         let milliseconds = calls[id].remainingMilliseconds(at: calls.now)
+        // The target of a gRPC call has no place for its timeout.
+        let isExtended = calls[id].message.isGRPC && milliseconds > Request.etcdTimeoutMilliseconds
         let request = Self.request(
-            calls[id].message, line, body, calls[id].request, calls[id].caller?.token, calls.service.format)
+            calls[id].message, line, body, calls[id].request, calls[id].caller?.token, calls.service.format,
+            timeout: isExtended && calls.service.format >= .forwardedDeadlines ? milliseconds : nil)
         calls.notify(.forward(request: request, to: leader, timeout: .milliseconds(milliseconds)), for: id)
-        calls[id].phase = .forwarded(to: leader)
-        calls.setDeadline(id, after: .milliseconds(milliseconds + Self.graceMilliseconds))
+        let deadline = calls.now + (milliseconds + Self.graceMilliseconds) * 1_000_000
+        calls[id].phase.forward(to: leader, until: deadline, isWrite: isWrite)
+        let usual = calls.now + (Request.etcdTimeoutMilliseconds + Self.graceMilliseconds) * 1_000_000
+        calls.setDeadline(id, at: isExtended ? usual : deadline)
+    }
+
+    /// The leader should have answered by now. A client with more time waits on, as long as that node leads.
+    func expire(_ id: CallID, at leader: NodeID, until deadline: UInt64, _ calls: inout CallTable) {
+        if calls.now < deadline, calls.service.otherLeader == leader {
+            return calls.setDeadline(
+                id, at: min(deadline, calls.now + calls.settings.electionTimeout.nanoseconds))
+        }
+        // The service knows whether the leader has the request.
+        calls.notify(.cancelForwarding(to: leader), for: id)
     }
 
     /// The request as the leader gets it: without the fields that concern the client's connection only.
     private static func request(
         _ message: RequestMessage, _ line: [UInt8]?, _ body: ByteSlice, _ request: Request,
         _ token: AccessToken?,
-        _ format: FormatVersion
+        _ format: FormatVersion, timeout: UInt64?
     ) -> [UInt8] {
         let (head, bytes) = (message.head, message.bytes)
         var out: [UInt8] = []
@@ -89,60 +93,37 @@ final class LeaderForwarder {
                 [.put, .delete, .deleteRange].contains(request.action) && request.lifetime.leases.isEmpty
             token.appendForwardedFields(withGrants: !isPlainWrite, in: format.rawValue, to: &out)
         }
+        if let timeout { MessageWriter.appendField("Rast-Timeout", Int(timeout), to: &out) }
         if head.framing != .none { MessageWriter.appendField("Content-Length", body.count, to: &out) }
         MessageWriter.appendEnd(to: &out)
         body.withSpan { out.append(bytes: $0) }
         return out
     }
 
-    /// Sends the leader's response to the client.
-    func leaderResponded(_ response: ForwardedResponse, _ id: CallID, _ calls: inout CallTable) {
-        guard calls[id].isForwarded else { return }
-        if response.unavailability == .noLeader || response.unavailability == .shuttingDown {
+    /// Takes the leader's response. Returns whether it is for the call's API.
+    func leaderResponded(_ response: ForwardedResponse, _ id: CallID, _ calls: inout CallTable) -> Bool {
+        guard calls[id].phase.isForwarded else { return false }
+        if response.status == 503, response.cause == .noLeader || response.cause == .shuttingDown {
             let isChanging = NoLeader(reason: .notLeading, reachable: [], missing: [], lastLeader: nil)
-            if holds(id, .noLeader(isChanging), &calls) { return }
+            calls[id].phase.noteRefusal(.noLeader(isChanging))
+            return !holds(id, calls[id].phase.failure(.noLeader(isChanging)), &calls)
         }
-        if response.status == 401 { return calls.refusedByTokens(id) }
-        if calls[id].caller?.unaudited != nil,
-            calls[id].request.action == .grant || calls[id].etcd?.call == .grant
-        {
-            calls[id].caller?.unaudited?.lease =
-                calls[id].message.isGRPC
-                ? response.body.withSpan { EtcdCoding.protobuf.grantedLease(in: $0) }?.description
-                : response.grantedLease
-        }
-        if let exchange = calls[id].etcd, case .enqueue = exchange.request, response.status == 200 {
-            return EtcdAPI.receive(.leaderResponse(response), exchange, id, &calls)
-        }
-        if calls[id].etcd?.isOpen == true {
-            guard response.status == 200 else { return calls.endMessages(id, .interrupted) }
-            return EtcdAPI.send(keptAlive: response.body.copied, id, &calls)
-        }
-        let count = response.bytes.count
-        if count > TimeBudget.largeBytes, !calls.hasMemory(for: calls.shares.required(for: count), id) {
-            // The leader has executed the request. To keep its response for later would take the memory too.
-            let isRead = [.lease, .leases].contains(calls[id].request.action)
-            return isRead ? calls.refuse(id, .bodyMemoryFull) : calls.fail(id, .timedOut(.unknown))
-        }
-        let bytes = response.bytes.bytes
-        calls.acknowledge(id) { $0.append(forwarded: bytes.span.extracting(response.bytes.range), to: &$1) }
-        calls.sendIfLarge(id)
+        if response.status == 401 { calls.refusedByTokens(id) }
+        return response.status != 401
     }
 
     /// There is no response of the leader.
     func lostResponse(_ id: CallID, wasSent: Bool, _ noLeader: NoLeader, _ calls: inout CallTable) {
-        guard calls[id].isForwarded else { return }
-        // This node answers with its own knowledge.
-        if calls[id].request.action == .members { return calls.ask(.members, for: id) }
+        guard calls[id].phase.isForwarded else { return }
         if wasSent { return calls.fail(id, .timedOut(.unknown)) }
-        // Nothing was applied: the request has not left this node, or the leader has refused it. A leader
-        // that has just failed is replaced within a moment.
-        let isChanging = NoLeader(
-            reason: .notLeading, reachable: noLeader.reachable, missing: noLeader.missing,
-            lastLeader: noLeader.lastLeader)
-        if noLeader.reason == .unreachable, holds(id, .noLeader(isChanging), &calls) { return }
-        if calls[id].etcd?.isOpen == true { return calls.endMessages(id, .noLeader) }
-        calls.respond(id) { $0.append(noLeader, to: &$1) }
+        // Nothing was applied: the request has not left this node, or the leader has refused it.
+        calls[id].phase.noteRefusal(.noLeader(noLeader))
+        if calls.recovers(id, from: .noLeader(noLeader)) { return }
+        // A leader that has just failed is replaced within a moment.
+        var isChanging = noLeader
+        isChanging.reason = .notLeading
+        if holds(id, calls[id].phase.failure(.noLeader(isChanging)), &calls) { return }
+        calls.reject(id, calls[id].phase.failure(.noLeader(noLeader)))
     }
 
     // Holding ---------------------------------------------------------------------------------------------
@@ -153,10 +134,10 @@ final class LeaderForwarder {
     /// gets the failure at once.
     ///
     /// - Returns: whether it does. Otherwise, the client is to get the failure.
-    func holds(_ id: CallID, _ failure: ServiceFailure, _ calls: inout CallTable) -> Bool {
+    func holds(_ id: CallID, _ failure: CallFailure, _ calls: inout CallTable) -> Bool {
         let (request, now) = (calls[id].request, calls.now)
         guard request.action.traits.contains(.held), calls[id].message.surplus >= 0 else { return false }
-        switch failure {
+        switch failure.cause {
         case .noLeader(let noLeader):
             guard noLeader.reason == .election || noLeader.reason == .notLeading, noLeader.hasQuorum else {
                 return false
@@ -173,15 +154,15 @@ final class LeaderForwarder {
         if calls.phase.isStopping || age >= min(request.timeoutMilliseconds * 1_000_000, election) {
             return false
         }
-        calls[id].phase = .waiting
-        held.append((id, failure, now + min(max(age, Self.pause.lowerBound), Self.pause.upperBound)))
+        calls[id].phase.wait()
+        held.append((id, failure.cause, now + min(max(age, Self.pause.lowerBound), Self.pause.upperBound)))
         return true
     }
 
     /// Tries the held requests again once there is a leader.
     func resumeHeld(_ calls: inout CallTable) {
         if held.isEmpty { return }
-        for call in exchange(&held, with: []) where calls.contains(call.id) && calls[call.id].isWaiting {
+        for call in exchange(&held, with: []) where calls.isOpen(call.id) && calls[call.id].phase.isWaiting {
             if calls.now < call.retryAt {
                 held.append(call)
             } else if calls.service.hasLeader || calls.service.isRemoved {
@@ -192,4 +173,9 @@ final class LeaderForwarder {
             }
         }
     }
+}
+
+extension FormatVersion {
+    /// A forwarded call of gRPC has the field `Rast-Timeout`.
+    fileprivate static var forwardedDeadlines: Self { Self(5) }
 }

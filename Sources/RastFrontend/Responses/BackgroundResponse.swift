@@ -15,7 +15,7 @@ final class BackgroundResponse {
         /// Head and body of the response to a read. It can be refused for lack of memory or time.
         case large
         /// No bytes yet: the response is made from this store afterwards.
-        case past(RewoundStore)
+        case past(RewoundStore, respond: (Store, Staleness?, borrowing CallContext) -> Void)
         case parts(PartedResponse)
     }
 
@@ -54,7 +54,8 @@ final class BackgroundResponse {
     func begin(_ id: CallID, _ calls: inout CallTable) {
         if case .backup = kind { queue = .backups } else if calls[id].isLong { queue = .longResponses }
         beganAt = calls.now
-        calls[id].phase = .encoding(self)
+        calls[id].phase.encode(self)
+        if case .parts = kind { calls.setDeadline(id, after: calls.settings.idleTime) }
         calls.updateMemory(id)
         requestChunk(id, &calls)
     }
@@ -68,7 +69,7 @@ final class BackgroundResponse {
             guard calls[id].sink.isEmpty else { return }
             if reservedBytes > 0 { break }
             if calls.hasLostPeer(id) { return abandon(id, &calls) }
-            guard calls.hasStreamMemory(for: chunkBytes, id) else {
+            guard calls.reserveForStream(chunkBytes, for: id) else {
                 if delaysPeer(id, calls) { abandon(id, &calls) }
                 return
             }
@@ -82,7 +83,7 @@ final class BackgroundResponse {
     /// Whether the response to a forwarded request has waited for memory so long that it is dropped, for the
     /// sake of the peer's later requests. The time behind the peer's earlier requests does not count.
     func delaysPeer(_ id: CallID, _ calls: borrowing CallTable) -> Bool {
-        guard let origin = calls[id].origin, calls.contains(origin.call) else { return false }
+        guard let origin = calls[id].origin, calls.isOpen(origin.call) else { return false }
         let peer = calls[origin.call].sink.peerRequests
         if !peer.isFirst(origin.number) { beganAt = calls.now }
         return calls.now >= beganAt + Self.peerDelayMax && !peer.isLast(origin.number)
@@ -100,7 +101,7 @@ final class BackgroundResponse {
         case (.parts(let parts), _): send(chunk, of: parts, id, &calls)
         case (.backup, let chunk?), (.list, let chunk?):
             reservedBytes = 0
-            calls.send(chunks: [chunk], id)
+            calls.send(chunk, id)
             calls.updateMemory(id)
         case (.backup, nil), (.list, nil):
             // The last request for a chunk has waited until the kernel had all earlier ones.
@@ -115,12 +116,12 @@ final class BackgroundResponse {
             end(id, &calls)
             let response = chunk ?? []
             if calls[id].isTimedOut(at: calls.now) { return calls.fail(id, .timedOut(.notApplied)) }
-            if calls.lacksMemory(forLarge: response.count, id) { return calls.refuse(id, .bodyMemoryFull) }
-            calls.count(id, status: ResponseSink.status(of: response))
+            if !calls.reserve(ifLarge: response.count, for: id) { return calls.refuse(id, .bodyMemoryFull) }
+            calls.count(id, status: Response.status(ofHTTP: response))
             calls[id].sink.append(response)
             calls.finish(id)
             calls.sendIfLarge(id)
-        case (.past(let rewound), _):
+        case (.past(let rewound, let respond), _):
             let kept = rewound.copy()
             // Freeing the copied nodes takes long too, so the other thread gets the last reference.
             defer { calls.host.release(kept, on: queue) }
@@ -129,25 +130,26 @@ final class BackgroundResponse {
             if let failure = rewound.failure {
                 return calls.respond(id) { $0.appendUnreadable(failure, of: store, to: &$1) }
             }
-            RestAPI.respond(past: store, kept.staleness, id, &calls)
+            calls.withCall(id) { respond(store, kept.staleness, $0) }
         }
     }
 
     private func send(_ part: [UInt8]?, of parts: PartedResponse, _ id: CallID, _ calls: inout CallTable) {
         guard let part, hasBegun || admits(part, of: parts, id, &calls) else { return abandon(id, &calls) }
-        if !hasBegun, parts.purpose != .messages {
+        if !hasBegun {
             if parts.purpose == .read, calls[id].isTimedOut(at: calls.now) {
                 end(id, &calls)
                 return calls.fail(id, .timedOut(.notApplied))
             }
-            calls.count(id, status: ResponseSink.status(of: part))
+            calls.count(id, status: parts.status)
             calls.scheduler.endLong(&calls[id])
         }
         hasBegun = true
         calls[id].sink.append(part)
         if parts.text.isOver {
             end(id, &calls)
-            if parts.purpose == .messages { calls.follow(id) } else { calls.finish(id) }
+            calls[id].stream?.end = parts.end
+            calls.finish(id)
         }
         calls.sendIfLarge(id)
         calls.updateMemory(id)
@@ -160,7 +162,7 @@ final class BackgroundResponse {
     ) -> Bool {
         let partBytes = max(first.count, parts.text.partBytesMax)
         let more = calls.shares.required(for: parts.text.bytesHeld + partBytes) - reservedBytes
-        if parts.purpose == .read, calls.lacksMemory(forLarge: more, id) { return false }
+        if parts.purpose == .read, !calls.reserve(ifLarge: more, for: id) { return false }
         (bytesHeld, reservedBytes) = (parts.text.bytesHeld, partBytes)
         calls[id].pin?.bytesMax = parts.text.sharedBytes
         return true
@@ -170,26 +172,22 @@ final class BackgroundResponse {
 
     /// Ends a response for which there is no memory. A write is never reported as not applied.
     func abandon(_ id: CallID, _ calls: inout CallTable) {
-        var isRead = true
         switch kind {
         case .backup, .list: return calls.close(id)
-        case .compressed, .large, .past: break
-        case .parts(let parts):
-            if hasBegun || parts.purpose == .messages { return calls.close(id) }
-            isRead = parts.purpose == .read
+        case .compressed, .large, .past, .parts: if hasBegun { return calls.close(id) }
         }
         // A chunk that is still being made would be taken for one of the next request.
         isAbandoned = true
         if isBusy { return }
         end(id, &calls)
-        if isRead { calls.refuse(id, .bodyMemoryFull) } else { calls.fail(id, .timedOut(.unknown)) }
+        calls.refuse(id, .bodyMemoryFull)
     }
 
     /// No further chunk is needed. The call continues in the next iteration.
     func end(_ id: CallID, _ calls: inout CallTable) {
         if case .backup = kind { calls.identity.group.endBackup() }
         calls.host.release(source, on: queue)
-        calls[id].phase = .waiting
+        calls[id].phase.wait()
         calls.updateMemory(id)
         calls.makeRunnable(id)
     }

@@ -3,7 +3,7 @@
 internal import RastAPI
 internal import RastKeyValue
 
-/// Makes a ``PartedText``, and returns its parts.
+/// Makes a response, and returns its parts.
 ///
 /// The loop reads ``text`` only while no part is being made.
 final class PartedResponse: ChunkSource, @unchecked Sendable {
@@ -12,17 +12,18 @@ final class PartedResponse: ChunkSource, @unchecked Sendable {
         case read
         /// The request has taken effect. Its response waits for memory, or the outcome is unknown.
         case write
-        /// The next chunks of a stream of etcd's API.
-        case messages
     }
 
     let purpose: ResponsePurpose
     /// The response to a forwarded request is one part: its proof covers all of it. Nil for others.
     private let wholeBytesMax: Int?
-    private var make: (@Sendable () -> PartedText)?
+    private var make: (@Sendable () -> EncodedResponse)?
     private(set) var text = PartedText()
+    /// Known with the first part.
+    private(set) var status = 0
+    private(set) var end: HTTP2Stream.End?
 
-    init(_ purpose: ResponsePurpose, wholeBytesMax: Int?, _ make: @escaping @Sendable () -> PartedText) {
+    init(_ purpose: ResponsePurpose, wholeBytesMax: Int?, _ make: @escaping @Sendable () -> EncodedResponse) {
         self.purpose = purpose
         self.wholeBytesMax = wholeBytesMax
         self.make = make
@@ -30,7 +31,9 @@ final class PartedResponse: ChunkSource, @unchecked Sendable {
 
     /// The next part; nil if a response that must be one part is too large.
     func next() -> [UInt8]? {
-        if let make = make.take() { text = make() }
+        if let response = make.take()?() {
+            (text, status, end) = (response.text, response.status, response.end)
+        }
         var part: [UInt8]? = []
         if let wholeBytesMax {
             part = text.count <= wholeBytesMax ? text.joined : nil

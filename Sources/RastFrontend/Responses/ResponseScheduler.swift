@@ -42,7 +42,7 @@ final class ResponseScheduler {
     /// Leaves a large response to a later iteration if this one has no time for it. Returns whether it does.
     func postpones(_ id: CallID, _ calls: inout CallTable) -> Bool {
         guard calls.budget.isSpent else { return false }
-        calls[id].phase = .waiting
+        calls[id].phase.wait()
         postpone(id)
         return true
     }
@@ -53,19 +53,16 @@ final class ResponseScheduler {
         returned += 1
     }
 
-    /// Continues with the oldest postponed responses. Further ones follow once the service has replied.
-    func resumePostponed(_ calls: inout CallTable) {
-        guard hasPostponedWork else { return }
+    /// The oldest postponed calls, which must read their state again. Further ones follow once the service
+    /// has replied.
+    func resumePostponed(_ calls: inout CallTable) -> [CallID] {
+        guard hasPostponedWork else { return [] }
         returned = 0
         // An I/O thread resumes several, because it waits for the replies.
         while resumed.count < (calls.identity.isOnMainThread ? 1 : 16), let id = postponed.popFirst() {
-            guard calls.contains(id), calls[id].isWaiting, !timesOut(id, &calls) else { continue }
-            let request = calls[id].request
-            let guarantee = ReadGuarantee.confirmed(isLocal: request.consistency == .local)
-            calls.notify(
-                request.action == .metrics ? .metrics : .read(RestAPI.query(calls[id]), guarantee), for: id)
-            resumed.append(id)
+            if calls.isOpen(id), calls[id].phase.isWaiting, !timesOut(id, &calls) { resumed.append(id) }
         }
+        return resumed
     }
 
     func noteAnswered(_ replies: [ServiceReply]) {
@@ -88,7 +85,7 @@ final class ResponseScheduler {
             (calls[id].isLong, longCount) = (true, longCount + 1)
             return false
         }
-        calls[id].phase = .waiting
+        calls[id].phase.wait()
         long.append(id)
         return true
     }
@@ -99,7 +96,7 @@ final class ResponseScheduler {
     /// Continues the calls whose turn has come. Those whose timeout is over fail.
     func resumeLong(_ calls: inout CallTable) {
         guard hasLongWork else { return }
-        long = long.filter { calls.contains($0) && !timesOut($0, &calls) }
+        long = long.filter { calls.isOpen($0) && !timesOut($0, &calls) }
         while hasLongWork {
             // A client that has closed its side is probably gone, so the others come first.
             let id = long.remove(at: long.firstIndex { !calls[$0].sender.isEnding } ?? 0)

@@ -7,42 +7,40 @@ internal import RastWire
 
 extension RestAPI {
     /// Parses a revert, and checks its keys against the grants.
-    static func revertRequest(
-        _ id: CallID, _ body: ByteSlice, _ calls: borrowing CallTable
-    ) throws(Refusal) -> RevertRequest {
-        let text = body.copied
+    static func revertRequest(_ call: borrowing CallContext) throws(Refusal) -> RevertRequest {
+        let text = call.body.copied
         let request = try RevertRequest(reading: text.span)
-        guard !calls[id].isFromPeer, let caller = calls[id].caller else { return request }
+        guard !call.isFromPeer, let caller = call.caller else { return request }
         let permission = Permission(request.keys, request.isDryRun ? .readAndWrite : .write)
         caller.permission = permission
         try caller.token?.require(permission)
         return request
     }
 
-    static func revert(_ id: CallID, _ body: ByteSlice, _ calls: inout CallTable) throws(Refusal) {
-        let request = try revertRequest(id, body, calls)
-        if request.isDryRun { return calls.ask(.read(.store, .current), for: id) }
-        let command = AdminCommand.revert(request.range, to: request.point, calls.idempotencyKey(body, id))
-        calls.ask(.administer(command), for: id)
+    static func revert(_ call: borrowing CallContext) throws(Refusal) {
+        let request = try revertRequest(call)
+        if request.isDryRun { return call.ask(.read(.store, .current)) }
+        let command = AdminCommand.revert(request.range, to: request.point, call.idempotencyKey(call.body))
+        call.write(.administer(command))
     }
 
-    static func purge(_ id: CallID, _ calls: inout CallTable) {
-        let range = calls[id].request.listing?.range ?? KeyRange(key: calls[id].key.copied)
-        calls.ask(.administer(.forget(range)), for: id)
+    static func purge(_ call: borrowing CallContext) {
+        let range = call.request.listing?.range ?? KeyRange(key: call.key.copied)
+        call.write(.administer(.forget(range)))
     }
 
     /// Answers a dry run, or a request for versions. Each reads many records, so another thread does it.
-    static func respondHistory(
-        _ id: CallID, _ store: Store, _ staleness: Staleness?, _ calls: inout CallTable
-    ) {
-        let (key, listing) = (calls[id].key.copied, calls[id].request.listing)
-        let isRevert = calls[id].request.action == .revert
-        let revert = isRevert ? try? revertRequest(id, calls[id].message.body ?? ByteSlice([]), calls) : nil
-        let seconds = Int(calls.clocks.wallClockMilliseconds / 1_000)
-        calls.respondInParts(id, .read, bytes: PartedText.partBytes) { writer in
-            if let revert { return writer.parts(dryRunOf: revert, in: store, wallClockSeconds: seconds) }
-            if let listing { return writer.parts(changesOf: listing, in: store, staleness: staleness) }
-            return writer.parts(versionsOf: key, in: store, staleness: staleness)
+    static func respondHistory(_ store: Store, _ staleness: Staleness?, _ call: borrowing CallContext) {
+        let (key, listing) = (call.key.copied, call.request.listing)
+        let isRevert = call.request.action == .revert
+        let revert = isRevert ? try? revertRequest(call) : nil
+        let seconds = Int(call.host.clocks.wallClockMilliseconds / 1_000)
+        call.respondInParts(.read, bytes: PartedText.partBytes) { writer in
+            if let revert {
+                return .http(writer.parts(dryRunOf: revert, in: store, wallClockSeconds: seconds))
+            }
+            if let listing { return .http(writer.parts(changesOf: listing, in: store, staleness: staleness)) }
+            return .http(writer.parts(versionsOf: key, in: store, staleness: staleness))
         }
     }
 }

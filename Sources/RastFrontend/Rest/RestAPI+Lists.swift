@@ -7,94 +7,98 @@ internal import RastWire
 
 extension RestAPI {
     /// Answers a list, or a read of the past.
-    static func read(from store: Store, _ staleness: Staleness?, _ id: CallID, _ calls: inout CallTable) {
-        if calls[id].request.isHistory || calls[id].request.action == .revert {
-            return respondHistory(id, store, staleness, &calls)
+    static func read(from store: Store, _ staleness: Staleness?, _ call: borrowing CallContext) {
+        if call.request.isHistory || call.request.action == .revert {
+            return respondHistory(store, staleness, call)
         }
-        guard let past = calls[id].request.pastPoint else { return list(id, store, staleness, &calls) }
-        defer { calls.budget.noteLargeResponse() }
+        guard let past = call.request.pastPoint else { return list(store, staleness, call) }
+        defer { call.noteLargeResponse() }
         if case .revision(let revision) = past, revision >= store.oldestReadable {
-            calls[id].pin?.pastRevision = revision
+            call.pin?.pastRevision = revision
         }
-        let keys = calls[id].request.listing?.pastKeys ?? PastKeys(KeyRange(key: calls[id].key.copied))
+        let keys = call.request.listing?.pastKeys ?? PastKeys(KeyRange(key: call.key.copied))
         do throws(OperationFailure) {
             let rewound = try store.rewound(to: past, for: keys, scansMax: TimeBudget.loopScansMax)
-            respond(past: rewound, staleness, id, &calls)
+            respond(past: rewound, staleness, call)
         } catch .tooManyScans {
-            if calls.scheduler.awaitsOthers(id, &calls) { return }
+            if call.postpone(isLong: true) { return }
             let source = RewoundStore(store, to: past, for: keys, staleness)
-            BackgroundResponse(source, .past(source)).begin(id, &calls)
+            call.respond(BackgroundResponse(source, .past(source) { respond(past: $0, $1, $2) }))
         } catch {
-            calls.respond(id) { $0.appendUnreadable(error, of: store, to: &$1) }
+            call.respond { $0.appendUnreadable(error, of: store, to: &$1) }
         }
     }
 
-    static func respond(past store: Store, _ staleness: Staleness?, _ id: CallID, _ calls: inout CallTable) {
-        calls[id].pin?.bytesMax = store.memoryBytes
-        calls[id].pin?.pastRevision = store.revision
-        guard calls[id].request.listing == nil else { return list(id, store, staleness, &calls) }
-        let key = calls[id].key.copied
-        respond(id, store.record(key.span), store.revision, staleness, &calls)
+    static func respond(past store: Store, _ staleness: Staleness?, _ call: borrowing CallContext) {
+        call.pin?.bytesMax = store.memoryBytes
+        call.pin?.pastRevision = store.revision
+        guard call.request.listing == nil else { return list(store, staleness, call) }
+        let key = call.key.copied
+        respond(store.record(key.span), store.revision, staleness, call)
     }
 
     /// Answers a list: as a page, or as a stream of lines.
-    private static func list(_ id: CallID, _ store: Store, _ staleness: Staleness?, _ calls: inout CallTable)
-    {
-        defer { calls.budget.noteLargeResponse() }
-        guard let listing = calls[id].request.listing else { return }
-        let (tag, now) = (listing.tag(at: store.revision), calls.service.clusterTime)
+    private static func list(_ store: Store, _ staleness: Staleness?, _ call: borrowing CallContext) {
+        defer { call.noteLargeResponse() }
+        guard let listing = call.request.listing else { return }
+        let (tag, now) = (listing.tag(at: store.revision), call.service.clusterTime)
         if listing.isUnchanged(in: store) {
-            return calls.respond(id) { $0.appendUnchanged(tag, staleness: staleness, to: &$1) }
+            return call.respond { $0.appendUnchanged(tag, staleness: staleness, to: &$1) }
         }
         if listing.isCount {
-            return calls.respond(id) { $0.appendCount(listing, of: store, staleness: staleness, to: &$1) }
+            return call.respond { $0.appendCount(listing, of: store, staleness: staleness, to: &$1) }
         }
-        guard listing.isStream else { return respondPage(id, listing, store, staleness, &calls) }
-        let isGzip = compresses(listing, store, calls[id].request.coding, now: now)
-        let chunkBytes = reservedBytes(forChunks: CompressedList.chunkBytes, of: store, calls)
-        let bytes = isGzip ? BackgroundResponse.deflaterBytes + chunkBytes : ListStream.chunkBytes
-        if !calls[id].message.isHead, !calls.hasMemory(for: bytes, id) {
-            return calls.refuse(id, .bodyMemoryFull)
+        guard listing.isStream else { return respondPage(listing, store, staleness, call) }
+        let isGzip = compresses(listing, store, call.request.coding, now: now)
+        let chunkBytes = reservedBytes(forChunks: CompressedList.chunkBytes, of: store, call)
+        let bytes = isGzip ? BackgroundResponse.deflaterBytes + chunkBytes : LineStream.chunkBytes
+        if !call.message.isHead, !call.reserve(bytes) {
+            return call.refuse(.bodyMemoryFull)
         }
-        let hasChunks = calls.beginStream(id) {
+        let hasChunks = call.beginChunks {
             $0.appendStreamHead(tag, staleness: staleness, isGzip: isGzip, to: &$1)
         }
         guard hasChunks else { return }
         // The history would keep replaced records alive.
         let keys = store.forNewCluster()
         guard isGzip else {
-            calls[id].phase = .streaming(ListStream(listing, of: keys, now: now))
-            return
+            var walk = ListWalk(listing)
+            return call.stream(
+                LineStream { _, lines in
+                    walk.appendLines(from: keys, now: now, bytesMax: LineStream.chunkBytes, to: &lines)
+                    return walk.isOver
+                })
         }
         let source = CompressedList(listing, of: keys, now: now)
-        BackgroundResponse(source, .list, bytesHeld: BackgroundResponse.deflaterBytes, chunkBytes: chunkBytes)
-            .begin(id, &calls)
+        call.respond(
+            BackgroundResponse(
+                source, .list, bytesHeld: BackgroundResponse.deflaterBytes, chunkBytes: chunkBytes))
     }
 
     /// The memory for a chunk that another thread makes. It ends with a whole value, which may be Base64.
     private static func reservedBytes(
-        forChunks bytes: Int, of store: Store, _ calls: borrowing CallTable
+        forChunks bytes: Int, of store: Store, _ call: borrowing CallContext
     ) -> Int {
-        calls.shares.required(for: bytes + min(calls.settings.valueBytesMax, store.bytes) / 3 * 4)
+        call.shares.required(for: bytes + min(call.settings.valueBytesMax, store.bytes) / 3 * 4)
     }
 
     private static func respondPage(
-        _ id: CallID, _ listing: ListRequest, _ store: Store, _ staleness: Staleness?,
-        _ calls: inout CallTable
+        _ listing: ListRequest, _ store: Store, _ staleness: Staleness?,
+        _ call: borrowing CallContext
     ) {
-        let bytesMax = calls.responseBytesMax(id)
+        let bytesMax = call.reserveResponse()
         let page = CompressibleResponse.page(listing.tag(at: store.revision), staleness)
         if min(listing.limit, store.count) >= TimeBudget.largePageEntries {
-            calls.respondLater(id, page) { $0.pageBody(listing, of: store, bytesMax: bytesMax) }
-        } else if calls[id].request.coding == .identity {
-            calls.respond(id) {
+            call.respondLater(page) { $0.pageBody(listing, of: store, bytesMax: bytesMax) }
+        } else if call.request.coding == .identity {
+            call.respond {
                 $0.appendPage(listing, of: store, staleness: staleness, bytesMax: bytesMax, to: &$1)
             }
-        } else if let body = calls.writer(id).pageBody(listing, of: store, bytesMax: bytesMax) {
-            if body.count >= TimeBudget.longBodyBytes, calls.scheduler.awaitsOthers(id, &calls) { return }
-            calls.respond(id, page, body)
+        } else if let body = call.encoder.writer.pageBody(listing, of: store, bytesMax: bytesMax) {
+            if body.count >= TimeBudget.longBodyBytes, call.postpone(isLong: true) { return }
+            call.respond(page, body)
         } else {
-            calls.refuse(id, .bodyMemoryFull)
+            call.refuse(.bodyMemoryFull)
         }
     }
 
@@ -109,20 +113,20 @@ extension RestAPI {
     }
 
     static func backUp(
-        _ id: CallID, _ metadata: SnapshotMetadata, _ store: Store, _ staleness: Staleness?,
-        _ calls: inout CallTable
+        _ metadata: SnapshotMetadata, _ store: Store, _ staleness: Staleness?,
+        _ call: borrowing CallContext
     ) {
-        if !calls[id].message.isHead, !calls.identity.group.beginBackup() {
-            return calls.refuse(id, .tooManyBackups)
+        if !call.message.isHead, !call.currentCounts().beginBackup() {
+            return call.refuse(.tooManyBackups)
         }
-        let hasChunks = calls.beginStream(id) {
+        let hasChunks = call.beginChunks {
             $0.appendBackupHead(storeRevision: store.revision, staleness: staleness, to: &$1)
         }
         guard hasChunks else { return }
-        let now = Timestamp(seconds: Int(calls.clocks.wallClockMilliseconds / 1_000))
+        let now = Timestamp(seconds: Int(call.host.clocks.wallClockMilliseconds / 1_000))
         let response = BackgroundResponse(
             BackupSource(metadata, store, at: now), .backup, bytesHeld: BackgroundResponse.deflaterBytes,
-            chunkBytes: reservedBytes(forChunks: BackupSource.chunkBytes, of: store, calls))
-        response.begin(id, &calls)
+            chunkBytes: reservedBytes(forChunks: BackupSource.chunkBytes, of: store, call))
+        call.respond(response)
     }
 }

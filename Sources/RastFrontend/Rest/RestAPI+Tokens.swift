@@ -5,48 +5,42 @@ internal import RastKeyValue
 internal import RastService
 internal import RastWire
 
-/// Only the response has the secret. The log gets its hash.
-final class NewToken {
-    let token: AccessToken
-    let secret: [UInt8]?
+/// A request that creates a token. Only the response has the secret. The log gets its hash.
+private final class TokenCreation: RestHandler {
+    private let token: AccessToken
+    private let secret: [UInt8]?
 
     init(_ token: AccessToken, secret: [UInt8]?) { (self.token, self.secret) = (token, secret) }
+
+    func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
+        guard case .written(.none, _) = result else { return RestAPI.receive(result, call) }
+        call.acknowledge { $0.append(created: token, secret: secret, to: &$1) }
+    }
 }
 
 extension RestAPI {
-    /// Parses the body of `POST /cluster/tokens`.
-    static func token(in body: ByteSlice) throws(Refusal) -> AccessToken {
-        var text = body.copied
-        if text.starts(with: [0xEF, 0xBB, 0xBF]) { text.removeFirst(3) }
-        do throws(TokenFileError) {
-            return try AccessToken.read(text, as: .file)
-        } catch {
-            throw Refusal(400, .badJSON, "In \(error).")
+    static func changeTokens(_ call: borrowing CallContext) throws(Refusal) {
+        guard call.request.route == .tokens else {
+            return call.write(.administer(.revokeToken(name: call.key.copied)))
         }
-    }
-
-    static func changeTokens(_ id: CallID, _ body: ByteSlice, _ calls: inout CallTable) throws(Refusal) {
-        guard calls[id].request.route == .tokens else {
-            return calls.ask(.administer(.revokeToken(name: calls[id].key.copied)), for: id)
-        }
-        let wanted = try token(in: body)
+        let wanted = try AccessToken.wanted(in: call.body)
         if wanted.name == "." || wanted.name == ".." {
             throw .badRequest("A URL cannot name a token \".\" or \"..\": choose another name.")
         }
-        if calls.access.isExpired(wanted) { throw .badRequest("\"expires\" lies in the past.") }
+        if call.access.isExpired(wanted) { throw .badRequest("\"expires\" lies in the past.") }
         // A request without a token takes effect only if this is the cluster's first one.
-        if calls[id].caller?.token == nil, let detail = objection(toFirst: wanted, calls.settings.access) {
+        if call.caller?.token == nil, let detail = objection(toFirst: wanted, call.settings.access) {
             // The cluster may have tokens that this node has not applied yet.
-            if calls[id].tokenCheck.confirmation == .none { return calls.askForTokens(id) }
+            if call.askForTokens() { return }
             throw Refusal(409, .adminRequired, detail)
         }
-        let secret = AccessToken.secret(from: calls.host.randomBytes)
+        let secret = AccessToken.secret(from: call.host.randomBytes)
         let isImported = !wanted.hash.isEmpty
         let token = wanted.with(
-            hash: isImported ? wanted.hash : calls.host.sha256(secret),
+            hash: isImported ? wanted.hash : call.host.sha256(secret),
             origin: isImported ? .imported : .created)
-        calls[id].newToken = NewToken(token, secret: isImported || token.certificate != nil ? nil : secret)
-        calls.ask(.administer(.createToken(token)), for: id)
+        call.handler = TokenCreation(token, secret: isImported || token.certificate != nil ? nil : secret)
+        call.write(.administer(.createToken(token)))
     }
 
     /// Why this token would lock everyone out, if it were the only one.
@@ -56,13 +50,5 @@ extension RestAPI {
         }
         if token.certificate == nil || settings.verifiesClients { return nil }
         return "Without --tls-client-ca, nobody could use this first token."
-    }
-
-    static func respondTokensChanged(_ id: CallID, _ calls: inout CallTable) {
-        guard let new = calls[id].newToken else {
-            let name = calls[id].key.copied
-            return calls.acknowledge(id) { $0.append(revokedToken: name, to: &$1) }
-        }
-        calls.acknowledge(id) { $0.append(created: new.token, secret: new.secret, to: &$1) }
     }
 }

@@ -8,167 +8,191 @@ internal import RastReplica
 internal import RastService
 internal import RastWire
 
+/// The state of one of the few requests of rast's own API that need any.
+protocol RestHandler: CallHandler {}
+
+extension RestHandler {
+    func begin(_ call: borrowing CallContext) { RestAPI.begin(call) }
+    func receive(_ result: ServiceResult, _ call: borrowing CallContext) { RestAPI.receive(result, call) }
+    func changed(_ change: CallChange, _ call: borrowing CallContext) {}
+    func checkRights(_ call: borrowing CallContext) throws(Refusal) { try call.caller?.requirePermission() }
+}
+
+/// The leader knows more about the members. Without its response, this node answers with its own knowledge.
+private final class MemberListing: RestHandler {
+    func recovers(from failure: ServiceFailure, _ call: borrowing CallContext) -> Bool {
+        if case .refused = failure { return false }
+        call.ask(.members)
+        return true
+    }
+}
+
 /// The steps of calls of rast's own API. Each step leaves its call answered or waiting.
 enum RestAPI {
     /// Begins a complete request, or repeats it after a change of the leader.
-    static func begin(_ id: CallID, _ body: ByteSlice, _ calls: inout CallTable) {
-        let action = calls[id].request.action
-        if calls.service.format < .pastRevisions, let format = requiredFormat(id, body, calls) {
-            return calls.ask(.requireFormat(format), for: id)
+    static func begin(_ call: borrowing CallContext) {
+        let action = call.request.action
+        if call.service.format < .pastRevisions, let format = requiredFormat(call) {
+            return call.ask(.requireFormat(format))
         }
-        if calls.service.format < .tokens,
+        if call.service.format < .tokens,
             action == .changeTokens || action == .revert || action == .importKeys || action == .terraform
-                || calls[id].request.isHistory && action.traits.contains(.forLeader)
+                || call.request.isHistory && action.traits.contains(.forLeader)
         {
-            return calls.ask(.requireFormat(.tokens), for: id)
+            return call.ask(.requireFormat(.tokens))
         }
         do throws(Refusal) {
-            // The leader knows more about the members, so such a request is always forwarded.
-            let isMembers = if case .members = action { true } else { false }
-            if isMembers || !calls[id].request.mayRedirect && action.traits.contains(.forLeader),
-                let leader = calls.forwarder.target(id, calls),
-                action != .changeMembers || !calls.service.followsFirstRelease
+            if !call.request.mayRedirect, action.traits.contains(.forLeader), let leader = call.otherLeader,
+                isUnderstoodByLeader(call)
             {
-                return try forward(id, to: leader, body, &calls)
+                return try forward(to: leader, call)
             }
-            try execute(action, id, body, &calls)
+            try execute(action, call)
         } catch {
-            calls.refuse(id, error)
+            call.refuse(error)
         }
+    }
+
+    /// Otherwise the service explains why the request cannot be executed.
+    private static func isUnderstoodByLeader(_ call: borrowing CallContext) -> Bool {
+        if call.request.action == .changeMembers { return !call.service.followsFirstRelease }
+        // A leader of an older format would ignore the grants of a revocation.
+        return call.request.action != .revoke || call.service.format >= .restrictedRevoke
+            || call.caller?.token?.writablePrefixes == nil
     }
 
     /// An older leader would not understand such a request, and could not say what it lacks.
-    private static func requiredFormat(
-        _ id: CallID, _ body: ByteSlice, _ calls: borrowing CallTable
-    ) -> FormatVersion? {
-        if calls[id].request.action == .transaction, !calls.service.isLeader {
-            return (try? transaction(id, body, calls))?.requiredFormat.map { FormatVersion($0) }
+    private static func requiredFormat(_ call: borrowing CallContext) -> FormatVersion? {
+        if call.request.action == .transaction, !call.service.isLeader {
+            return (try? transaction(call))?.requiredFormat.map { FormatVersion($0) }
         }
-        return calls[id].request.isReadingWrite ? .pastRevisions : nil
+        return call.request.isReadingWrite ? .pastRevisions : nil
     }
 
-    private static func forward(
-        _ id: CallID, to leader: NodeID, _ body: ByteSlice, _ calls: inout CallTable
-    ) throws(Refusal) {
-        if calls[id].request.action == .transaction {
+    private static func forward(to leader: NodeID, _ call: borrowing CallContext) throws(Refusal) {
+        if call.request.action == .transaction {
             do throws(Refusal) {
-                let transaction = try transaction(id, body, calls)
+                let transaction = try transaction(call)
                 // This node answers it like other reads, so that no large response crosses two nodes.
-                if transaction.isReadOnly { return query(transaction, id, &calls) }
+                if transaction.isReadOnly { return query(transaction, call) }
             } catch {
                 // Otherwise the leader's limits decide.
-                if inspector(id, calls) != nil { throw error }
+                if inspector(call) != nil { throw error }
             }
         }
-        if calls[id].request.action == .revert, try revertRequest(id, body, calls).isDryRun {
-            return try revert(id, body, &calls)
+        if call.request.action == .revert, try revertRequest(call).isDryRun {
+            return try revert(call)
         }
-        if calls[id].request.action == .terraform { return try beginTerraform(id, &calls) }
-        calls.forwarder.forward(id, to: leader, body, &calls)
+        if call.request.action == .terraform { return try beginTerraform(call) }
+        let isRead = call.request.action == .lease || call.request.action == .leases
+        call.forward(to: leader, call.body, isWrite: !isRead)
     }
 
-    private static func execute(
-        _ action: RequestAction, _ id: CallID, _ body: ByteSlice, _ calls: inout CallTable
-    ) throws(Refusal) {
+    private static func execute(_ action: RequestAction, _ call: borrowing CallContext) throws(Refusal) {
         switch action {
-        case .read, .list, .backup, .tokens: read(id, &calls)
-        case .watch: try watch(id, &calls)
-        case .put, .delete, .deleteRange: write(action, id, body, &calls)
-        case .revert: try revert(id, body, &calls)
-        case .importKeys: try importKeys(id, body, &calls)
-        case .terraform: try beginTerraform(id, &calls)
+        case .read, .list, .backup, .tokens:
+            guard let wait = call.request.wait, wait.milliseconds > 0 else { return read(call) }
+            LongPoll(wait).begin(call)
+        case .watch: RestWatch.begin(call)
+        case .put, .delete, .deleteRange: write(action, call)
+        case .revert: try revert(call)
+        case .importKeys: try importKeys(call)
+        case .terraform: try beginTerraform(call)
         case .transaction:
-            let transaction = try transaction(id, body, calls)
-            if transaction.isReadOnly { return query(transaction, id, &calls) }
-            calls.ask(.transact(transaction, calls.idempotencyKey(body, id)), for: id)
+            let transaction = try transaction(call)
+            if transaction.isReadOnly { return query(transaction, call) }
+            call.write(.transact(transaction, call.idempotencyKey(call.body)))
         case .grant:
-            let bytes = body.bytes
+            let (body, bytes) = (call.body, call.body.bytes)
             let lease = try LeaseRequest(reading: bytes.span.extracting(body.range))
-            calls.ask(.grant(lease, calls.idempotencyKey(body, id)), for: id)
+            call.write(.grant(lease, call.idempotencyKey(body)))
         case .revoke:
-            let (lease, prefixes) = (calls[id].request.lease, calls[id].caller?.token?.writablePrefixes)
-            if lease == 0 { return respondLeaseNotFound(id, calls.service.revision, &calls) }
-            calls.ask(
-                .revoke(lease: lease, within: prefixes, calls.idempotencyKey(ByteSlice([]), id)), for: id)
-        case .leases, .lease: calls.readFromLeader(query(calls[id]), id)
+            let (lease, prefixes) = (call.request.lease, call.caller?.token?.writablePrefixes)
+            if lease == 0 { return respondLeaseNotFound(call.service.revision, call) }
+            call.write(.revoke(lease: lease, within: prefixes, call.idempotencyKey(ByteSlice([]))))
+        case .leases, .lease: call.ask(.read(query(call), .onLeader))
         case .keepAlive:
-            calls.readFromLeader(.keepAlive(lease: calls[id].request.lease, since: calls.arrival(id)), id)
+            call.write(.read(.keepAlive(lease: call.request.lease, since: call.arrival), .onLeader))
         case .transfer:
-            let bytes = body.bytes
+            let (body, bytes) = (call.body, call.body.bytes)
             let member = try TransferRequest(bytes.span.extracting(body.range)).id
-            calls.ask(.transferLeadership(to: member.map { NodeID($0) }), for: id)
+            call.write(.transferLeadership(to: member.map { NodeID($0) }))
         case .changeMembers:
-            let change = try memberRequest(calls[id].request, body, calls.host)
-            calls.ask(.changeMembers(change, isForced: calls[id].request.isForced), for: id)
-        case .changeTokens: try changeTokens(id, body, &calls)
-        case .snapshot: calls.ask(.takeSnapshot, for: id)
-        case .members: calls.ask(.members, for: id)
-        case .ready: calls.ask(.readiness, for: id)
-        case .status: calls.ask(.status, for: id)
-        case .metrics: calls.ask(.metrics, for: id)
-        case .live: calls.respond(id) { $0.appendLive(to: &$1) }
+            let change = try memberRequest(call.request, call.body, call.host)
+            call.write(.changeMembers(change, isForced: call.request.isForced))
+        case .changeTokens: try changeTokens(call)
+        case .snapshot: call.write(.takeSnapshot)
+        case .members: listMembers(call)
+        case .ready: call.ask(.readiness)
+        case .status: call.ask(.status)
+        case .metrics: call.ask(.metrics)
+        case .live: call.respond { $0.appendLive(to: &$1) }
         case .token:
-            let token = calls[id].caller?.token
-            calls.respond(id) { $0.append(token: token, to: &$1) }
-        case .options(let route): calls.respond(id) { $0.appendOptions(route, to: &$1) }
-        case .openapi: calls.respond(id, .openapi, calls.host.document(.openapi))
+            let token = call.caller?.token
+            call.respond { $0.append(token: token, to: &$1) }
+        case .options(let route): call.respond { $0.appendOptions(route, to: &$1) }
+        case .openapi: call.respond(.openapi, call.host.document(.openapi))
         case .dashboard:
-            let policy = calls.host.document(.dashboardPolicy)
-            calls.respond(id, .dashboard(policy: policy), calls.host.document(.dashboard))
+            let policy = call.host.document(.dashboardPolicy)
+            call.respond(.dashboard(policy: policy), call.host.document(.dashboard))
         case .peer, .etcd: return
         }
     }
 
+    private static func listMembers(_ call: borrowing CallContext) {
+        if let obstacle = call.service.otherCluster { return call.fail(.noLeader(obstacle)) }
+        guard let leader = call.otherLeader else { return call.ask(.members) }
+        call.handler = MemberListing()
+        call.forward(to: leader, call.body, isWrite: false)
+    }
+
     // Writes ----------------------------------------------------------------------------------------------
 
-    private static func write(
-        _ action: RequestAction, _ id: CallID, _ body: ByteSlice, _ calls: inout CallTable
-    ) {
-        if calls[id].request.isHistory { return purge(id, &calls) }
-        let contentType = calls[id].request.contentType.map { calls[id].message.slice($0) } ?? ByteSlice([])
-        if calls[id].request.isReadingWrite {
-            let transaction = calls[id].request.transaction(
-                key: calls[id].key.copied, value: body.copied,
+    private static func write(_ action: RequestAction, _ call: borrowing CallContext) {
+        if call.request.isHistory { return purge(call) }
+        let body = call.body
+        let contentType = call.request.contentType.map { call.message.slice($0) } ?? ByteSlice([])
+        if call.request.isReadingWrite {
+            let transaction = call.request.transaction(
+                key: call.key.copied, value: body.copied,
                 contentType: contentType.copied)
-            return calls.ask(.transact(transaction, calls.idempotencyKey(body, id)), for: id)
+            return call.write(.transact(transaction, call.idempotencyKey(body)))
         }
-        let precondition = calls[id].request.precondition
+        let precondition = call.request.precondition
         let isPut = if case .put = action { true } else { false }
-        let idempotencyKey = calls.idempotencyKey(isPut ? body : ByteSlice([]), id)
+        let idempotencyKey = call.idempotencyKey(isPut ? body : ByteSlice([]))
         if isPut {
             let put = PutOperation(
-                key: calls[id].key, value: body, contentType: contentType, precondition: precondition,
-                lifetime: calls[id].request.lifetime, idempotencyKey: idempotencyKey)
-            calls.ask(.put(put), for: id)
-        } else if let listing = calls[id].request.listing {
-            calls.ask(.deleteRange(listing.range, idempotencyKey), for: id)
+                key: call.key, value: body, contentType: contentType, precondition: precondition,
+                lifetime: call.request.lifetime, idempotencyKey: idempotencyKey)
+            call.write(.put(put))
+        } else if let listing = call.request.listing {
+            call.write(.deleteRange(listing.range, idempotencyKey))
         } else {
-            calls.ask(.delete(key: calls[id].key, precondition, idempotencyKey), for: id)
+            call.write(.delete(key: call.key, precondition, idempotencyKey))
         }
     }
 
-    private static func importKeys(_ id: CallID, _ body: ByteSlice, _ calls: inout CallTable) throws(Refusal)
-    {
-        let (bytes, limits) = (body.bytes, EtcdLimits(valueBytesMax: calls.settings.valueBytesMax))
+    private static func importKeys(_ call: borrowing CallContext) throws(Refusal) {
+        let body = call.body
+        let (bytes, limits) = (body.bytes, EtcdLimits(valueBytesMax: call.settings.valueBytesMax))
         let keys = try KeyImport(
             reading: bytes.span.extracting(body.range), valueBytesMax: limits.valueBytesMax)
-        calls.ask(.administer(.importKeys(keys)), for: id)
+        call.write(.administer(.importKeys(keys)))
     }
 
     /// The caller, if the keys in its transaction are to be checked or recorded on this node.
-    private static func inspector(_ id: CallID, _ calls: borrowing CallTable) -> Caller? {
-        guard !calls[id].isFromPeer, let caller = calls[id].caller else { return nil }
-        return caller.token?.isAdmin == false || calls.settings.access.isAudited ? caller : nil
+    private static func inspector(_ call: borrowing CallContext) -> Caller? {
+        guard !call.isFromPeer, let caller = call.caller else { return nil }
+        return caller.token?.isAdmin == false || call.settings.access.isAudited ? caller : nil
     }
 
     /// Parses a transaction, and checks all its keys against the grants.
-    static func transaction(
-        _ id: CallID, _ body: ByteSlice, _ calls: borrowing CallTable
-    ) throws(Refusal) -> Transaction {
-        let bytes = body.bytes
+    static func transaction(_ call: borrowing CallContext) throws(Refusal) -> Transaction {
+        let (body, bytes) = (call.body, call.body.bytes)
         let transaction = try Transaction(
-            reading: bytes.span.extracting(body.range), valueBytesMax: calls.settings.valueBytesMax)
-        guard let caller = inspector(id, calls) else { return transaction }
+            reading: bytes.span.extracting(body.range), valueBytesMax: call.settings.valueBytesMax)
+        guard let caller = inspector(call) else { return transaction }
         let permissions = Permission.all(of: transaction)
         caller.audit { $0.operations = permissions }
         caller.audit { $0.lease = transaction.attachedLeases.first?.description }
@@ -197,24 +221,27 @@ enum RestAPI {
     // Reads -----------------------------------------------------------------------------------------------
 
     /// Reads with the guarantee that the client has requested.
-    private static func read(_ id: CallID, _ calls: inout CallTable) {
-        if let wait = calls[id].request.wait, wait.milliseconds > 0, !calls[id].hasPolled {
-            return beginPoll(after: wait.after, id, &calls)
-        }
-        let revision = calls[id].request.revisionMin
+    static func read(_ call: borrowing CallContext) {
+        let revision = call.request.revisionMin
         let guarantee: ReadGuarantee =
-            if calls[id].request.consistency != .local {
-                .linearizable(atLeast: revision, requestsReadIndex: !calls[id].request.mayRedirect)
-            } else if let limit = calls[id].request.stalenessMax {
+            if call.request.consistency != .local {
+                .linearizable(atLeast: revision, requestsReadIndex: !call.request.mayRedirect)
+            } else if let limit = call.request.stalenessMax {
                 .bounded(atLeast: revision, age: .milliseconds(limit))
             } else {
                 .local(atLeast: revision)
             }
-        calls.ask(.read(query(calls[id]), guarantee), for: id)
+        call.ask(.read(query(call), guarantee))
+    }
+
+    /// Reads once more for a response that was postponed.
+    static func readAgain(_ call: borrowing CallContext) {
+        guard call.request.action != .metrics else { return call.ask(.metrics) }
+        call.ask(.read(query(call), .confirmed(isLocal: call.request.consistency == .local)))
     }
 
     /// The part of the state that a call needs.
-    static func query(_ call: borrowing Call) -> ReadQuery {
+    private static func query(_ call: borrowing CallContext) -> ReadQuery {
         switch call.request.action {
         case .read where call.request.keyOptions == nil: .record(key: call.key)
         case .backup: .backup
@@ -225,62 +252,7 @@ enum RestAPI {
     }
 
     /// Begins a transaction that cannot write. Its idempotency key has no effect.
-    private static func query(_ transaction: Transaction, _ id: CallID, _ calls: inout CallTable) {
-        calls.ask(.query(transaction, requestsReadIndex: !calls[id].request.mayRedirect), for: id)
-    }
-
-    private static func beginPoll(after known: Revision?, _ id: CallID, _ calls: inout CallTable) {
-        if calls.phase.isStopping { return calls.refuse(id, .shuttingDown) }
-        guard calls.holdRequest(parsedBytes: 0, isLasting: true, id) else {
-            return calls.refuse(id, .bodyMemoryFull)
-        }
-        let mayRedirect = calls[id].request.mayRedirect
-        // The revision to wait for is known, or may be this node's. Otherwise the current one is read first.
-        // A client that is to go to the leader gets its redirect by that read.
-        let isLocal =
-            calls[id].request.consistency == .local
-            || known != nil && (calls.service.isLeader || !mayRedirect)
-        let guarantee: ReadGuarantee =
-            isLocal
-            ? .local(atLeast: Revision(0))
-            : .linearizable(atLeast: Revision(0), requestsReadIndex: !mayRedirect)
-        let query: ReadQuery =
-            calls[id].request.listing == nil
-            ? .change(key: calls[id].key, after: known) : .events(after: known)
-        calls.ask(.read(query, guarantee), for: id)
-    }
-
-    /// The key has not changed after `since`, and the service knows that up to revision `known`. Of a list,
-    /// the history tells the rest.
-    static func poll(_ id: CallID, since: Revision, unchangedUpTo known: Revision, _ calls: inout CallTable) {
-        // A request that a peer has forwarded does not wait.
-        guard let wait = calls[id].request.wait, !calls[id].isFromPeer else { return endPoll(id, &calls) }
-        let keys = calls[id].request.listing?.watchedKeys ?? .key(calls[id].key.copied)
-        calls.watches.awaitChange(
-            of: keys, after: since, unchangedUpTo: known, for: .milliseconds(wait.milliseconds), id, &calls)
-    }
-
-    /// Reads the key for the response to a long poll. The client's timeout begins here.
-    static func endPoll(_ id: CallID, _ calls: inout CallTable) {
-        calls[id].hasPolled = true
-        calls[id].restartTimeout(at: calls.now)
-        read(id, &calls)
-    }
-
-    /// Every node serves watches from its own history.
-    private static func watch(_ id: CallID, _ calls: inout CallTable) throws(Refusal) {
-        if calls.phase.isStopping { throw .shuttingDown }
-        guard let start = calls[id].request.watch?.start else { return }
-        let local = ReadGuarantee.local(atLeast: Revision(0))
-        switch start {
-        // Without events that were acknowledged before the request.
-        case .now: calls.ask(.read(.watch(after: nil), .current), for: id)
-        case .currentKeys: calls.ask(.read(.currentState, .current), for: id)
-        case .after(let event): calls.ask(.read(.watch(after: event), local), for: id)
-        case .resume(let event):
-            // If this node has no such event, it may be behind, or the event is of another cluster.
-            let isKnown = event <= .end(of: calls.service.revision)
-            calls.ask(.read(.resumedWatch(after: event), isKnown ? local : .current), for: id)
-        }
+    private static func query(_ transaction: Transaction, _ call: borrowing CallContext) {
+        call.ask(.query(transaction, requestsReadIndex: !call.request.mayRedirect))
     }
 }

@@ -1,398 +1,161 @@
-// Watches and long polls: how they begin, catch up, get events, and end (http-api.md §2, §3, rule 24).
+// The one engine behind watches, long polls, locks and elections: its subscriptions (rule 24).
 internal import DequeModule
-internal import RaftCore
-internal import RastAPI
-internal import RastIO
 internal import RastKeyValue
 internal import RastService
 
-/// Owns the calls that wait for changes: watches, long polls, and the locks and streams of etcd's API.
+/// Owns the calls that wait for changes. It finds their events, and decides when their streams begin and end.
+/// An API only spells the messages.
 final class WatchHub {
-    private var feeds = WatchFeeds()
-    /// Watchers whose next events are to be found in the history, oldest first. Some may have ended.
-    private var scanning: Deque<Watcher> = []
-    /// Watchers whose cursor is ahead of the served events, or that wait for the next revision to be
-    /// complete. Some may have ended.
-    private var ahead: [Watcher] = []
+    var index = TopicIndex()
+    var feed = LiveFeed()
+    var scan = HistoryScan()
+    /// The number of subscriptions.
+    private(set) var count = 0
+    /// Oldest first. Up to half of them may have ended.
+    private(set) var waiters: [Waiter] = []
+    private(set) var waiterCount = 0
+    /// The waiters that are to report their progress.
+    var reporting: [Waiter] = []
+    /// The subscriptions whose calls did not take their backlog, with the moment at which it is dropped.
+    var expiring: Deque<(subscription: Subscription, at: UInt64)> = []
+    /// The waiters with unflushed events of the present slice.
+    var unflushed: [Waiter] = []
+    /// The last portion of any number of events. The next subscriber of its topic mostly needs the same.
+    var lastPortion: (portion: EventPortion, topic: Topic, coding: Int, backlogCount: Int)?
+    var health = StreamHealth()
 
-    /// A watcher with this many unsent bytes gets no further events. It is behind, and continues at its
-    /// cursor.
-    private static let unsentBytesMax = 64 << 10
-    /// The work of an iteration for all watchers that are behind: the events that are looked at, and more for
-    /// those that are found.
-    private static let scansMax = 16_384
+    /// Subscriptions refer to their topics and waiters, and these to them.
+    deinit { for waiter in waiters { leave(waiter) } }
 
-    /// Live watchers and their topics refer to each other.
-    deinit { for watcher in feeds.liveWatchers { feeds.endLive(watcher) } }
+    var wakeAt: UInt64 {
+        min(feed.serveAt, expiring.first?.at ?? .max, waiterCount > 0 ? health.wakeAt : .max)
+    }
 
-    var count: Int { feeds.table.count }
-    var hasHistoryWork: Bool { feeds.hasMoreToWrite || !scanning.isEmpty }
-    var wakeAt: UInt64 { feeds.serveAt }
-    /// The memory of the events that watchers share.
-    var bytesHeld: Int { feeds.large.bytes + feeds.excessBytes }
+    /// Whether events wait that only the history has.
+    func needsHistory(_ service: ServiceState) -> Bool {
+        count > 0 && (scan.hasWork || feed.hasGap(through: service.revision))
+    }
 
-    func releaseLargeEvents(at now: UInt64, isMemoryShort: Bool) {
-        feeds.large.releaseUnused(at: now, isMemoryShort: isMemoryShort)
+    /// Whether there is something to do though no write comes.
+    func hasWork(_ service: ServiceState) -> Bool {
+        count > 0 && (scan.hasWork || feed.hasWork(through: service.revision))
     }
 
     // Beginning -------------------------------------------------------------------------------------------
 
-    /// Begins a stream of events: after a cursor, or with the current keys of a store.
-    func beginWatch(
-        _ id: CallID, after cursor: EventID, _ revision: Revision, keysOf store: Store? = nil,
-        _ calls: inout CallTable
-    ) {
-        guard let watch = calls[id].request.watch else { return }
-        if calls.phase.isStopping { return calls.refuse(id, .shuttingDown) }
-        guard calls.beginStream(id, { $0.appendWatchHead(watch.form, storeRevision: revision, to: &$1) })
-        else {
-            return
-        }
-        calls.endRequest(id)
-        let watcher = Watcher(id, feeds.join(watch.keys), watch.form, after: cursor)
-        (calls[id].watcher, calls[id].phase) = (watcher, .watching)
-        calls.setDeadline(id, after: Watcher.progressTime)
-        guard let store else {
-            return send(id, &calls) { watch.form.appendProgress(cursor, isOpening: true, to: &$0) }
-        }
-        // The history would keep replaced records alive.
-        watcher.mode = .currentKeys(CurrentKeys(watch.keys), store.forNewCluster())
-        send(id, &calls) { watch.form.appendRetry(to: &$0) }
+    /// Makes a call one that waits for changes.
+    func admit(_ id: CallID, _ terms: StreamTerms?, _ calls: inout CallTable) -> Waiter {
+        if let waiter = calls[id].waiter { return waiter }
+        let waiter = Waiter(id, terms)
+        calls[id].waiter = waiter
+        waiters.append(waiter)
+        waiterCount += 1
+        health.noteNewWaiter()
+        return waiter
     }
 
-    /// Begins a long poll. The keys have not changed after `since`, as far as the service knows: up to
-    /// revision `known`.
-    func awaitChange(
-        of keys: WatchedKeys, after since: Revision, unchangedUpTo known: Revision, for time: Interval,
-        _ id: CallID, _ calls: inout CallTable
-    ) {
-        let watcher = Watcher(
-            id, feeds.join(keys), nil, after: .end(of: max(since, min(known, feeds.served))))
-        (calls[id].watcher, calls[id].phase) = (watcher, .polling)
-        calls.setDeadline(id, after: time)
-        scan(watcher, &calls)
-    }
-
-    private func send(_ id: CallID, _ calls: inout CallTable, _ write: (inout [UInt8]) -> Void) {
-        var lines: [UInt8] = []
-        write(&lines)
-        calls[id].sink.appendChunk(lines)
-        calls.flushLater(id)
-    }
-
-    // Catching up -----------------------------------------------------------------------------------------
-
-    /// Continues a long poll, or a watch that is behind once the kernel has its last events.
-    func resume(_ id: CallID, _ calls: inout CallTable) {
-        guard let watcher = calls[id].watcher else { return }
-        if case .changed = watcher.mode { return endPoll(watcher, &calls) }
-        guard watcher.isBehind else { return }
-        if watcher.form != nil {
-            guard calls[id].sink.isEmpty, calls.hasStreamMemory(for: ListStream.chunkBytes, id) else {
-                return
-            }
-        }
-        guard watcher.hasCurrentKeys else { return scan(watcher, &calls) }
-        if calls.scheduler.pausesList(id, &calls) { return }
-        if calls.service.historyFloor <= watcher.cursor.revision { return watcher.sendCurrentKeys(&calls) }
-        // The events that follow were trimmed meanwhile, so the rest of the keys would be of no use.
-        watcher.cursor = .end(of: Revision(0))
-        calls[id].pin = nil
-        endLagging(watcher, oldest: calls.service.historyFloor, &calls)
-    }
-
-    /// Looks for the next events of a watcher that is behind, or makes it a live one.
-    private func scan(_ watcher: Watcher, _ calls: inout CallTable) {
-        if watcher.cursor > .end(of: feeds.served) {
-            waitForEvents(watcher)
-        } else if watcher.hasChanged {
-            endPoll(watcher, &calls)
-        } else if watcher.cursor == .end(of: feeds.served) || watcher.topic.isQuiet(after: watcher.cursor) {
-            becomeLive(watcher)
+    /// Subscribes a call to the events after `cursor`. Without a delivery, the first of them wakes the call,
+    /// and ends the subscription.
+    func subscribe(
+        _ waiter: Waiter, to keys: WatchedKeys, after cursor: EventID, _ delivery: EventDelivery?,
+        _ service: ServiceState
+    ) -> Subscription {
+        if count == 0 { feed.skip(to: service.revision) }
+        let subscription = Subscription(of: waiter, index.join(keys.range), after: cursor, delivery)
+        waiter.subscriptions.append(subscription)
+        waiter.openCount += 1
+        count += 1
+        // The feed may still have events that were purged, and a new subscriber must not get them.
+        if cursor < .end(of: max(feed.served, service.historyFloor)) {
+            scan.add(subscription)
         } else {
-            watcher.mode = .scanning
-            scanning.append(watcher)
+            beginLive(subscription)
         }
+        return subscription
     }
 
-    /// Continues watchers that are behind.
-    func catchUp(_ history: EventHistory, _ calls: inout CallTable) {
-        if calls.service.endOfStreams?.lacksOnlyLeader == false { return }
-        var left = Self.scansMax
-        while left > 0, let watcher = scanning.popFirst() {
-            guard watcher.isScanning else { continue }
-            watcher.mode = .behind
-            if watcher.hasChanged {
-                endPoll(watcher, &calls)
-            } else if watcher.topic.isQuiet(after: watcher.cursor) {
-                // An earlier scan has found that out.
-                becomeLive(watcher)
-            } else if history.holds(after: watcher.cursor) {
-                send(
-                    watcher.nextEvents(in: history, through: feeds.served, scansLeft: &left), to: watcher,
-                    &calls)
-            } else {
-                endLagging(watcher, oldest: history.floor, &calls)
-            }
-        }
+    func beginLive(_ subscription: Subscription) {
+        (subscription.mode, subscription.position) = (.live, subscription.topic.end)
+        subscription.topic.live.insert(subscription)
     }
 
-    private func send(_ found: FoundEvents, to watcher: Watcher, _ calls: inout CallTable) {
-        guard let form = watcher.form else {
-            if !found.matches.isEmpty { return endPoll(watcher, &calls) }
-            watcher.cursor = found.cursor
-            return found.isComplete ? becomeLive(watcher) : calls.makeRunnable(watcher.id)
-        }
-        calls.scratch.removeAll(keepingCapacity: true)
-        var cursor = found.cursor
-        for (index, match) in found.matches.enumerated() {
-            if match.event.isLarge(in: form) {
-                if index == 0 { return sendLarge(match, form, to: watcher, &calls) }
-                // It follows the events that are written so far.
-                cursor = found.matches[index - 1].cursor
-                break
-            }
-            form.append(match.event, isLast: match.isLast, now: calls.service.clusterTime, to: &calls.scratch)
-            if calls.scratch.count >= ListStream.chunkBytes {
-                // Events that do not fit are requested again.
-                cursor = match.cursor
-                break
-            }
-        }
-        advance(watcher, to: cursor)
-        if !calls.scratch.isEmpty { return calls.send(chunks: [calls.scratch], watcher.id) }
-        if !found.isComplete { calls.makeRunnable(watcher.id) }
+    /// A live subscriber falls behind, and keeps its backlog.
+    func endLive(_ subscription: Subscription) {
+        guard subscription.mode == .live else { return }
+        subscription.cursor = subscription.takenPosition(served: feed.served)
+        subscription.mode = .behind
+        subscription.topic.live.remove(subscription)
     }
 
-    private func advance(_ watcher: Watcher, to cursor: EventID) {
-        watcher.cursor = cursor
-        if cursor == .end(of: feeds.served) { becomeLive(watcher) }
+    // Events ----------------------------------------------------------------------------------------------
+
+    /// Takes the events that the store has applied since the last call.
+    func take(_ events: [Event], _ calls: borrowing CallTable) {
+        if count > 0 { feed.take(events, bytesMax: calls.shares.queuedEventBytesMax) }
     }
 
-    /// A watcher has everything that was served. From now on it gets events as they come.
-    private func becomeLive(_ watcher: Watcher) {
-        // Otherwise the feeds have a part of the next revision, which this watcher lacks.
-        if feeds.written.isEnd { feeds.beginLive(watcher) } else { waitForEvents(watcher) }
-    }
-
-    /// A watcher continues once more events are served.
-    private func waitForEvents(_ watcher: Watcher) {
-        watcher.mode = .ahead
-        ahead.append(watcher)
-    }
-
-    // Large events ----------------------------------------------------------------------------------------
-
-    /// Sends a large event to a watcher that is behind. It may have to wait for memory, or for the encoding.
-    private func sendLarge(
-        _ match: FoundEvents.Match, _ form: WatchFormat, to watcher: Watcher, _ calls: inout CallTable
-    ) {
-        let (now, time) = (calls.now, calls.service.clusterTime)
-        let isKnown = feeds.large.known(match.event, isLast: match.isLast, form, at: now, time) != nil
-        let bytes = isKnown ? nil : match.event.encodedBytesMax(in: form)
-        if let bytes, !calls.hasStreamMemory(for: bytes, watcher.id) { return }
-        let large = feeds.large.event(match.event, isLast: match.isLast, form, bytesMax: bytes, at: now, time)
-        encodeLargeEvents(&calls)
-        guard large.chunk == nil else { return send(large, to: watcher, &calls) }
-        large.watchers.append((watcher, watcher.cursor))
-    }
-
-    private func send(_ large: LargeEvent, to watcher: Watcher, _ calls: inout CallTable) {
-        advance(watcher, to: large.cursor)
-        calls[watcher.id].sink.append(large)
-        calls.flushLater(watcher.id)
-    }
-
-    private func encodeLargeEvents(_ calls: inout CallTable) {
-        for (number, source) in feeds.large.takeUnencoded() {
-            calls.host.makeNext(of: source, for: .watchers(ofEvent: number), on: .events)
-        }
-        calls.updateEventMemory()
-    }
-
-    /// Another thread has encoded a large event.
-    func receive(_ chunk: [UInt8], ofEvent number: UInt64, _ calls: inout CallTable) {
-        guard let large = feeds.receive(chunk, ofEvent: number, at: calls.now) else { return }
-        // A watcher may have been continued twice, and have the event already.
-        for (watcher, cursor) in exchange(&large.watchers, with: [])
-        where watcher.isBehind && watcher.cursor == cursor && calls[watcher.id].sink.isEmpty {
-            send(large, to: watcher, &calls)
-        }
-        calls.updateEventMemory()
-    }
-
-    // Live watchers ---------------------------------------------------------------------------------------
-
-    /// Writes the new events to the feeds of the live watchers, and ends the long polls for their keys.
-    func write(_ history: EventHistory, _ calls: inout CallTable) {
-        if count == 0 || calls.service.endOfStreams?.lacksOnlyLeader == false { return }
+    /// Continues the feed across a gap, and the subscribers that are behind.
+    func read(_ history: EventHistory, _ calls: inout CallTable) {
         let revision = calls.service.revision
-        while feeds.mayWrite(through: revision, calls.clocks) {
-            guard history.holds(after: feeds.written) else {
-                // A newer state has replaced the store's. Live watchers learn that when they catch up.
-                for watcher in feeds.liveWatchers { wake(watcher, at: feeds.cursor(of: watcher), &calls) }
-                feeds.skip(to: revision)
-                continue
+        guard calls.service.endOfStreams?.lacksOnlyLeader != false else { return }
+        if feed.hasGap(through: revision), history.holds(after: .end(of: feed.served)) {
+            feed.fill(from: history, index)
+        } else if feed.hasGap(through: revision) {
+            // A newer state has replaced the store's. The subscribers learn that when they catch up.
+            for subscription in waiters.flatMap(\.subscriptions) where subscription.mode == .live {
+                takeNewEvents(subscription)
+                endLive(subscription)
+                continueLater(subscription, &calls)
             }
-            let served = EventID.end(of: feeds.served)
-            let polls = feeds.writeBatch(
-                from: history, through: revision, at: calls.now, calls.service.clusterTime)
-            for poll in polls { wake(poll, at: served, &calls) }
-            encodeLargeEvents(&calls)
+            feed.skip(to: revision)
         }
-    }
-
-    /// Has a live watch catch up, or a long poll end. There may be thousands, so later iterations do it.
-    private func wake(_ watcher: Watcher, at cursor: EventID, _ calls: inout CallTable) {
-        feeds.endLive(watcher)
-        (watcher.cursor, watcher.mode) = (cursor, watcher.form == nil ? .changed : .behind)
-        calls.makeRunnable(watcher.id)
-    }
-
-    /// Sends the new events to live watchers, for a part of the loop's time.
-    ///
-    /// A thousand watchers take milliseconds. So they are served in slices, between which the loop does its
-    /// other work. They take turns, and each gets everything new: an event waits for one round at most. Under
-    /// constant writes there are pauses between slices, so that events of that time go out together. The cost
-    /// of a send hardly depends on its size.
-    func serve(_ calls: inout CallTable) {
-        if let reason = calls.service.endOfStreams { endAll(.noLeader(reason), &calls) }
-        guard count > 0 else {
-            if !scanning.isEmpty || !ahead.isEmpty { (scanning, ahead) = ([], []) }
-            return feeds.idle(at: calls.service.revision)
-        }
-        resumeAhead(&calls)
-        if calls.now >= feeds.serveAt { serveSlice(&calls) }
-        feeds.endIteration(at: calls.service.revision)
-        if calls.phase.isStopping { endServed(&calls) }
-    }
-
-    private func serveSlice(_ calls: inout CallTable) {
-        let clocks = calls.clocks
-        let (began, processorTime) = (clocks.monotonicNanoseconds, clocks.threadNanoseconds)
-        let end = began + max(WatchFeeds.sliceTime, began - calls.now)
-        let members = feeds.activeMembers
-        var turns: UInt64 = 0
-        // At least one watcher is served, also if the thread has lost the processor for the whole slice.
-        while turns == 0 || clocks.monotonicNanoseconds < end, feeds.isActive {
-            if let turn = feeds.takeTurn() { serve(turn.watcher, from: turn.feed, &calls) }
-            turns += 1
-        }
-        // Time in which other processes had the processor does not count.
-        feeds.pause(after: clocks.threadNanoseconds - processorTime, from: began, turns: turns, of: members)
-    }
-
-    private func serve(_ watcher: Watcher, from feed: WatchFeed, _ calls: inout CallTable) {
-        guard let portion = feed.portion(from: watcher.position) else { return }
-        let (id, unsent) = (watcher.id, calls[watcher.id].sink.buffer.count)
-        switch portion {
-        case .large(let large) where unsent == 0:
-            calls[id].sink.append(large)
-            feeds.advance(watcher, in: feed, to: watcher.position + 1)
-        case .events(let count, let end)
-        where (unsent == 0 || unsent + count <= Self.unsentBytesMax)
-            && !calls.lacksMemory(forLarge: count, id):
-            feed.append(watcher.position..<end, count: count, to: &calls[id].sink)
-            feeds.advance(watcher, in: feed, to: end)
-        case .large, .events:
-            feeds.endLive(watcher)
-            // With nothing unsent, no flush would continue it.
-            if unsent == 0 { calls.makeRunnable(id) }
-            return
-        }
-        calls.flush(id)
-    }
-
-    /// Continues watchers whose cursor is not ahead of the served events any more.
-    private func resumeAhead(_ calls: inout CallTable) {
-        for watcher in exchange(&ahead, with: []) {
-            guard case .ahead = watcher.mode else { continue }
-            if watcher.cursor > .end(of: feeds.served) || !feeds.written.isEnd {
-                ahead.append(watcher)
-            } else {
-                watcher.mode = .behind
-                calls.makeRunnable(watcher.id)
+        let (found, lost) = scan.advance(in: history, through: feed.served, index)
+        for subscription in found {
+            if subscription.cursor >= .end(of: feed.served) { beginLive(subscription) }
+            // There may be thousands, so later iterations send their events.
+            if subscription.mode != .live || !subscription.backlog.isEmpty {
+                continueLater(subscription, &calls)
             }
         }
+        for subscription in lost { lose(subscription, &calls) }
     }
 
     // Ending ----------------------------------------------------------------------------------------------
 
-    /// Removes the watcher of a call, if it has one.
-    func leave(_ call: inout Call) {
-        guard let watcher = call.watcher.take() else { return }
-        feeds.endLive(watcher)
-        watcher.mode = .ended
-        feeds.table.leave(watcher.topic)
-    }
-
-    /// The key has changed, or the time is over.
-    private func endPoll(_ watcher: Watcher, _ calls: inout CallTable) {
-        leave(&calls[watcher.id])
-        guard let exchange = calls[watcher.id].etcd else { return RestAPI.endPoll(watcher.id, &calls) }
-        EtcdAPI.endPoll(of: exchange, at: watcher.cursor, watcher.id, &calls)
-    }
-
-    /// The history does not have the next events any more.
-    private func endLagging(_ watcher: Watcher, oldest: Revision, _ calls: inout CallTable) {
-        guard let form = watcher.form else { return endPoll(watcher, &calls) }
-        send(watcher.id, &calls) { form.appendLagging(watcher.cursor, oldest: oldest, to: &$0) }
-        cutOff(watcher, &calls)
-    }
-
-    /// Ends a stream of events after its output: without the last chunk, since it is not complete.
-    private func cutOff(_ watcher: Watcher, _ calls: inout CallTable) {
-        leave(&calls[watcher.id])
-        calls[watcher.id].sink.closesWhenSent = true
-        calls.flushLater(watcher.id)
-    }
-
-    private func end(_ watcher: Watcher, _ failure: ServiceFailure, _ calls: inout CallTable) {
-        guard watcher.form == nil else { return cutOff(watcher, &calls) }
-        leave(&calls[watcher.id])
-        calls.fail(watcher.id, failure)
-    }
-
-    /// Ends all watches, and all long polls with this failure.
-    func endAll(_ failure: ServiceFailure, _ calls: inout CallTable) {
-        if count == 0 { return }
-        let lacksOnlyLeader =
-            if case .noLeader(let noLeader) = failure { noLeader.lacksOnlyLeader } else { false }
-        for watcher in calls.ids.compactMap({ calls[$0].watcher }) {
-            // A client of gRPC says itself whether it needs a leader (rule 42).
-            if lacksOnlyLeader, calls[watcher.id].message.isGRPC, calls[watcher.id].etcd?.isStreaming == true
-            {
-                continue
-            }
-            end(watcher, failure, &calls)
+    func cancel(_ subscription: Subscription) {
+        if subscription.mode == .ended { return }
+        endLive(subscription)
+        scan.remove(subscription)
+        (subscription.mode, subscription.backlog, subscription.delivery) = (.ended, [], nil)
+        index.leave(subscription.topic)
+        count -= 1
+        if count == 0 {
+            scan = HistoryScan()
+            feed.skip(to: feed.served)
+        }
+        let waiter = subscription.waiter
+        waiter.openCount -= 1
+        if waiter.subscriptions.count > 2 * waiter.openCount {
+            waiter.subscriptions.removeAll { $0.mode == .ended }
         }
     }
 
-    /// Ends the streams and waits that have everything through their last revision (``ServicePhase``).
-    private func endServed(_ calls: inout CallTable) {
-        for watcher in calls.ids.compactMap({ calls[$0].watcher }) where !watcher.hasCurrentKeys {
-            if case .changed = watcher.mode { continue }
-            let isStream = watcher.form != nil || calls[watcher.id].etcd?.isStreaming == true
-            guard let last = isStream ? calls.phase.lastStreamedRevision : calls.phase.lastPolledRevision,
-                feeds.cursor(of: watcher) >= .end(of: last)
-            else { continue }
-            end(watcher, .refused(.shuttingDown), &calls)
-        }
+    /// The history lacks the next events of a subscriber. A long poll finds out itself what has changed.
+    func lose(_ subscription: Subscription, _ calls: inout CallTable) {
+        let (id, position) = (subscription.waiter.id, subscription.sentPosition(served: feed.served))
+        guard subscription.mode != .ended, calls.isOpen(id) else { return }
+        let receiver = subscription.delivery?.receiver
+        cancel(subscription)
+        guard let receiver else { return calls.wake(id) }
+        calls.withCall(id) { receiver.fellBehind(after: position, $0) }
     }
 
-    /// The call's deadline has come. A long poll ends. A watch gets a progress event, unless it is stuck.
-    func expire(_ id: CallID, _ calls: inout CallTable) {
-        // The watch is cut off, and its client does not read the end.
-        guard let watcher = calls[id].watcher else { return calls.close(id) }
-        guard let form = watcher.form else { return endPoll(watcher, &calls) }
-        calls.setDeadline(id, after: Watcher.progressTime)
-        if calls[id].sink.isEmpty {
-            if watcher.isBehind || watcher.isScanning { return }
-            send(id, &calls) { form.appendProgress(feeds.cursor(of: watcher), isOpening: false, to: &$0) }
-        } else if calls[id].sink.blockedSince != nil,
-            calls.now >= calls[id].sink.progress.at + calls.settings.idleTime.nanoseconds
-        {
-            calls.close(id)
-        }
+    /// Ends all subscriptions of a call.
+    func leave(_ waiter: Waiter) {
+        if exchange(&waiter.isEnded, with: true) { return }
+        for subscription in exchange(&waiter.subscriptions, with: []) { cancel(subscription) }
+        (waiter.stalled, waiter.awaitedProgress) = ([], nil)
+        waiterCount -= 1
+        if waiters.count > 2 * waiterCount { waiters.removeAll { $0.isEnded } }
     }
 }

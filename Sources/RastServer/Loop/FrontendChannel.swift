@@ -1,4 +1,5 @@
 // The queues between the main thread and one I/O thread.
+internal import RastAPI
 internal import RastFrontend
 internal import RastKeyValue
 internal import RastNetwork
@@ -21,15 +22,18 @@ struct ServiceOutput: Sendable {
     var replies: [ServiceReply] = []
     var connections: [Moved<Connection>] = []
     var state = ServiceState()
-    /// The events up to the revision of ``state``; nil unless the frontend needs them.
+    /// The events that the store has applied since the last take, if the frontend has subscribers.
+    var events: [Event] = []
+    /// The history up to the revision of ``state``; nil unless the frontend needs it.
     var history: EventHistory?
     /// A reason to end streams since the last take. It may be over by now.
-    var endOfStreams: ServiceFailure?
+    var endOfStreams: NoLeader?
     var phase = ServicePhase()
 
     /// Moves the queues to `taken`, whose own must be empty, and copies the rest.
     mutating func move(to taken: inout ServiceOutput) {
         swap(&replies, &taken.replies)
+        swap(&events, &taken.events)
         swap(&connections, &taken.connections)
         taken.endOfStreams = endOfStreams.take()
         (taken.state, taken.history, taken.phase) = (state, history, phase)
@@ -41,11 +45,22 @@ struct FrontendOutput: Sendable {
     var requests: [ServiceRequest] = []
     /// Connections on which a peer has sent a request.
     var connections: [Moved<Connection>] = []
-    var needsHistory = false
+    var needs = EventNeeds()
     /// Nil until the frontend stops.
     var drain: DrainProgress?
     /// The thread has ended for this reason.
     var failure: SystemError?
+}
+
+/// The events that a frontend's subscribers need.
+struct EventNeeds: Equatable, Sendable {
+    var newEvents = false
+    var history = false
+
+    init() {}
+    init(of frontend: borrowing Frontend) {
+        (newEvents, history) = (frontend.needsEvents, frontend.needsHistory)
+    }
 }
 
 /// The work that a frontend has left while the node stops.

@@ -20,7 +20,7 @@ struct FrontendLoop: ~Copyable {
     private var readGroups = ReadGroups()
     private var connectionsTaken = 0
     /// As last reported to the main thread.
-    private var needsHistory = false
+    private var needs = EventNeeds()
     private var meter = LoopMeter()
 
     /// Reloaded credentials and unused large events are noticed within this time. (In nanoseconds.)
@@ -74,7 +74,6 @@ struct FrontendLoop: ~Copyable {
         meter.note(.watchers)
         frontend.flush()
         meter.note(.responses)
-        if let history = input.history { frontend.writeEvents(from: history) }
         frontend.serveWatchers()
         if frontend.isStopping { reportDrain() }
         if let message = meter.end(with: .watchers, applying: 0) {
@@ -86,8 +85,10 @@ struct FrontendLoop: ~Copyable {
     /// When the next iteration is due though no event comes.
     private func nextIteration() -> UInt64 {
         // Without the history, the doorbell tells when it has come.
-        if frontend.hasWork || frontend.hasHistoryWork && input.history != nil { return 0 }
-        if frontend.needsHistory != needsHistory || !channel.frontendBell.beginSleep() { return 0 }
+        if frontend.hasWork || frontend.hasHistoryWork && (!frontend.needsHistory || input.history != nil) {
+            return 0
+        }
+        if EventNeeds(of: frontend) != needs || !channel.frontendBell.beginSleep() { return 0 }
         return min(frontend.wakeAt, frontend.now + Self.sleepMax)
     }
 
@@ -116,7 +117,8 @@ struct FrontendLoop: ~Copyable {
         readGroups.expand(&input.replies)
         frontend.take(&input.replies, input.state)
         // After the replies, which may have begun watches.
-        if let failure = input.endOfStreams { frontend.endWatches(failure) }
+        if let obstacle = input.endOfStreams { frontend.endWatches(obstacle) }
+        frontend.take(exchange(&input.events, with: []))
         frontend.reviewAccess()
         connectionsTaken += input.connections.count
         frontend.adopt(&input.connections, polledBy: poller, log)
@@ -124,8 +126,8 @@ struct FrontendLoop: ~Copyable {
 
     private mutating func sendOutput() {
         var peers = frontend.releasePeers(polledBy: poller)
-        if frontend.requests.isEmpty, peers.isEmpty, frontend.needsHistory == needsHistory { return }
-        needsHistory = frontend.needsHistory
+        if frontend.requests.isEmpty, peers.isEmpty, EventNeeds(of: frontend) == needs { return }
+        needs = EventNeeds(of: frontend)
         readGroups.combine(&frontend.requests, storeRevision: input.state.revision)
         let number = frontend.identity.number
         for index in frontend.requests.indices {
@@ -134,7 +136,7 @@ struct FrontendLoop: ~Copyable {
         channel.toService.withLock {
             $0.requests.append(moving: &frontend.requests)
             $0.connections.append(moving: &peers)
-            $0.needsHistory = needsHistory
+            $0.needs = needs
         }
         channel.serviceBell.ring()
     }

@@ -15,9 +15,9 @@ struct IOThreads: ~Copyable {
         /// Requests that are taken from the channel, and not executed yet.
         var requests: [ServiceRequest] = []
         var connectionsSent = 0
-        var needsHistory = false
-        /// The revision of the history that it has; nil if it has none.
-        var historyRevision: Revision?
+        var needs = EventNeeds()
+        /// The revision that it was last told, and its needs then.
+        var told = (revision: Revision.empty, needs: EventNeeds())
     }
 
     /// Frontend n is at n − 1.
@@ -68,7 +68,7 @@ struct IOThreads: ~Copyable {
             let channel = threads[index].channel
             let failure = channel.toService.withLock {
                 threads[index].requests.append(moving: &$0.requests)
-                threads[index].needsHistory = $0.needsHistory
+                threads[index].needs = $0.needs
                 peers.append(moving: &$0.connections)
                 return $0.failure
             }
@@ -90,23 +90,24 @@ struct IOThreads: ~Copyable {
     /// only threads with watchers.
     mutating func deliver(from host: inout ServiceHost, _ accepted: inout [[Moved<Connection>]]) {
         for index in threads.indices {
-            let (channel, needsHistory) = (threads[index].channel, threads[index].needsHistory)
-            let revision = needsHistory ? host.service.state.revision : nil
+            let (channel, needs) = (threads[index].channel, threads[index].needs)
             let hasEvents =
-                revision != threads[index].historyRevision || host.service.state.endOfStreams != nil
+                (host.service.state.revision, needs) != threads[index].told
+                || host.service.state.endOfStreams != nil
             let hasWork = !host.service.replies[index + 1].isEmpty || !accepted[index].isEmpty
-            threads[index].historyRevision = revision
+            threads[index].told = (host.service.state.revision, needs)
             threads[index].connectionsSent += accepted[index].count
-            var history = needsHistory ? host.service.replica.store.history : nil
+            var history = needs.history ? host.service.replica.store.history : nil
             channel.toFrontend.withLock {
                 $0.replies.append(moving: &host.service.replies[index + 1])
                 $0.connections.append(moving: &accepted[index])
+                if needs.newEvents { $0.events += host.service.replica.progress.newEvents }
                 $0.state = host.service.state
                 // The previous one is released outside of the lock.
                 swap(&$0.history, &history)
-                if let reason = host.service.state.endOfStreams { $0.endOfStreams = .noLeader(reason) }
+                if let reason = host.service.state.endOfStreams { $0.endOfStreams = reason }
             }
-            if hasWork || needsHistory && hasEvents { channel.frontendBell.ring() }
+            if hasWork || needs.newEvents && hasEvents { channel.frontendBell.ring() }
         }
     }
 

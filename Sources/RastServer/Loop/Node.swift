@@ -45,6 +45,7 @@ struct Node: ~Copyable {
     /// - Throws: `SystemError` if a poller fails.
     mutating func run(onReady: () -> Void) throws(SystemError) {
         try source.register(with: poller)
+        source.acceptor?.noteStarted()
         try poller.add(wake.descriptor, as: EventSource.wake.token, for: .arrivals)
         try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .arrivals)
         try poller.add(signals.descriptor, as: EventSource.signals.token, for: .reading)
@@ -104,7 +105,7 @@ struct Node: ~Copyable {
         host.flushPeers()
         frontend.respond(after: &host.service)
         meter.note(.responses)
-        frontend.serveWatchers(from: host.service)
+        frontend.serveWatchers()
         registerConnections()
         if shutdown.hasBegun { continueShutdown() }
         if let message = meter.end(with: .watchers, applying: host.service.meters.applying) {

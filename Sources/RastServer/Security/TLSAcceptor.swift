@@ -17,6 +17,7 @@ final class TLSAcceptor: Sendable {
     /// Ends the thread.
     private let stopper: LoopWaker
     private let thread: Mutex<Thread?>
+    private let loop: HandshakeLoop
 
     init(
         _ listener: consuming Listener, _ configuration: NodeConfiguration, _ credentials: CredentialWatcher,
@@ -32,6 +33,7 @@ final class TLSAcceptor: Sendable {
             accepted.put($0)
             waker.notify()
         }
+        self.loop = loop
         thread = Mutex(try Thread(named: "handshakes") { loop.run() })
     }
 
@@ -39,6 +41,9 @@ final class TLSAcceptor: Sendable {
         stopper.notify()
         thread.withLock { $0.take() }?.join()
     }
+
+    /// The node's own loop takes the connections from now on. Until then, only HTTP/1.1 is answered.
+    func noteStarted() { loop.hasStarted.store(true, ordering: .relaxed) }
 
     func takeConnections() -> [SocketTransport] {
         waker.clear()
@@ -48,8 +53,10 @@ final class TLSAcceptor: Sendable {
     }
 }
 
-/// The state of the thread, which alone uses it.
+/// The state of the thread, which alone uses it, except for ``hasStarted``.
 private final class HandshakeLoop: @unchecked Sendable {
+    let hasStarted = Atomic(false)
+
     private struct Handshake {
         let connection: SocketTransport
         let acceptedAt: UInt64
@@ -191,8 +198,8 @@ private final class HandshakeLoop: @unchecked Sendable {
             TLSSession(accepting: connection.socket.raw, context: $0, peerContext: peers)
         }
         switch configuration.http2 {
-        case .yes: connection.tls?.protocols = [.http1, .http2]
-        case .prefer: connection.tls?.protocols = [.http2, .http1]
+        case .prefer where hasStarted.load(ordering: .relaxed): connection.tls?.protocols = [.http2, .http1]
+        case .yes, .prefer: connection.tls?.protocols = [.http1, .http2]
         case .no: break
         }
         return connection.tls?.handshake() ?? .failed("there is no memory for TLS")

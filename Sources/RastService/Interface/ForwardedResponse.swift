@@ -12,8 +12,10 @@ public struct ForwardedResponse: Sendable {
     public let status: Int
     /// The field `Rast-Revision`.
     public let revision: Revision?
-    /// Why the leader has answered `503`; nil for other statuses.
-    public let unavailability: ErrorCode?
+    /// rast's own code of a refusal. Of rast's own API, only a `503` is examined.
+    public let cause: ErrorCode?
+    /// The status of a gRPC call that has failed.
+    public let grpcError: EtcdError?
 
     /// Returns nil if the bytes are no final HTTP response.
     public init?(_ bytes: ByteSlice) {
@@ -28,15 +30,17 @@ public struct ForwardedResponse: Sendable {
         status = head.status
         let number = head.fields.next(named: "rast-revision", after: 0, in: span)
         revision = unsignedInteger(number ?? 0..<0, in: span).map { Revision($0) }
-        guard status == 503 else {
-            unavailability = nil
+        guard status != 200, status != 201 else {
+            (cause, grpcError) = (nil, nil)
             return
         }
         // The bodies of etcd's API have etcd's codes.
         let code =
             head.fields.value(named: "rast-error", in: span)
-            ?? (try? Self.text(of: "code", in: span.extracting(head.count..<span.count)))
-        unavailability = code.flatMap { ErrorCode(rawValue: String(decoding: $0, as: UTF8.self)) }
+            ?? (status == 503
+                ? try? Self.text(of: "code", in: span.extracting(head.count..<span.count)) : nil)
+        cause = code.flatMap { ErrorCode(rawValue: String(decoding: $0, as: UTF8.self)) }
+        grpcError = EtcdError(grpc: head.fields, in: span)
     }
 
     public var body: ByteSlice { ByteSlice(bytes.bytes, bytes.range.dropFirst(headBytes)) }

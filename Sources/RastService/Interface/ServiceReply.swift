@@ -43,6 +43,8 @@ public enum ServiceResult: Sendable {
     indirect case backup(SnapshotMetadata, Store, staleness: Staleness?)
     indirect case leases(Store, LeaseTimes)
     case leaseNotFound(revision: Revision)
+    /// The lease of each keepalive; nil where it is gone.
+    case keptAlive([Lease?], revision: Revision)
     /// A result with a copy of the store, or with many of its records.
     indirect case pinned(ServiceResult, StorePin)
 

@@ -160,6 +160,8 @@ public enum ReadQuery: Sendable {
     /// A lease is kept alive from the moment of its client's request; answered by `.leases` or
     /// `.leaseNotFound`.
     case keepAlive(lease: UInt64, since: Instant)
+    /// The same for many leases, with one round to the quorum; answered by `.keptAlive`.
+    case keepAlives([UInt64], since: Instant)
 }
 
 /// How current the state is that a read is answered from.
@@ -177,6 +179,8 @@ public enum ReadGuarantee: Equatable, Sendable {
     /// It is this node's own, and has all writes that this node has answered.
     case afterOwnWrites
 
+    /// Linearizable, for state that only the leader has.
+    public static var onLeader: Self { .linearizable(atLeast: Revision(0), requestsReadIndex: false) }
     /// Linearizable on any node.
     public static var current: Self { .linearizable(atLeast: Revision(0), requestsReadIndex: true) }
 }

@@ -25,10 +25,16 @@ public struct ServiceState: Sendable {
     public internal(set) var revision = Revision.empty
     /// The history has the events after this revision.
     public internal(set) var historyFloor = Revision.empty
+    /// The events after this revision have their previous records; nil before format 3.
+    public internal(set) var previousFloor: Revision?
+    /// Whether a client of etcd's API has ever compacted the history.
+    public internal(set) var isCompacted = false
     /// For the remaining lives of keys.
     public internal(set) var clusterTime = ClusterTime.zero
     /// The reason why no watch and no long poll goes on at this node (rule 37); nil if they do.
     public internal(set) var endOfStreams: NoLeader?
+    /// Why this node has no leader; nil if it has one.
+    public internal(set) var leaderlessReason: NoLeaderReason?
     /// The cluster's tokens, as far as this node has applied them.
     public internal(set) var tokens: TokenSet?
     /// Clients need a token, even if this node knows none (rule 39).
@@ -37,6 +43,10 @@ public struct ServiceState: Sendable {
     public internal(set) var logBatches: UInt64 = 0
 
     public var hasLeader: Bool { isLeader || otherLeader != nil }
+
+    /// Set while this node's store and members may be those of another cluster than its clients mean (rule
+    /// 35).
+    public var otherCluster: NoLeader? { endOfStreams?.reason == .otherCluster ? endOfStreams : nil }
 
     public init() {}
 }

@@ -286,6 +286,20 @@ public enum Mutant: String, CaseIterable, Sendable {
     case previousRecordOmitted
     /// A stream with `hasleader` outlasts the leader (rule 42).
     case leaderlessStreamKept
+    /// A stream with `hasleader` ends for good as soon as the node has no leader (rule 42).
+    case noLeaderSaidAtOnce
+    /// A removed node keeps its connections of HTTP/2 (rule 42).
+    case removedNodeKeepsClients
+    /// A node that stops does not tell quiet watches their progress (rule 42).
+    case quietWatchLeftBehind
+    /// Live watches get their events only from the history, which a purge has shortened by then (rule 24).
+    case purgeOvertakesWatches
+    /// Each event gives all watches a turn (rule 24).
+    case eventVisitsAllWatches
+    /// Each keepalive of a stream takes its own round to the quorum (rule 42).
+    case keepAlivesOneByOne
+    /// The last GOAWAY omits streams that arrive with the answer to its ping, and are executed (rule 43).
+    case goAwayOmitsStreams
     /// The call of a canceled stream serves the next one, which gets its late reply (rule 42).
     case canceledCallReused
     /// A blocked stream does not continue when its window opens.

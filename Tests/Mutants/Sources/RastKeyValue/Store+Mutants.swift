@@ -11,8 +11,6 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var lostVersionsTakenForAbsent = false
     nonisolated(unsafe) public static var timesGoBack = false
     nonisolated(unsafe) public static var endedKeyTakenForAbsent = false
-    nonisolated(unsafe) public static var progressBeforeEvents = false
-    nonisolated(unsafe) public static var previousRecordOmitted = false
     nonisolated(unsafe) public static var importKeepsRevision = false
     nonisolated(unsafe) public static var compactionRefusedBelowHistory = false
 }

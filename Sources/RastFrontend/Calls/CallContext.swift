@@ -1,0 +1,232 @@
+// Everything that an API can know of one call, and do with it (decision 27).
+internal import RaftCore
+internal import RastAPI
+internal import RastHTTP
+internal import RastIO
+internal import RastKeyValue
+internal import RastService
+internal import RastWire
+
+/// One call, for the length of a step. It cannot be kept, and leads to no other call.
+@safe struct CallContext: ~Copyable {
+    private let table: UnsafeMutablePointer<CallTable>
+    private let id: CallID
+    private let address: UnsafeMutablePointer<Call>
+
+    @inline(__always)
+    fileprivate init(_ table: UnsafeMutablePointer<CallTable>, _ id: CallID) {
+        unsafe self.table = table
+        self.id = id
+        unsafe address = table.pointee.calls.address(of: id)
+    }
+
+    @safe private var calls: CallTable {
+        @inline(__always) unsafeAddress { unsafe UnsafePointer(table) }
+        @inline(__always) nonmutating unsafeMutableAddress { unsafe table }
+    }
+
+    @safe private var call: Call {
+        @inline(__always) unsafeAddress { unsafe UnsafePointer(address) }
+        @inline(__always) nonmutating unsafeMutableAddress { unsafe address }
+    }
+
+    // The request -----------------------------------------------------------------------------------------
+
+    var request: Request { @inline(__always) _read { yield call.request } }
+    var message: RequestMessage { @inline(__always) _read { yield call.message } }
+    var key: ByteSlice { call.key }
+    var body: ByteSlice { call.message.body ?? ByteSlice([]) }
+    var caller: Caller? { call.caller }
+    /// Whether a peer has checked and forwarded it.
+    var isFromPeer: Bool { call.isFromPeer }
+    /// Whether its client sends messages while it gets responses.
+    var isDuplex: Bool { call.isDuplex }
+    /// Whether its client prefers an error to a node without a leader.
+    var needsLeader: Bool { call.stream?.needsLeader == true }
+    var hasClientEnded: Bool { call.sender.isEnding }
+    var hasOpenStream: Bool { call.hasOpenStream }
+    var hasUnsentBytes: Bool { !call.sink.isEmpty }
+    var arrival: Instant { calls.arrival(id) }
+    /// Its share of an old state of the store.
+    var pin: StorePin? { call.pin }
+    var encoder: ResponseEncoder { calls.encoder(id) }
+    func idempotencyKey(_ body: ByteSlice) -> IdempotencyKey? { calls.idempotencyKey(body, id) }
+
+    /// The API's own state. It gets the further steps of the request.
+    var handler: (any CallHandler)? {
+        get { call.handler }
+        nonmutating set { call.handler = newValue }
+    }
+
+    // The node --------------------------------------------------------------------------------------------
+
+    var service: ServiceState { @inline(__always) _read { yield calls.service } }
+    var settings: FrontendSettings { @inline(__always) _read { yield calls.settings } }
+    var access: AccessControl { calls.access }
+    var host: any FrontendHost { calls.host }
+    var shares: MemoryBudget { calls.shares }
+    var now: UInt64 { calls.now }
+    var isLeaving: Bool { calls.phase.isLeaving || calls.phase.isStopping }
+
+    /// The counts of all frontends, including this one's latest.
+    func currentCounts() -> FrontendGroup {
+        calls.shareCounts()
+        return calls.identity.group
+    }
+
+    // Ask -------------------------------------------------------------------------------------------------
+
+    /// Passes a request that changes nothing to the service, and waits for its result.
+    func ask(_ operation: consuming ServiceOperation) { calls.ask(operation, isWrite: false, for: id) }
+
+    /// The same for a request that may take effect.
+    func write(_ operation: consuming ServiceOperation) { calls.ask(operation, isWrite: true, for: id) }
+
+    /// Passes a request to the service as one of this node's own. Its reply is dropped.
+    func writeForNode(_ operation: ServiceOperation) { calls.writeForNode(operation) }
+
+    /// Has the request begin again when this node has all tokens that the leader has. Returns false if it has
+    /// done so before, or if the cluster can have none.
+    func askForTokens() -> Bool {
+        guard calls.mayAskForTokens(after: .unknownToken, id) else { return false }
+        calls.askForTokens(id)
+        return true
+    }
+
+    /// Has the client's timeout begin anew, for a further step of a request that lasts.
+    func restartTimeout() { call.restartTimeout(at: calls.now) }
+
+    /// Writes a line of the audit log for a batch of a stream's messages.
+    func auditMessages() { calls.audit(id, status: 200) }
+
+    // Forward ---------------------------------------------------------------------------------------------
+
+    /// The leader, if it is another node. A request that was forwarded already goes no further.
+    var otherLeader: NodeID? { call.isFromPeer ? nil : calls.service.otherLeader }
+
+    /// Has the leader execute the request with this body, once. `line` replaces the method and the target.
+    func forward(to leader: NodeID, as line: [UInt8]? = nil, _ body: ByteSlice, isWrite: Bool) {
+        calls.forwarder.forward(id, to: leader, as: line, body, isWrite: isWrite, &calls)
+    }
+
+    // Respond ---------------------------------------------------------------------------------------------
+
+    /// Writes a complete response. Without memory for a large one, the client gets `429` instead.
+    @inline(__always)
+    func respond(_ write: CallTable.Writing) { calls.respond(id, write) }
+    func respond(_ response: Response) { calls.respond(id, response, isReplaceable: true) }
+    func respond(_ response: ForwardedResponse) { calls.respond(id, response) }
+    /// Has another thread make the response.
+    func respond(_ response: BackgroundResponse) { response.begin(id, &calls) }
+
+    /// Writes the response to an applied write, which is never replaced.
+    @inline(__always)
+    func acknowledge(_ write: CallTable.Writing) { calls.acknowledge(id, write) }
+    func acknowledge(_ response: Response) { calls.respond(id, response, isReplaceable: false) }
+
+    func refuse(_ refusal: Refusal) { calls.refuse(id, refusal) }
+    func fail(_ failure: ServiceFailure) { calls.fail(id, failure) }
+    /// Ends the call without a further response.
+    func close() { calls.close(id) }
+
+    // Reserve ---------------------------------------------------------------------------------------------
+
+    /// Whether the call may hold this many further bytes. Slow calls lose theirs for it if need be.
+    func reserve(_ bytes: Int) -> Bool { calls.reserve(bytes, for: id) }
+
+    /// Counts the parsed form of the request. Returns false if there is no memory for it.
+    func reserve(parsedBytes bytes: Int, isLasting: Bool) -> Bool {
+        calls.holdRequest(parsedBytes: bytes, isLasting: isLasting, id)
+    }
+
+    /// Returns how large a response may become whose size is not known in advance.
+    func reserveResponse() -> Int { calls.reserveResponse(id) }
+
+    /// Leaves a large response to a later iteration if this one has no time for it, or if it `isLong` and
+    /// others are being written. Returns whether it does. Then ``CallChange/turnHasCome`` follows.
+    func postpone(isLong: Bool = false) -> Bool {
+        isLong ? calls.scheduler.awaitsOthers(id, &calls) : calls.scheduler.postpones(id, &calls)
+    }
+
+    /// Charges a large response to the time of this iteration.
+    func noteLargeResponse() { calls.budget.noteLargeResponse() }
+
+    // Stream ----------------------------------------------------------------------------------------------
+
+    /// Writes the head of a response in chunks. Returns whether chunks follow: a HEAD has none.
+    func beginChunks(_ head: CallTable.Writing) -> Bool { calls.beginChunks(id, head) }
+
+    /// Sends these lines as fast as the client takes them. They end the response, unless it is an open
+    /// stream.
+    func stream(_ lines: LineStream) { calls.stream(lines, id) }
+
+    /// Whether a stream on these terms, or without them a long poll, may begin. If not, the call is refused.
+    func mayWait(on terms: StreamTerms?) -> Bool { calls.mayWait(on: terms, id) }
+
+    /// Begins a stream that has no end of its own. Returns false if the call is answered otherwise.
+    func openStream(on terms: StreamTerms, _ head: CallTable.Writing) -> Bool {
+        calls.openStream(on: terms, id, head)
+    }
+
+    /// Frees the head and the body, which an open stream may not need.
+    func releaseRequest() { calls.releaseRequest(id) }
+
+    /// Sends one part of a stream. In JSON, clients of etcd take each for a message.
+    func send(_ part: [UInt8]) { calls.send(part, id) }
+
+    /// Sends events as one part, between these bytes.
+    func send(_ portion: EventPortion, opening: [UInt8] = [], closing: StaticString = "") {
+        call.sink.append(portion, opening: opening, closing: closing)
+    }
+
+    /// The next complete messages of a duplex call; nil if there are none, or if the client lacks responses.
+    func takeMessages() -> [UInt8]? { calls.takeMessages(id) }
+
+    /// Whether the client has ended its half of a duplex call, and all its messages are taken.
+    var hasTakenLastMessage: Bool { call.stream.map { $0.hasEnded && $0.body.isEmpty } ?? true }
+
+    /// Ends a stream that is complete.
+    func endStream() { calls.endStream(id) }
+
+    /// Ends a stream that is not complete, after the parts that are written. Only gRPC can name the reason.
+    func breakStream(_ status: EtcdError = .interrupted) { calls.breakStream(id, status) }
+
+    // Subscribe -------------------------------------------------------------------------------------------
+
+    /// Subscribes to the events after `cursor`. Without a delivery, the first of them wakes the call.
+    @discardableResult
+    func subscribe(to keys: WatchedKeys, after cursor: EventID, _ delivery: EventDelivery?) -> Subscription {
+        let hub = calls.watches
+        return hub.subscribe(hub.admit(id, nil, &calls), to: keys, after: cursor, delivery, calls.service)
+    }
+
+    func unsubscribe(_ subscription: Subscription) { calls.watches.cancel(subscription) }
+
+    /// The position through which a subscriber has everything; nil while it catches up.
+    func position(of subscription: Subscription) -> EventID? {
+        subscription.mode == .live ? subscription.sentPosition(served: calls.watches.feed.served) : nil
+    }
+
+    /// The revision through which all subscriptions have their events. If that is not the store's yet, it
+    /// follows as ``CallChange/progress(_:)``.
+    func requestProgress() -> Revision? {
+        guard let waiter = call.waiter else { return nil }
+        return calls.watches.progress(of: waiter, atLeast: service.revision, allowsAhead: !isDuplex, &calls)
+    }
+
+    /// Waits for a ``CallChange``, at most until this moment. The subscriptions of a call without an open
+    /// stream end with that.
+    func listen(until deadline: UInt64) { calls.listen(id, until: deadline) }
+}
+
+extension CallTable {
+    /// Runs a step of a call's API.
+    @inline(__always)
+    mutating func withCall<Value, Failure>(
+        _ id: CallID, _ step: (borrowing CallContext) throws(Failure) -> Value
+    ) throws(Failure) -> Value {
+        try unsafe withUnsafeMutablePointer(to: &self) { table throws(Failure) in
+            try step(unsafe CallContext(table, id))
+        }
+    }
+}

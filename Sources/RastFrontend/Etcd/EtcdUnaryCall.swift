@@ -1,0 +1,156 @@
+// A request of etcd's API that has one response, and waits for no change of keys.
+internal import RaftCore
+internal import RastAPI
+internal import RastAccess
+internal import RastEtcdAPI
+internal import RastKeyValue
+internal import RastService
+internal import RastWire
+
+final class EtcdUnaryCall: CallHandler {
+    private let procedure: EtcdCall
+    private let request: EtcdRequest
+
+    init(_ procedure: EtcdCall, _ request: EtcdRequest) {
+        self.procedure = procedure
+        self.request = request
+    }
+
+    func checkRights(_ call: borrowing CallContext) throws(Refusal) { try call.authorize(request) }
+
+    func changed(_ change: CallChange, _ call: borrowing CallContext) {
+        call.ask(.read(.store, .confirmed(isLocal: false)))
+    }
+
+    // The request -----------------------------------------------------------------------------------------
+
+    func begin(_ call: borrowing CallContext) {
+        if request.isForLeader, !call.executesAsLeader(call.body, isWrite: procedure != .timeToLive) {
+            return
+        }
+        switch request {
+        case .get(let key, let isSerializable):
+            call.ask(.read(.record(key: ByteSlice(key)), isSerializable ? .afterOwnWrites : .current))
+        case .query(_, let isSerializable):
+            call.ask(.read(.store, isSerializable ? .afterOwnWrites : .current))
+        case .leases: call.ask(.read(.store, .current))
+        case .nodeStatus where procedure != .status || call.service.otherLeader == nil: call.ask(.status)
+        case .nodeStatus, .hash: call.ask(.read(.store, .afterOwnWrites))
+        case .put(let key, let value, let lifetime):
+            let put = PutOperation(
+                key: ByteSlice(key), value: ByteSlice(value), lifetime: lifetime, idempotencyKey: nil)
+            call.write(.put(put))
+        case .write(let transaction): call.write(.transact(transaction, nil))
+        case .compact(let revision): call.write(.administer(.compact(before: revision)))
+        case .grant(let lease, let ttl):
+            call.write(.grant(LeaseRequest(id: lease, ttlMilliseconds: ttl), nil))
+        case .revoke(let lease):
+            call.write(.revoke(lease: lease, within: call.caller?.token?.writablePrefixes, nil))
+        case .timeToLive(let lease, _): call.ask(.read(.lease(lease), .onLeader))
+        case .authenticate(let name, let password): authenticate(name, password, call)
+        case .watch, .keepAlive, .enqueue, .observe: preconditionFailure("these have handlers of their own")
+        }
+    }
+
+    private func authenticate(_ name: [UInt8], _ password: [UInt8], _ call: borrowing CallContext) {
+        guard let token = call.access.token(named: name, secret: password) else {
+            if call.askForTokens() { return }
+            guard call.access.requiresTokens else { return call.respond(.error(.noAuthentication)) }
+            call.caller?.audit { $0.isDenied = true }
+            return call.respond(.error(.wrongPassword))
+        }
+        call.caller?.token = token
+        // The secret itself is the token, so that every node knows it.
+        call.respond(Response(message: call.header(at: call.service.revision).token(password)))
+    }
+
+    // The response ----------------------------------------------------------------------------------------
+
+    func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
+        switch result {
+        case .record(let record, let revision, _):
+            let (header, bytes) = (call.header(at: revision), record?.valueCount ?? 0)
+            guard bytes >= TimeBudget.largeBytes else {
+                return call.respond(Response(message: header.range(record)))
+            }
+            call.respondInParts(.read, bytes: bytes) { _ in Response(message: header.range(record)) }
+        case .written(let reply, let revision): receive(reply, revision, call)
+        case .store(let store, _): receive(store, call)
+        case .leases(let store, let times): receive(store, times, call)
+        case .status(let status):
+            let header = call.header(at: Revision(status.revision))
+            let message =
+                switch procedure {
+                case .members: header.members(call.host.etcdMembers(status.members))
+                case .alarm: header.alarms(status)
+                default: header.status(status)
+                }
+            call.respond(Response(message: message))
+        case .leaderResponse(let response):
+            if procedure == .grant {
+                let coding = call.coding
+                call.caller?.audit {
+                    $0.lease = response.body.withSpan { coding.grantedLease(in: $0) }?.description
+                }
+            }
+            call.respond(response)
+        // The others answer no step of this call, or are late.
+        default: return
+        }
+    }
+
+    private func receive(_ reply: Reply, _ revision: Revision, _ call: borrowing CallContext) {
+        if case .leaseForbidden = reply { return call.refuse(.leaseForbidden) }
+        let header = call.header(at: revision)
+        guard case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes
+        else {
+            return call.acknowledge(Response(reply, to: procedure, header, written: revision))
+        }
+        if case .write(let written) = request { call.pin?.pastRevision = written.pastRevision }
+        call.respondInParts(.write, bytes: transaction.answerBytes) { [procedure] _ in
+            Response(reply, to: procedure, header, written: revision)
+        }
+    }
+
+    private func receive(_ store: Store, _ call: borrowing CallContext) {
+        let header = call.header(at: store.revision)
+        switch request {
+        case .query(let query, _):
+            if call.postpone() { return }
+            call.pin?.pastRevision = query.pastRevision
+            call.respond(
+                to: query, in: query.pastRevision == nil ? store.forNewCluster() : store,
+                answerBytesMax: EtcdLimits.queryAnswerBytesMax, scansMax: 50_000_000
+            ) { [procedure] in Response($1, to: procedure, header) }
+        case .hash: call.respond(Response(message: header.hash(of: store)))
+        case .leases:
+            if call.postpone(isLong: true) { return }
+            call.respondInParts(.read, bytes: 0) { _ in .message(header.leases(of: store)) }
+        default: call.ask(.status)
+        }
+    }
+
+    private func receive(_ store: Store, _ times: LeaseTimes, _ call: borrowing CallContext) {
+        guard case .timeToLive(let number, let listsKeys) = request else { return }
+        let (lease, token, header) = (
+            store.lease(number), call.caller?.token, call.header(at: store.revision)
+        )
+        let (state, left) = (store.forNewCluster(), times.milliseconds(number))
+        call.respond(withKeys: listsKeys ? lease?.keyCount ?? 0 : 0, .read) { _ in
+            let keys = listsKeys ? state.keys(of: number).filter { token?.maySee($0) ?? true } : []
+            return .message(header.timeToLive(number, lease, remainingMilliseconds: left, keys: keys))
+        }
+    }
+}
+
+extension Response {
+    fileprivate init(
+        _ reply: Reply, to procedure: EtcdCall, _ header: EtcdResponses, written: Revision? = nil
+    ) {
+        do throws(EtcdError) {
+            self = .message(try header.parts(to: procedure, reply), written: written)
+        } catch {
+            self = .error(error.reported(by: procedure))
+        }
+    }
+}

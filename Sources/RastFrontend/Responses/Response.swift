@@ -1,0 +1,91 @@
+// A response as a value, and its one encoding for the transport of its call (decision 30).
+internal import RastAPI
+internal import RastKeyValue
+internal import RastService
+
+enum Response: Sendable {
+    /// Head and body in the syntax of HTTP/1.1.
+    case http(PartedText)
+    /// The result of a remote procedure. A write names its revision, for the node that has forwarded it.
+    case message(PartedText, written: Revision? = nil)
+    /// `cause` is rast's own code. It tells a write that was not applied from one with an unknown outcome.
+    case error(EtcdError, cause: ErrorCode? = nil)
+
+    init(message: [UInt8]) { self = .message(PartedText(message)) }
+
+    /// Its size, without the lists that are encoded later.
+    var bytes: Int {
+        switch self {
+        case .http(let text), .message(let text, _): text.count
+        case .error: 0
+        }
+    }
+
+    /// The digits after `HTTP/1.1 ` of the response that begins at `start`.
+    static func status(ofHTTP bytes: [UInt8], at start: Int = 0) -> Int {
+        guard bytes.count >= start + 12 else { return 0 }
+        let hundreds = Int(bytes[start + 9] &- 0x30)
+        let tens = Int(bytes[start + 10] &- 0x30)
+        return hundreds * 100 + tens * 10 + Int(bytes[start + 11] &- 0x30)
+    }
+}
+
+/// A response as a call's sink takes it.
+struct EncodedResponse: Sendable {
+    /// For metrics and logs.
+    let status: Int
+    let text: PartedText
+    /// The status that follows the messages of gRPC.
+    var end: HTTP2Stream.End?
+}
+
+/// Encodes the responses of one call, on any thread.
+struct ResponseEncoder: Sendable {
+    let writer: ResponseWriter
+    /// Otherwise a message is the body of a response of HTTP: in JSON, or for a peer that has forwarded it.
+    let speaksGRPC: Bool
+
+    func encode(_ response: Response) -> EncodedResponse {
+        switch response {
+        case .http(let text): return EncodedResponse(status: Response.status(ofHTTP: text.bytes), text: text)
+        case .message(let message, _) where speaksGRPC:
+            return EncodedResponse(status: 200, text: message, end: .success)
+        case .message(let message, let written):
+            return EncodedResponse(status: 200, text: writer.parts(etcd: message, written: written))
+        case .error(let error, let cause):
+            var text = PartedText()
+            if !speaksGRPC { writer.append(etcd: error, cause: cause, to: &text.bytes) }
+            return EncodedResponse(
+                status: error.code.status, text: text, end: speaksGRPC ? .failure(error, cause: cause) : nil)
+        }
+    }
+}
+
+extension Response {
+    /// The failure of a gRPC call. `isStream`: its client resumes it, unless the status forbids that.
+    init(grpc failure: CallFailure, isStream: Bool) {
+        let refusal: Refusal =
+            switch failure.cause {
+            case .noLeader, .notLeader: Refusal(503, .noLeader, "")
+            case .timedOut: Refusal(504, .timeout, "")
+            case .storeFull: Refusal(507, .storeFull, "")
+            case .refused(let refusal): refusal
+            }
+        let error = isStream ? EtcdError(endingStream: failure.cause) : EtcdError(grpc: refusal)
+        self = .error(error, cause: refusal.code)
+    }
+}
+
+extension EtcdError {
+    /// Go resumes a watch after status 14, unless its text is that of ``noLeader``. Any other status ends it.
+    init(endingStream cause: ServiceFailure) {
+        switch cause {
+        case .noLeader(let noLeader), .notLeader(_, _, let noLeader):
+            self.init(.unavailable, "etcdserver: this node cannot serve streams: \(noLeader.reason.rawValue)")
+        case .timedOut, .storeFull: self = .interrupted
+        case .refused(let refusal) where refusal.status == 429:
+            self.init(.unavailable, "etcdserver: \(refusal.detail)")
+        case .refused(let refusal): self.init(grpc: refusal)
+        }
+    }
+}

@@ -1,0 +1,132 @@
+// The messages of `GET /watch`: events, progress, and the current keys (http-api.md §3).
+internal import RastAPI
+internal import RastJSON
+internal import RastKeyValue
+internal import RastService
+
+final class RestWatch: RestHandler, EventReceiver {
+    private let request: WatchRequest
+    private let start: EventID
+    /// Nil while the current keys are sent.
+    private var subscription: Subscription?
+
+    /// A quiet watch gets a progress event after this many nanoseconds.
+    private static let progressTime: UInt64 = 15_000_000_000
+
+    private init(_ request: WatchRequest, after start: EventID) {
+        self.request = request
+        self.start = start
+    }
+
+    /// Asks where the watch begins. Every node serves watches from its own history.
+    static func begin(_ call: borrowing CallContext) {
+        guard let start = call.request.watch?.start, call.mayWait(on: .healthy) else { return }
+        let local = ReadGuarantee.local(atLeast: Revision(0))
+        switch start {
+        // Without events that were acknowledged before the request.
+        case .now: call.ask(.read(.watch(after: nil), .current))
+        case .currentKeys: call.ask(.read(.currentState, .current))
+        case .after(let event): call.ask(.read(.watch(after: event), local))
+        case .resume(let event):
+            // If this node has no such event, it may be behind, or the event is of another cluster.
+            let isKnown = event <= .end(of: call.service.revision)
+            call.ask(.read(.resumedWatch(after: event), isKnown ? local : .current))
+        }
+    }
+
+    /// Begins the stream: after a cursor, or with the current keys of a store.
+    static func open(
+        after cursor: EventID, at revision: Revision, keysOf store: Store? = nil,
+        _ call: borrowing CallContext
+    ) {
+        guard let request = call.request.watch,
+            call.openStream(
+                on: .healthy, { $0.appendWatchHead(request.form, storeRevision: revision, to: &$1) })
+        else { return }
+        let watch = RestWatch(request, after: cursor)
+        call.handler = watch
+        call.releaseRequest()
+        guard let store else {
+            watch.send(call) { request.form.appendProgress(cursor, isOpening: true, to: &$0) }
+            return watch.subscribe(call)
+        }
+        watch.send(call) { request.form.appendRetry(to: &$0) }
+        // The history would keep replaced records alive.
+        call.stream(watch.lines(of: store.forNewCluster()))
+    }
+
+    /// The current keys. They end early if the history has lost the events that follow them.
+    private func lines(of store: Store) -> LineStream {
+        var keys = CurrentKeys(request.keys)
+        return LineStream { [form = request.form, start] service, lines in
+            guard service.historyFloor <= start.revision else { return true }
+            keys.append(
+                form, from: store, now: service.clusterTime, bytesMax: LineStream.chunkBytes, to: &lines)
+            return keys.isOver
+        }
+    }
+
+    private func subscribe(_ call: borrowing CallContext) {
+        let delivery = EventDelivery(receiver: self, coding: request.form, grouping: .any)
+        subscription = call.subscribe(to: request.keys, after: start, delivery)
+        call.listen(until: call.now + Self.progressTime)
+    }
+
+    private func send(_ call: borrowing CallContext, _ write: (inout [UInt8]) -> Void) {
+        var lines: [UInt8] = []
+        write(&lines)
+        call.send(lines)
+    }
+
+    func changed(_ change: CallChange, _ call: borrowing CallContext) {
+        switch change {
+        case .woken where subscription == nil:
+            guard call.service.historyFloor <= start.revision else {
+                return fellBehind(after: .end(of: Revision(0)), call)
+            }
+            send(call) { request.form.appendProgress(start, isOpening: false, to: &$0) }
+            subscribe(call)
+        case .timeIsOver:
+            sendProgress(call)
+            call.listen(until: call.now + Self.progressTime)
+        // The client may be gone: an early progress event tells.
+        case .clientEnded: call.listen(until: call.now + 1_000_000_000)
+        // So the client resumes at a revision that other nodes still have.
+        case .streamEnds: if call.service.historyFloor > start.revision { sendProgress(call) }
+        case .woken, .turnHasCome, .progress: return
+        }
+    }
+
+    private func sendProgress(_ call: borrowing CallContext) {
+        guard !call.hasUnsentBytes, let subscription, let position = call.position(of: subscription) else {
+            return
+        }
+        send(call) { request.form.appendProgress(position, isOpening: false, to: &$0) }
+    }
+
+    func send(_ portion: EventPortion, through position: EventID, _ call: borrowing CallContext) {
+        call.send(portion)
+    }
+
+    func fellBehind(after position: EventID, _ call: borrowing CallContext) {
+        let oldest = call.service.historyFloor
+        send(call) { request.form.appendLagging(position, oldest: oldest, to: &$0) }
+        call.breakStream()
+    }
+}
+
+extension WatchFormat: EventCoding {
+    var number: Int { rawValue }
+
+    func encodedBytesMax(of event: Event) -> Int {
+        event.record.encodedBytesMax + (hasPrevious ? event.previous?.encodedBytesMax ?? 0 : 0)
+    }
+}
+
+extension Record {
+    /// A control character takes six bytes, so a value may grow as much.
+    fileprivate var encodedBytesMax: Int {
+        let value = withValue { jsonStringCount($0) ?? ($0.count + 2) / 3 * 4 }
+        return value + 6 * (keyCount + contentTypeCount) + 1_024
+    }
+}

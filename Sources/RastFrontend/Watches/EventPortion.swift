@@ -1,0 +1,97 @@
+// Events on their way to subscribers: how an API wants them encoded and grouped, and their shared bytes.
+internal import RastKeyValue
+
+/// An API's spelling of an event.
+protocol EventCoding: Sendable {
+    /// Codings with the same number write the same bytes.
+    var number: Int { get }
+    var hasPrevious: Bool { get }
+    /// `isLast`: no further event of its revision, or of its message, follows.
+    func append(_ event: Event, isLast: Bool, now: ClusterTime, to out: inout [UInt8])
+    func encodedBytesMax(of event: Event) -> Int
+}
+
+/// The events that a subscriber gets at a time.
+enum EventGrouping {
+    /// Any number of them.
+    case any
+    case single
+    /// All events of a revision. Small revisions up to `joinedThrough` are joined, and one of more than
+    /// `fragmentBytes` is split.
+    case revisions(joinedThrough: Revision, fragmentBytes: Int)
+}
+
+/// An event that has subscribers. It is encoded once for each coding, when the first of them needs that.
+final class MatchedEvent {
+    let event: Event
+    private var encodings: [(key: Int, bytes: [UInt8])] = []
+
+    init(_ event: Event) { self.event = event }
+
+    func encoded(in coding: any EventCoding, isLast: Bool, now: ClusterTime) -> [UInt8] {
+        let key = 2 * coding.number + (isLast ? 1 : 0)
+        for encoding in encodings where encoding.key == key { return encoding.bytes }
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(event.limitedBytes(withPrevious: coding.hasPrevious))
+        coding.append(event, isLast: isLast, now: now, to: &bytes)
+        encodings.append((key, bytes))
+        return bytes
+    }
+}
+
+/// Events that a subscriber gets in one piece.
+struct EventPortion {
+    let events: ArraySlice<MatchedEvent>
+    /// Whether the subscriber has no further event in the last one's revision.
+    let endsRevision: Bool
+    /// Whether the events are those of one message, and may have several revisions.
+    let isMessage: Bool
+    /// Another thread encodes them.
+    let isLarge: Bool
+    /// The encoded events, which other subscribers may share.
+    var bytes: [UInt8] = []
+    /// The owner of the bytes of a large portion.
+    var large: LargePortion?
+
+    var last: Event { events[events.endIndex - 1].event }
+
+    /// The value of `isLast` for the event at this index.
+    func isLast(_ index: Int) -> Bool {
+        if index == events.endIndex - 1 { return endsRevision || isMessage }
+        return !isMessage && events[index].event.revision != events[index + 1].event.revision
+    }
+
+    func encoded(in coding: any EventCoding, now: ClusterTime) -> [UInt8] {
+        let first = events.startIndex
+        var bytes = events[first].encoded(in: coding, isLast: isLast(first), now: now)
+        for index in events.indices.dropFirst() {
+            bytes += events[index].encoded(in: coding, isLast: isLast(index), now: now)
+        }
+        return bytes
+    }
+}
+
+extension Event {
+    /// Its size, as far as limits are concerned.
+    func limitedBytes(withPrevious: Bool) -> Int {
+        record.valueCount + record.keyCount + 128 + (withPrevious ? previous?.byteCount ?? 0 : 0)
+    }
+
+    /// Its part of a limit on events that wait. Several large values fit into it, but only one of the
+    /// largest.
+    var waitingBytes: Int {
+        let bytes = limitedBytes(withPrevious: false)
+        return bytes < LargePortion.bytesMin ? bytes : max(LargePortion.bytesMin / 2, bytes / 64)
+    }
+
+    /// Whether it replaces or removes a record that the history no longer has.
+    var lacksPrevious: Bool { previous == nil && (kind != .put || record.version > 1) }
+}
+
+extension EventID {
+    /// The position before this event and after the previous one.
+    var previous: EventID {
+        index == 0
+            ? .end(of: Revision(max(revision.rawValue, 1) - 1)) : EventID(revision, index: index - 1)
+    }
+}

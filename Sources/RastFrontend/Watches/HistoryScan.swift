@@ -1,0 +1,121 @@
+// Finds the past events of all subscribers that are behind, in one pass over the history (rule 24).
+internal import RastKeyValue
+
+/// Walks from the oldest cursor towards the served revision. Each subscriber joins when the walk reaches its
+/// cursor, and leaves when its backlog is full. So ten thousand watches that resume cost one walk.
+struct HistoryScan {
+    /// The subscribers of the next pass, and those that join this one later, with the oldest cursor last.
+    private var queued: [Subscription] = []
+    private var upcoming: [Subscription] = []
+    /// The subscribers that have joined this pass, and the number of those that have not left.
+    private var joined: [Subscription] = []
+    private var scanningCount = 0
+    /// The walk has passed this revision.
+    private var position = Revision.empty
+
+    /// The work of an iteration: the events that are looked at, and more for those that are found.
+    private static let effortMax = 16_384
+    /// A backlog is full at the end of the revision that reaches this size.
+    private static let backlogBytesMax = 48 << 10
+
+    var hasWork: Bool { !queued.isEmpty || !upcoming.isEmpty || scanningCount > 0 }
+
+    mutating func add(_ subscription: Subscription) {
+        subscription.mode = .queued
+        queued.append(subscription)
+    }
+
+    /// Takes a subscriber out of the walk. Its cursor is the walk's position afterwards.
+    mutating func remove(_ subscription: Subscription) {
+        guard subscription.mode == .scanning else { return }
+        subscription.topic.scanning.remove(subscription)
+        subscription.cursor = max(subscription.cursor, .end(of: position))
+        (subscription.mode, subscription.backlogBytes) = (.behind, 0)
+        scanningCount -= 1
+        if scanningCount == 0 { joined = [] }
+    }
+
+    /// Walks on for one iteration. Returns the subscribers that have left the walk, and those whose next
+    /// events the history does not have. All of them are behind.
+    mutating func advance(
+        in history: EventHistory, through served: Revision, _ index: TopicIndex
+    ) -> (found: [Subscription], lost: [Subscription]) {
+        var (found, lost, effort) = ([Subscription](), [Subscription](), Self.effortMax)
+        while effort > 0, hasWork {
+            if scanningCount == 0 {
+                if upcoming.isEmpty {
+                    upcoming = exchange(&queued, with: []).sorted { $0.cursor > $1.cursor }
+                }
+                position = upcoming.last?.cursor.completeRevision ?? position
+            }
+            while let next = upcoming.last, next.cursor.completeRevision <= position {
+                upcoming.removeLast()
+                effort -= 1
+                guard next.mode == .queued else { continue }
+                if history.holds(after: next.cursor) { join(next) } else { lost.append(next) }
+            }
+            let end = min(served, upcoming.last?.cursor.completeRevision ?? served)
+            // The history may have lost the next events since the last iteration.
+            let isHeld = history.holds(after: .end(of: position))
+            if isHeld { found += walk(history, through: end, index, &effort) }
+            guard position >= served || !isHeld else { continue }
+            for subscription in joined where subscription.mode == .scanning {
+                remove(subscription)
+                found.append(subscription)
+            }
+        }
+        for subscription in lost { subscription.mode = .behind }
+        return (found, lost)
+    }
+
+    private mutating func join(_ subscription: Subscription) {
+        (subscription.mode, subscription.backlogBytes) = (.scanning, 0)
+        subscription.topic.scanning.insert(subscription)
+        joined.append(subscription)
+        scanningCount += 1
+    }
+
+    /// Stops only between revisions. Returns the subscribers whose backlog is full.
+    private mutating func walk(
+        _ history: EventHistory, through end: Revision, _ index: TopicIndex, _ effort: inout Int
+    ) -> [Subscription] {
+        var (left, full, isStopped) = ([Subscription](), [Subscription](), false)
+        var current = position
+        history.forEach(after: .end(of: position)) { event in
+            if event.revision != current {
+                position = current
+                for subscription in full { remove(subscription) }
+                left += exchange(&full, with: [])
+                isStopped = position >= end || effort <= 0 || scanningCount == 0
+                if isStopped { return false }
+                current = event.revision
+            }
+            effort -= 1 + match(event, index, &full)
+            return true
+        }
+        if !isStopped { position = max(position, end) }
+        for subscription in full { remove(subscription) }
+        return left + full
+    }
+
+    /// Adds an event to the backlogs of its subscribers. Returns the effort.
+    private func match(_ event: Event, _ index: TopicIndex, _ full: inout [Subscription]) -> Int {
+        var (matched, effort) = (MatchedEvent?.none, 0)
+        event.record.withKey { key in
+            index.forEachTopic(of: key) { topic in
+                for subscription in topic.scanning.all where subscription.wants(event) {
+                    let shared = matched ?? MatchedEvent(event)
+                    matched = shared
+                    subscription.backlog.append(shared)
+                    effort += 8
+                    guard subscription.backlogBytes < Self.backlogBytesMax else { continue }
+                    // One event ends a long poll.
+                    subscription.backlogBytes +=
+                        subscription.delivery == nil ? Self.backlogBytesMax : event.waitingBytes
+                    if subscription.backlogBytes >= Self.backlogBytesMax { full.append(subscription) }
+                }
+            }
+        }
+        return effort
+    }
+}

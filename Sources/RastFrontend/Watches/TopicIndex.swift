@@ -1,0 +1,159 @@
+// The watched ranges of keys, so that an event finds its subscribers without looking at the others.
+internal import RastKeyValue
+
+/// The subscribers of one key, one prefix or one range.
+final class Topic {
+    let range: KeyRange
+    /// The subscribers that get new events, and those that take part in the present scan of the history.
+    var live = SubscriptionSet()
+    var scanning = SubscriptionSet()
+    /// The new events that not all live subscribers have taken, and the number of those before them.
+    var events: [MatchedEvent] = []
+    var takenCount = 0
+    /// It has events that came after the present round of turns began.
+    var isTouched = false
+
+    /// The number of all its subscribers.
+    fileprivate var count = 0
+    fileprivate var left: Topic?
+    fileprivate var right: Topic?
+    fileprivate var height = 1
+    /// The highest end of a range in its subtree; nil if one has no end.
+    fileprivate var reach: [UInt8]?
+
+    fileprivate init(_ range: KeyRange) {
+        self.range = range
+        reach = range.end
+    }
+
+    /// The position after its last event.
+    var end: Int { takenCount + events.count }
+}
+
+/// An interval tree: an AVL tree by the start of each range, whose nodes know how far their subtrees reach.
+struct TopicIndex {
+    private var root: Topic?
+
+    /// Adds a subscriber, and returns its topic. O(log n).
+    mutating func join(_ range: KeyRange) -> Topic {
+        var node = root
+        while let topic = node, case let order = range.order(topic.range), order != 0 {
+            node = order < 0 ? topic.left : topic.right
+        }
+        let topic = node ?? Topic(range)
+        if node == nil { root = Self.insert(topic, below: root) }
+        topic.count += 1
+        return topic
+    }
+
+    /// Removes a subscriber. O(log n).
+    mutating func leave(_ topic: Topic) {
+        topic.count -= 1
+        guard topic.count == 0 else { return }
+        root = Self.remove(topic, below: root)
+        (topic.left, topic.right) = (nil, nil)
+    }
+
+    /// Visits the topics that contain the key. O(log n) for each of them.
+    func forEachTopic(of key: Span<UInt8>, _ body: (Topic) -> Void) { Self.visit(root, key, body) }
+
+    private static func visit(_ top: Topic?, _ key: Span<UInt8>, _ body: (Topic) -> Void) {
+        var node = top
+        while let topic = node, isBefore(key, end: topic.reach) {
+            let start = topic.range.start
+            guard compareBytes(key, start.span) >= 0 else {
+                node = topic.left
+                continue
+            }
+            visit(topic.left, key, body)
+            if isBefore(key, end: topic.range.end) { body(topic) }
+            node = topic.right
+        }
+    }
+
+    private static func isBefore(_ key: Span<UInt8>, end: [UInt8]?) -> Bool {
+        guard let end else { return true }
+        return compareBytes(key, end.span) < 0
+    }
+
+    // Changes: each function returns the new top of the subtree --------------------------------------------
+
+    private static func insert(_ topic: Topic, below top: Topic?) -> Topic {
+        guard let top else { return topic }
+        if topic.range.order(top.range) < 0 {
+            top.left = insert(topic, below: top.left)
+        } else {
+            top.right = insert(topic, below: top.right)
+        }
+        return balance(top)
+    }
+
+    private static func remove(_ topic: Topic, below top: Topic?) -> Topic? {
+        guard let top else { return nil }
+        if top === topic {
+            guard var next = top.right else { return top.left }
+            while let smaller = next.left { next = smaller }
+            next.right = remove(next, below: top.right)
+            next.left = top.left
+            return balance(next)
+        }
+        if topic.range.order(top.range) < 0 {
+            top.left = remove(topic, below: top.left)
+        } else {
+            top.right = remove(topic, below: top.right)
+        }
+        return balance(top)
+    }
+
+    private static func balance(_ top: Topic) -> Topic {
+        if top.lean > 1, let left = top.left {
+            if left.lean < 0 { top.left = rotateLeft(left) }
+            return rotateRight(top)
+        }
+        if top.lean < -1, let right = top.right {
+            if right.lean > 0 { top.right = rotateRight(right) }
+            return rotateLeft(top)
+        }
+        return summarize(top)
+    }
+
+    private static func rotateLeft(_ top: Topic) -> Topic {
+        guard let right = top.right else { return top }
+        top.right = right.left
+        right.left = summarize(top)
+        return summarize(right)
+    }
+
+    private static func rotateRight(_ top: Topic) -> Topic {
+        guard let left = top.left else { return top }
+        top.left = left.right
+        left.right = summarize(top)
+        return summarize(left)
+    }
+
+    private static func summarize(_ top: Topic) -> Topic {
+        top.height = 1 + max(top.left?.height ?? 0, top.right?.height ?? 0)
+        var reach = top.range.end
+        if let left = top.left, order(ends: left.reach, reach) > 0 { reach = left.reach }
+        if let right = top.right, order(ends: right.reach, reach) > 0 { reach = right.reach }
+        top.reach = reach
+        return top
+    }
+}
+
+extension Topic {
+    fileprivate var lean: Int { (left?.height ?? 0) - (right?.height ?? 0) }
+}
+
+extension KeyRange {
+    /// Negative if this range sorts before the other: by its start, and then by its end.
+    fileprivate func order(_ other: KeyRange) -> Int {
+        let starts = compareBytes(start.span, other.start.span)
+        return starts != 0 ? starts : RastFrontend.order(ends: end, other.end)
+    }
+}
+
+private func order(ends one: [UInt8]?, _ other: [UInt8]?) -> Int {
+    guard let one, let other else { return (one == nil ? 1 : 0) - (other == nil ? 1 : 0) }
+    return compareBytes(one.span, other.span)
+}

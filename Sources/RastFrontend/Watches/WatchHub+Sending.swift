@@ -1,0 +1,289 @@
+// Sends events to subscribers: in turns, and as fast as their calls take them (http-api.md §3).
+internal import DequeModule
+internal import RastIO
+internal import RastKeyValue
+internal import RastService
+
+extension WatchHub {
+    /// A call with this many unsent bytes gets no further events.
+    private static let unsentBytesMax = 64 << 10
+    /// While its call takes nothing, a subscriber stays live for this many further bytes, and keeps its
+    /// backlog for this many nanoseconds. Afterwards it keeps only its position, and continues from the
+    /// history.
+    private static let backlogBytesMax = 256 << 10
+    private static let backlogTime: UInt64 = 1_000_000_000
+
+    /// Sends the new events, and ends the streams that must end. It is called once in each iteration.
+    func serve(_ calls: inout CallTable) {
+        health.follow(calls.service, at: calls.now)
+        guard waiterCount > 0 || feed.hasTurns || !expiring.isEmpty else { return }
+        endUnserved(&calls)
+        feed.match(index)
+        if calls.now >= feed.serveAt { serveSlice(&calls) }
+        expireBacklogs(&calls)
+        reportProgress(&calls)
+        if calls.phase.isStopping { endServed(&calls) }
+        lastPortion = nil
+    }
+
+    // Turns -----------------------------------------------------------------------------------------------
+
+    /// Gives live subscribers their turns, for a part of the loop's time.
+    ///
+    /// A thousand watchers take milliseconds. So they are served in slices, between which the loop does its
+    /// other work. Each gets everything new in its turn: an event waits for one round at most. Under constant
+    /// writes there are pauses between slices, so that events of that time go out together. The cost of a
+    /// send hardly depends on its size.
+    private func serveSlice(_ calls: inout CallTable) {
+        let clocks = calls.clocks
+        let (began, processorTime) = (clocks.monotonicNanoseconds, clocks.threadNanoseconds)
+        let end = began + max(LiveFeed.sliceTime, began - calls.now)
+        var (turns, length) = (0, 0)
+        while feed.hasTurns {
+            guard let subscription = feed.nextTurn() else { continue }
+            (turns, length) = (turns + 1, max(length, feed.roundLength))
+            takeTurn(subscription, &calls)
+            // At least one is served, also if the thread has lost the processor for the whole slice.
+            if clocks.monotonicNanoseconds >= end { break }
+        }
+        flushWritten(&calls)
+        // Time in which other processes had the processor does not count.
+        feed.pause(after: clocks.threadNanoseconds - processorTime, from: began, turns: turns, of: length)
+    }
+
+    private func takeTurn(_ subscription: Subscription, _ calls: inout CallTable) {
+        guard subscription.mode == .live, subscription.position < subscription.topic.end else { return }
+        let waiter = subscription.waiter
+        takeNewEvents(subscription)
+        if subscription.backlogBytes > Self.backlogBytesMax { endLive(subscription) }
+        guard !subscription.backlog.isEmpty, !subscription.isStalled, calls.isOpen(waiter.id) else { return }
+        // The stalled ones come first. Otherwise small events could keep a large one waiting for ever.
+        if !waiter.stalled.isEmpty || !sendBacklog(subscription, &calls) {
+            stall(subscription, at: calls.now)
+        }
+        // The events of many watches on one stream share their frames.
+        if waiter.openCount == 1 {
+            calls.flush(waiter.id)
+        } else if !exchange(&waiter.isUnflushed, with: true) {
+            unflushed.append(waiter)
+        }
+    }
+
+    private func flushWritten(_ calls: inout CallTable) {
+        while let waiter = unflushed.popLast() {
+            waiter.isUnflushed = false
+            calls.flush(waiter.id)
+        }
+    }
+
+    /// Moves the new events of a live subscriber's topic to its backlog.
+    func takeNewEvents(_ subscription: Subscription) {
+        let topic = subscription.topic
+        var events = topic.events[(subscription.position - topic.takenCount)...]
+        subscription.position = topic.end
+        guard let first = events.first else { return }
+        if first.event.id <= subscription.cursor || subscription.delivery?.omitsPuts == true
+            || subscription.delivery?.omitsDeletes == true
+        {
+            events = ArraySlice(events.filter { subscription.wants($0.event) })
+        }
+        guard !subscription.backlog.isEmpty else {
+            (subscription.backlog, subscription.backlogBytes) = (events, 0)
+            return
+        }
+        subscription.backlog += events
+        subscription.backlogBytes += events.reduce(0) { $0 + $1.event.waitingBytes }
+    }
+
+    // Backlogs --------------------------------------------------------------------------------------------
+
+    /// Writes a backlog to its call. Returns false if a part of it must wait.
+    private func sendBacklog(_ subscription: Subscription, _ calls: inout CallTable) -> Bool {
+        let id = subscription.waiter.id
+        while !subscription.backlog.isEmpty, calls.isOpen(id) {
+            guard let delivery = subscription.delivery else {
+                cancel(subscription)
+                calls.wake(id)
+                break
+            }
+            guard var portion = nextPortion(of: subscription, delivery, calls.service.clusterTime) else {
+                lose(subscription, &calls)
+                break
+            }
+            if portion.isLarge {
+                guard hasRoom(for: .max, id, &calls),
+                    let large = encode(portion, delivery.coding, id, &calls),
+                    let bytes = large.bytes
+                else { return false }
+                (portion.bytes, portion.large) = (bytes, large)
+            } else {
+                let count = portion.bytes.count
+                guard hasRoom(for: count, id, &calls),
+                    BufferPool.excess(count) == 0 || calls.reserveForStream(count, for: id)
+                else { return false }
+            }
+            let rest = subscription.backlog[portion.events.endIndex...]
+            subscription.backlog = rest.isEmpty ? [] : rest
+            let position = subscription.sentPosition(served: feed.served)
+            calls.withCall(id) { delivery.receiver.send(portion, through: position, $0) }
+        }
+        return true
+    }
+
+    /// The next events of a backlog, with their bytes unless they are large.
+    private func nextPortion(
+        of subscription: Subscription, _ delivery: EventDelivery, _ time: ClusterTime
+    ) -> EventPortion? {
+        let backlog = subscription.backlog
+        guard case .any = delivery.grouping, backlog.count > 1 else {
+            var portion = subscription.nextPortion(delivery)
+            if let small = portion, !small.isLarge {
+                portion?.bytes = small.encoded(in: delivery.coding, now: time)
+            }
+            return portion
+        }
+        let coding = delivery.coding.number
+        if let last = lastPortion, last.topic === subscription.topic, last.coding == coding,
+            last.backlogCount == backlog.count, last.portion.events.first === backlog.first,
+            last.portion.events.startIndex == backlog.startIndex
+        {
+            return last.portion
+        }
+        guard var portion = subscription.nextPortion(delivery) else { return nil }
+        if !portion.isLarge { portion.bytes = portion.encoded(in: delivery.coding, now: time) }
+        lastPortion = (portion, subscription.topic, coding, backlog.count)
+        return portion
+    }
+
+    /// Whether a call takes this many further bytes. One without unsent bytes takes any number.
+    private func hasRoom(for count: Int, _ id: CallID, _ calls: inout CallTable) -> Bool {
+        if count <= Self.unsentBytesMax - calls[id].sink.buffer.count || calls[id].sink.isEmpty {
+            return true
+        }
+        return calls[id].sink.blockedSince == nil && calls.flush(id)
+    }
+
+    /// A large portion, which may not be encoded yet; nil while there is no memory for it. In both cases the
+    /// call continues later.
+    private func encode(
+        _ portion: EventPortion, _ coding: any EventCoding, _ id: CallID, _ calls: inout CallTable
+    ) -> LargePortion? {
+        var large = calls.largePortions.known(portion, coding, at: calls.now)
+        if large == nil {
+            let bytes = portion.events.reduce(0) { $0 + coding.encodedBytesMax(of: $1.event) }
+            guard calls.reserveForStream(bytes, for: id) else { return nil }
+            let (now, time, host) = (calls.now, calls.service.clusterTime, calls.host)
+            large = calls.largePortions.encode(portion, coding, bytesMax: bytes, at: now, time, on: host)
+            calls.updateEventMemory()
+        }
+        if let large, large.bytes == nil { large.waiting.append(id) }
+        return large
+    }
+
+    // Stalled subscribers ---------------------------------------------------------------------------------
+
+    private func stall(_ subscription: Subscription, at now: UInt64, isNext: Bool = false) {
+        if !exchange(&subscription.isStalled, with: true) {
+            let waiter = subscription.waiter
+            if isNext { waiter.stalled.prepend(subscription) } else { waiter.stalled.append(subscription) }
+        }
+        if subscription.backlog.isEmpty || exchange(&subscription.hasExpiry, with: true) { return }
+        expiring.append((subscription, now + Self.backlogTime))
+    }
+
+    /// Has a later iteration send the backlog of a subscriber, or look for its next events.
+    func continueLater(_ subscription: Subscription, _ calls: inout CallTable) {
+        stall(subscription, at: calls.now)
+        calls.makeRunnable(subscription.waiter.id)
+    }
+
+    /// Continues the stalled subscribers of a call, as far as it takes their events.
+    func resume(_ waiter: Waiter, _ calls: inout CallTable) {
+        guard !waiter.stalled.isEmpty, calls.service.endOfStreams?.lacksOnlyLeader != false else { return }
+        while let subscription = waiter.stalled.popFirst() {
+            subscription.isStalled = false
+            let count = subscription.backlog.count
+            guard sendBacklog(subscription, &calls) else {
+                stall(subscription, at: calls.now, isNext: subscription.backlog.count == count)
+                break
+            }
+            guard subscription.mode == .behind else { continue }
+            // Events that the call does not take would be found in vain.
+            guard calls[waiter.id].sink.blockedSince == nil else {
+                stall(subscription, at: calls.now)
+                break
+            }
+            scan.add(subscription)
+        }
+        if !calls[waiter.id].sink.isEmpty, calls[waiter.id].sink.blockedSince == nil {
+            calls.flush(waiter.id)
+        }
+    }
+
+    /// Drops the backlogs that have waited too long for their clients, or for memory.
+    private func expireBacklogs(_ calls: inout CallTable) {
+        while let (subscription, due) = expiring.first, due <= calls.now {
+            expiring.removeFirst()
+            subscription.hasExpiry = false
+            let id = subscription.waiter.id
+            guard subscription.isStalled, !subscription.backlog.isEmpty, calls.isOpen(id) else { continue }
+            let blockedSince = calls[id].sink.blockedSince ?? calls.now
+            guard blockedSince + Self.backlogTime <= calls.now || calls[id].memory.bytesAwaited != nil else {
+                stall(subscription, at: calls.now)
+                continue
+            }
+            endLive(subscription)
+            subscription.cursor = subscription.sentPosition(served: feed.served)
+            subscription.backlog = []
+        }
+    }
+
+    // Progress --------------------------------------------------------------------------------------------
+
+    /// The revision through which all subscriptions of a call have their events, and no later ones. Nil
+    /// unless that is at least `revision`: then the call gets it later, as a change.
+    ///
+    /// With `allowsAhead`, a subscription may also begin after that revision.
+    func progress(
+        of waiter: Waiter, atLeast revision: Revision, allowsAhead: Bool, _ calls: inout CallTable
+    ) -> Revision? {
+        let isListed = waiter.awaitedProgress != nil
+        waiter.awaitedProgress = (revision, allowsAhead)
+        if let reached = settle(waiter, &calls) { return reached }
+        if !isListed { reporting.append(waiter) }
+        return nil
+    }
+
+    private func reportProgress(_ calls: inout CallTable) {
+        if reporting.isEmpty { return }
+        for waiter in exchange(&reporting, with: []) where calls.isOpen(waiter.id) {
+            if let reached = settle(waiter, &calls) {
+                calls.report(.progress(reached), to: waiter.id)
+            } else if waiter.awaitedProgress != nil {
+                reporting.append(waiter)
+            }
+        }
+    }
+
+    /// Gives all subscriptions of a call their turn at once, if it waits for its progress.
+    private func settle(_ waiter: Waiter, _ calls: inout CallTable) -> Revision? {
+        guard let (revision, allowsAhead) = waiter.awaitedProgress else { return nil }
+        let served = waiter.openCount == 0 ? calls.service.revision : feed.served
+        guard served >= revision else { return nil }
+        defer { flushWritten(&calls) }
+        // The last laggard comes first, so that a long wait costs little.
+        let subscriptions = waiter.subscriptions
+        for step in subscriptions.indices {
+            let index = (waiter.laggard + step) % subscriptions.count
+            let subscription = subscriptions[index]
+            takeTurn(subscription, &calls)
+            let isAhead = !allowsAhead && subscription.cursor > .end(of: served)
+            if subscription.mode == .ended { continue }
+            guard subscription.mode == .live, subscription.backlog.isEmpty, !isAhead else {
+                waiter.laggard = index
+                return nil
+            }
+        }
+        return waiter.awaitedProgress.take() == nil ? nil : served
+    }
+}

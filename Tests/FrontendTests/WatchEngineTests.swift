@@ -1,0 +1,185 @@
+// The one engine behind all watches: which events it finds, what they cost, and when its streams end.
+import RaftCore
+import RastFrontend
+import RastKeyValue
+import RastService
+import RastSimulation
+import Testing
+
+@Suite("Watch engine")
+struct WatchEngineTests {
+    private let http: LocalHTTP2
+
+    init() throws { http = LocalHTTP2(try LocalNode.leader()) }
+
+    private func bytes(_ text: String) -> ProtobufMessage.Value { .bytes(Array(text.utf8)) }
+
+    /// The messages of a watch of one key or, with `end`, of a range.
+    private func creation(
+        _ key: String, _ end: String = "", from start: UInt64 = 0, previous: Bool = false,
+        fragments: Bool = false
+    ) -> ProtobufMessage {
+        [1: [1: bytes(key), 2: bytes(end), 3: .number(start), 6: previous ? 1 : 0, 8: fragments ? 1 : 0]]
+    }
+
+    private func put(_ keys: [String], value: String = "") {
+        let steps = keys.map { #"{"put":{"key":"\#($0)","value":"\#(value)"}}"# }.joined(separator: ",")
+        #expect(http.ask("POST", "/txn", #"{"then":[\#(steps)]}"#).status == 200)
+    }
+
+    private func events(_ message: ProtobufMessage) -> [String] {
+        message.messages(11).compactMap { $0.message(2) }.map { "\($0.text(1))@\($0.number(3))" }
+    }
+
+    @Test("random ranges get exactly their events, from any start, through a narrow window", arguments: 1...4)
+    func randomRanges(seed: UInt64) throws {
+        var random = Random(seed: seed)
+        func key() -> String { (0...random.next(below: 2)).map { _ in "\(random.next(below: 5))" }.joined() }
+        let reader = LocalHTTP2(http.node, window: seed % 2 == 0 ? 300 : 1 << 30)
+        let stream = reader.call("Watch/Watch")
+        var watches: [(start: String, end: String, from: UInt64, isCanceled: Bool)] = []
+        var (written, received) = ([(key: String, revision: UInt64)](), [UInt64: [String]]())
+        func read(_ messages: [ProtobufMessage]) throws {
+            for message in try reader.send(messages, on: stream) {
+                received[message.number(2), default: []] += events(message)
+            }
+            reader.client.widen(stream, by: 300)
+        }
+        for revision in UInt64(2)...60 {
+            let (one, other, from) = (key(), key(), 2 + random.next(below: revision + 3))
+            watches.append((min(one, other), max(one, other) + "\0", from, false))
+            try read([creation(min(one, other), max(one, other) + "\0", from: from)])
+            if random.next(below: 3) == 0 {
+                let id = random.next(below: UInt64(watches.count))
+                watches[Int(id)].isCanceled = true
+                try read([[2: [1: .number(id)]]])
+            }
+            let keys = Set((0...random.next(below: 3)).map { _ in key() }).sorted()
+            put(keys)
+            written += keys.map { ($0, revision) }
+        }
+        reader.client.widen(stream, by: 1 << 29)
+        try read([])
+        for (id, watch) in watches.enumerated() {
+            let due = written.filter {
+                (watch.start..<watch.end).contains($0.key) && $0.revision >= watch.from
+            }
+            .map { "\($0.key)@\($0.revision)" }
+            let found = received[UInt64(id)] ?? []
+            #expect(watch.isCanceled ? due.starts(with: found) : due == found, "watch \(id): \(watch)")
+        }
+    }
+
+    @Test("an event gives a turn only to the watches that match it")
+    func cost() throws {
+        let stream = http.call("Watch/Watch")
+        #expect(try http.send((0..<900).map { creation("w/\($0)/config") }, on: stream).count == 900)
+        put((0..<900).map { "w/\($0)/status" })
+        #expect(http.node.frontend.turnCount == 0)
+        put(["w/7/config"])
+        #expect(try http.send([], on: stream).map { $0.number(2) } == [7])
+        #expect(http.node.frontend.turnCount == 1)
+    }
+
+    @Test("live watchers get the events that a purge of the same iteration drops")
+    func purge() throws {
+        let stream = http.call("Watch/Watch")
+        _ = try http.send([creation("a"), creation("quiet")], on: stream)
+        let rest = http.ask("GET", "/watch?key=a", nil, [("accept", "application/x-ndjson")])
+        for key in ["a", "secret"] { _ = http.client.call("KV/Put", [1: bytes(key)]) }
+        http.ask("DELETE", "/kv/secret?history")
+        #expect(http.node.service.state.historyFloor == Revision(2))
+        #expect(try http.send([], on: stream).map(events) == [["a@2"]])
+        #expect(rest.text.contains(#""event":"put""#) && !rest.isOver)
+        #expect(try http.send([creation("a", from: 2)], on: stream).last?.number(5) == 3)
+    }
+
+    @Test("a revision is one message, unless its watch takes fragments", arguments: [true, false])
+    func fragments(isAllowed: Bool) throws {
+        for key in ["a", "b", "c"] { http.ask("PUT", "/kv/\(key)", String(repeating: "x", count: 900_000)) }
+        let stream = http.call("Watch/Watch")
+        _ = try http.send([creation("a", "d", previous: true, fragments: isAllowed)], on: stream)
+        http.call("KV/DeleteRange", [1: "a", 2: "d"])
+        let shapes = try http.send([], on: stream).map { [UInt64($0.messages(11).count), $0.number(7)] }
+        #expect(shapes == (isAllowed ? [[2, 1], [1, 0]] : [[3, 0]]))
+    }
+
+    @Test("a long past comes with one line a revision in JSON, and progress only after it")
+    func pastInJSON() throws {
+        for _ in 0..<400 { _ = http.client.call("KV/Put", [1: "a"]) }
+        http.run()
+        let client = LocalClient(http.node)
+        client.send(
+            "POST /v3/watch", #"{"create_request":{"key":"YQ==","start_revision":1}}{"progress_request":{}}"#)
+        let lines = try client.streamed().split(separator: "\n")
+        #expect(lines.count == 402 && lines.last?.contains(#""watch_id":"-1""#) == true)
+        #expect(zip(2...401, lines.dropFirst()).allSatisfy { $1.contains(#""revision":"\#($0)""#) })
+    }
+
+    @Test("a quiet watch outlasts a compaction, and gets its progress before its node stops")
+    func quietWatch() throws {
+        let stream = http.call("Watch/Watch")
+        _ = try http.send([creation("quiet"), creation("a")], on: stream)
+        for _ in 0..<3 { put(["a"]) }
+        http.call("KV/Compact", [1: 4])
+        #expect(try http.send([], on: stream).map { $0.number(2) } == [1, 1, 1])
+        http.node.frontend.phase.isStopping = true
+        http.node.frontend.phase.lastStreamedRevision = Revision(4)
+        #expect(try http.send([], on: stream).map { [$0.number(2), $0.revision] } == [[0, 4]])
+        #expect(stream["grpc-message"] == "etcdserver: server stopped")
+    }
+
+    @Test("an observer gets each value of the leader, and then the next leader")
+    func observer() throws {
+        let stream = http.call("/v3electionpb.Election/Observe", [1: "e"])
+        func leaders() throws -> [String] {
+            http.node.wait(for: .milliseconds(50), step: .milliseconds(10))
+            return try http.send([], on: stream).compactMap { $0.message(2) }.map {
+                "\($0.text(1))@\($0.number(3))"
+            }
+        }
+        #expect(try leaders().isEmpty)
+        for key in ["e/9", "e/1"] { put([key]) }
+        #expect(try leaders() == ["e/9@2"])
+        for method in ["Put", "DeleteRange", "Put"] { _ = http.client.call("KV/\(method)", [1: "e/9"]) }
+        http.run()
+        #expect(try leaders() == ["e/9@4", "e/1@3"])
+    }
+
+    @Test("a long poll from before a restore returns at once, unless it names the key's own revision")
+    func pollAfterRestore() throws {
+        put(["a"])
+        let jump =
+            #"{"after":2000000000,"put":[{"key":"b","value":"","createdRevision":2,"revision":2,"version":1}]}"#
+        #expect(http.ask("POST", "/import", jump).status == 200)
+        #expect(http.ask("GET", "/kv/a?wait=30s&after=7").status == 200)
+        #expect(http.ask("GET", "/kv/a?wait=30s&after=2").status == nil)
+    }
+
+    @Test("keepalives of one batch share their round to the quorum")
+    func keepAlives() throws {
+        let three = try ThreeNodes()
+        let leader = LocalHTTP2(try #require(three.leader))
+        let stream = leader.call("Lease/LeaseKeepAlive")
+        _ = try leader.send((1...500).map { [1: .number($0)] }, on: stream)
+        let before = three.deliveredCount
+        three.run(milliseconds: 20)
+        #expect(try leader.send([], on: stream).count == 500)
+        #expect(three.deliveredCount - before < 10)
+    }
+
+    @Test("a write waits for the client's deadline, beyond the usual 3 s")
+    func deadline() throws {
+        let three = try ThreeNodes()
+        let leader = LocalHTTP2(try #require(three.leader))
+        let calls = [[], [("grpc-timeout", "30S")], [("grpc-timeout", "1H")]].map {
+            leader.call("KV/Put", [1: "a"], $0)
+        }
+        leader.node.wait(for: .milliseconds(4_000), step: .milliseconds(500))
+        leader.run()
+        #expect(calls.map(\.isOver) == [true, false, false])
+        leader.node.wait(for: .milliseconds(57_000), step: .milliseconds(1_000))
+        leader.run()
+        #expect(calls[2]["rast-error"] == "timeout")
+    }
+}

@@ -17,12 +17,18 @@ extension Checkers {
                 case .timedOut(.notApplied) = failure
             else { return }
             try checkNotApplied(entry, by: node)
-        case .leases:
-            guard let process = node.process, let (lease, since) = process.keepAlives[ticket] else { return }
+        case .leases: noteKeepAlives(for: ticket, by: node) { _ in true }
+        case .keptAlive(let found, _): noteKeepAlives(for: ticket, by: node) { found[$0] != nil }
+        default: return
+        }
+    }
+
+    private func noteKeepAlives(for ticket: SlotToken, by node: SimulatedNode, where isAlive: (Int) -> Bool) {
+        guard let process = node.process, let (leases, since) = process.keepAlives[ticket] else { return }
+        for (index, lease) in leases.enumerated() where isAlive(index) {
             model.leases.note(
                 keepAliveOf: lease, since: since, applied: process.replica.applied,
                 in: process.replica.raft.term)
-        default: return
         }
     }
 

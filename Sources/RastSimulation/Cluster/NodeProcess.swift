@@ -21,7 +21,7 @@ final class NodeProcess {
     /// The entry of each write that waits for its reply.
     var proposals: [SlotToken: EntryID] = [:]
     /// The lease and the arrival of each keepalive that waits for its reply.
-    var keepAlives: [SlotToken: (lease: UInt64, since: Instant)] = [:]
+    var keepAlives: [SlotToken: (leases: [UInt64], since: Instant)] = [:]
     /// The clock may jump within an iteration, after a message was made.
     var iterationBeganAt = Instant(nanoseconds: 0)
     /// By node: when its last message arrived, by this node's clock.

@@ -80,7 +80,7 @@ extension SimulatedCluster {
         for task in exchange(&process.service.tasks, with: []) { try carryOut(task, node) }
         network.flushLinks(of: node)
         process.frontend.respond(after: &process.service)
-        process.frontend.serveWatchers(from: process.service)
+        process.frontend.serveWatchers()
         network.sendOutput(of: process)
         startDisk(node)
         tickLater(node)

@@ -51,7 +51,10 @@ extension SimulatedCluster {
         process.service.execute(request)
         process.keepAlives[request.ticket] = nil
         if case .read(.keepAlive(let lease, let since), _) = request.operation {
-            process.keepAlives[request.ticket] = (lease, since)
+            process.keepAlives[request.ticket] = ([lease], since)
+        }
+        if case .read(.keepAlives(let leases, let since), _) = request.operation {
+            process.keepAlives[request.ticket] = (leases, since)
         }
         if case .read(_, .bounded(_, let age)) = request.operation,
             process.service.replies[0].count > replyCount

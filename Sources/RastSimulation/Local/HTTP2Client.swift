@@ -34,6 +34,8 @@ public final class ReceivedStream {
     public var output = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8)
     public var answersPings = true
     public private(set) var goAways: [(lastStream: UInt32, code: UInt32)] = []
+    /// Whether the node's settings have arrived. A client of gRPC begins no call before.
+    public private(set) var hasSettings = false
     /// The first rule that the node has broken.
     public private(set) var problem: String?
     private var streams: [ReceivedStream] = []
@@ -142,7 +144,9 @@ public final class ReceivedStream {
             stream?.fields += fields
             if flags & 1 == 1 { stream?.isComplete = true }
         case .reset: stream?.resetCode = Self.number(payload)
-        case .settings: if flags == 0 { send(.settings, flags: 1, []) }
+        case .settings:
+            hasSettings = true
+            if flags == 0 { send(.settings, flags: 1, []) }
         case .ping: if flags == 0, answersPings { send(.ping, flags: 1, Array(payload)) }
         case .goAway:
             goAways.append((Self.number(payload.prefix(4)), Self.number(payload.dropFirst(4).prefix(4))))

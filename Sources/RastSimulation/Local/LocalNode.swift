@@ -92,7 +92,7 @@ public final class LocalNode {
                 if case .peerResponse(let body, _) = service.replies[0][index].result { answers.append(body) }
             }
             frontend.respond(after: &service)
-            frontend.serveWatchers(from: service)
+            frontend.serveWatchers()
             if service.operations.isEmpty { return answers }
             for operation in exchange(&service.operations, with: []) {
                 service.completed(operation.id, failure: nil)

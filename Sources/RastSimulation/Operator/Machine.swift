@@ -34,6 +34,8 @@ final class Machine {
     private(set) var hasEndedAsLeader = false
     /// When a process last began or ended.
     private(set) var changedAt: UInt64 = 0
+    /// The number of snapshots that it has received.
+    private(set) var snapshotCount = 0
     var connections: [TCPConnection] = []
     var acceptedAt: UInt64 = 0
 
@@ -164,9 +166,12 @@ final class Machine {
             process.service.decide()
             if process.replica.contacts.version != contactsVersion { followContacts(of: process) }
             process.service.carryOutEffects()
-            for task in exchange(&process.service.tasks, with: []) { carryOut(task, process) }
+            for task in exchange(&process.service.tasks, with: []) {
+                if case .openSnapshot = task { snapshotCount += 1 }
+                carryOut(task, process)
+            }
             process.frontend.respond(after: &process.service)
-            process.frontend.serveWatchers(from: process.service)
+            process.frontend.serveWatchers()
             shutdown.proceed(
                 &process.frontend, &process.service, process.exchanges,
                 Shutdown.Surroundings(acceptedAt: acceptedAt))

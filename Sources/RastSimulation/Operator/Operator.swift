@@ -22,6 +22,8 @@ final class Operator {
     /// No protocol could keep the promises from now on, so a failed check only ends the run.
     var isBeyondLimit = false
 
+    /// Every second run has one.
+    private let goClient: GoClient?
     private let plan: SimulationPlan
     private var steps: [ScriptStep] = []
     private var added: [ScriptStep] = []
@@ -34,6 +36,8 @@ final class Operator {
         let count = max(3, plan.nodes)
         site = Site(seed: plan.seed, machines: count + 1, trace: trace)
         checker = PromiseChecker(at: site)
+        var random = site.random.fork()
+        goClient = random.happens(500_000) ? GoClient(at: site, checker, random: random) : nil
         members = Array(site.machines.prefix(count))
         oldVolumes = site.machines.map { _ in nil }
     }
@@ -141,6 +145,7 @@ final class Operator {
                 && members.allSatisfy { raft.membership.roster[$0.id]?.urls.peer == $0.url }
         }
         then { [checker] in checker.checkWrites() }
+        if let goClient { expect("Go's watches are open", within: 3) { _ in goClient.watches.isSettled } }
     }
 
     private func needsEmptyDirectory(_ machine: Machine) -> Bool {

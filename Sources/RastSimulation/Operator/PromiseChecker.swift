@@ -90,11 +90,19 @@ final class PromiseChecker {
         increment(at: machine) { _, _ in }
     }
 
+    /// Returns the number of a key that is to be written once.
+    func beginWrite() -> Int {
+        increments.append(Increment(cluster: cluster))
+        return increments.count - 1
+    }
+
+    func noteAcknowledged(_ number: Int) { increments[number].isAcknowledged = true }
+    func noteRefused(_ number: Int) { increments[number].isRefused = true }
+
     /// Passes on the number of its key, and the status if there is a response.
     func increment(at machine: Machine, delay: UInt64 = 0, _ onEnd: @escaping (Int, Int?) -> Void) {
-        let (meant, sentAt, revision, number) = (cluster, site.now, highestRevision, increments.count)
+        let (meant, sentAt, revision, number) = (cluster, site.now, highestRevision, beginWrite())
         let generation = machine.generation
-        increments.append(Increment(cluster: meant))
         site.request("POST /kv/w\(number)?add=1&redirect=no&timeout=2s", to: machine, delay: delay) {
             [self] in
             onEnd(number, $0?.status)
@@ -131,11 +139,11 @@ final class PromiseChecker {
         guard let store = leader?.process?.replica.store else { return }
         for (number, increment) in increments.enumerated() where increment.cluster == cluster {
             let key = Array("w\(number)".utf8)
-            let count = store.record(key.span).map { String(decoding: $0.value, as: UTF8.self) } ?? "0"
-            if count != "0", count != "1" || increment.isRefused {
+            let count = store.record(key.span)?.version ?? 0
+            if count != 0, count != 1 || increment.isRefused {
                 site.fail("outcome: w\(number) is applied \(count) times; refused: \(increment.isRefused)")
             }
-            if count == "0", increment.isAcknowledged {
+            if count == 0, increment.isAcknowledged {
                 site.fail("outcome: the acknowledged w\(number) is lost")
             }
         }
@@ -206,6 +214,7 @@ final class PromiseChecker {
         if isReady(machine), cluster != nil, machine.cluster != cluster {
             noteOtherStore(machine, "is ready")
         }
+        checkOtherStore(of: machine)
         let hasEnded = observations[number].watch?.hasNodeEnded ?? true
         if hasEnded { observations[number].watch = open("/watch?key=idle", at: machine) }
         guard let since = observations[number].unfitSince else { return }
@@ -219,6 +228,23 @@ final class PromiseChecker {
         let hasLeader =
             machine.process?.service.state.isLeader == true || machine.process?.service.recentLeader != nil
         if hasLeader, !hasWarning(machine, "") { site.fail("health: n\(number) gives no cause") }
+    }
+
+    /// Rule 35 holds for gRPC too: a node that serves nothing creates no watch.
+    private func checkOtherStore(of machine: Machine) {
+        var servesNothing: Bool { machine.process?.replica.localReadObstacle == .otherCluster }
+        guard servesNothing else { return }
+        let (pipe, client) = (MemoryPipe(), HTTP2Client())
+        let stream = client.call("Watch/Watch")
+        client.send(([1: [1: "w", 2: "x", 3: 2]] as ProtobufMessage).framed, on: stream, isLast: false)
+        pipe.unread = client.output
+        for _ in 0..<3 { machine.iterate { pipe.notify(&$0.frontend) } }
+        client.receive(pipe.written)
+        pipe.hasClientEnded = true
+        machine.iterate { pipe.notify(&$0.frontend) }
+        if servesNothing, !stream.body.isEmpty {
+            site.fail("two stores: n\(machine.number) serves nothing, but a watch of gRPC")
+        }
     }
 
     /// Whether the machine's status has a warning whose code begins like this.

@@ -12,6 +12,8 @@ final class TCPConnection {
     /// The link that it serves; nil for a single request.
     fileprivate var link: Int?
     fileprivate var onResponse: ((ReceivedResponse?) -> Void)?
+    /// Gets the bytes of a client that keeps its connection.
+    fileprivate var onBytes: (([UInt8]) -> Void)?
     fileprivate var reader = PipeReader()
     /// By sending end: whether bytes are in transit.
     fileprivate var isSending = [false, false]
@@ -126,6 +128,14 @@ final class Site {
         }
     }
 
+    /// Makes a client's connection. `onBytes` is called when bytes or the end have arrived.
+    func connect(to machine: Machine, _ onBytes: @escaping ([UInt8]) -> Void) -> TCPConnection {
+        let connection = TCPConnection(from: nil, to: machine)
+        connection.onBytes = onBytes
+        accept(connection)
+        return connection
+    }
+
     /// Sends one request on a connection of its own, `delay` after that is made. The response is nil if there
     /// is none within 3 s.
     func request(
@@ -199,6 +209,7 @@ final class Site {
             connection.dialer?.iterate { $0.exchanges.take(pipe.event, of: link, for: &$0.service) }
             return
         }
+        if let onBytes = connection.onBytes { return onBytes(exchange(&pipe.unread, with: [])) }
         connection.reader.bytes += exchange(&pipe.unread, with: [])
         let response = try? connection.reader.next()
         if response != nil || pipe.hasClientEnded { finish(connection, response) }

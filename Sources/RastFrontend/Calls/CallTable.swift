@@ -22,6 +22,8 @@ struct CallTable: ~Copyable {
 
     /// For the service, which empties it.
     var requests: [ServiceRequest] = []
+    /// Gives each request that has no call a ticket of its own.
+    private var ownRequestCount: UInt32 = 0
     /// As the service last published it.
     private(set) var service = ServiceState()
     var phase = ServicePhase()
@@ -151,9 +153,10 @@ struct CallTable: ~Copyable {
 
     mutating func writeForNode(_ operation: ServiceOperation) {
         let deadline = Instant(nanoseconds: now) + .milliseconds(Request.timeoutMillisecondsDefault)
+        ownRequestCount &+= 1
+        let ticket = SlotToken(slot: SlotToken.withoutConnection.slot, generation: ownRequestCount)
         requests.append(
-            ServiceRequest(ticket: .withoutConnection, deadline: deadline, operation: operation, token: .node)
-        )
+            ServiceRequest(ticket: ticket, deadline: deadline, operation: operation, token: .node))
     }
 
     /// Continues a call in the next iteration.

@@ -26,7 +26,7 @@ public enum WatchRestart: Sendable, Equatable {
 /// If all nodes turn out to be another cluster, the watch reports that, and starts again: with the current
 /// keys if it is asked for them, or else with the first event that the cluster still has.
 public struct ReconnectingWatch {
-    private let endpoints: [Endpoint]
+    private var endpoints: [Endpoint]
     private let timeoutNanoseconds: UInt64
     private let query: [UInt8]
     /// The event or revision to start after, as the user gave it. It may lie in the future.
@@ -43,14 +43,19 @@ public struct ReconnectingWatch {
     public var comparesClusters = false
     /// Is called before the watch starts again.
     public var onRestart: (WatchRestart) -> Void = { _ in }
+    /// If it is set, a watch that has begun outlasts outages, and turns to other members of the cluster. It
+    /// is called with each error, and with nil when the watch has a node again.
+    public var onOutage: ((ClientError?) -> Void)?
+    private let members: MemberNotes
+    private var hasBegun = false
     private var clusterID: String?
     /// How often in a row the clusters could not be compared.
     private var undecidedComparisons = 0
     /// The keys that were reported and exist, if the current keys are sent first.
     private var keys = ReportedKeys()
 
-    /// Nodes send progress every 15 s. A connection that is silent for 40 s is closed.
-    private static let idleTimeoutNanoseconds: UInt64 = 40_000_000_000
+    /// Nodes send progress every 15 s. A connection that is silent for 20 s is closed.
+    private static let idleTimeoutNanoseconds: UInt64 = 20_000_000_000
     private static let reconnectDelayNanoseconds: UInt64 = 100_000_000
 
     /// - Parameters:
@@ -60,6 +65,7 @@ public struct ReconnectingWatch {
     ///   - timeoutNanoseconds: the time budget to find a node, for each connection.
     public init(_ endpoints: [Endpoint], query: [UInt8], after start: [UInt8]?, timeoutNanoseconds: UInt64) {
         self.endpoints = endpoints
+        members = MemberNotes(KnownMembers(besides: endpoints))
         self.query = query
         self.start = start
         self.timeoutNanoseconds = timeoutNanoseconds
@@ -72,6 +78,21 @@ public struct ReconnectingWatch {
     /// - Throws: `ClientError` if no node can be reached.
     public mutating func run(_ body: @escaping (WatchEvent) -> Bool) throws(ClientError) -> ClientResponse? {
         var agreement = comparesClusters ? ClusterAgreement(endpoints) : nil
+        while true {
+            do throws(ClientError) {
+                return try follow(&agreement, body)
+            } catch {
+                guard hasBegun, let onOutage else { throw error }
+                onOutage(error)
+                (endpoints, first) = (members.known.usableEndpoints(), 0)
+                sleep(until: MonotonicTime.now.advanced(by: Self.reconnectDelayNanoseconds))
+            }
+        }
+    }
+
+    private mutating func follow(
+        _ agreement: inout ClusterAgreement?, _ body: @escaping (WatchEvent) -> Bool
+    ) throws(ClientError) -> ClientResponse? {
         while true {
             var client = ClusterClient(
                 Array(endpoints[first...] + endpoints[..<first]), timeoutNanoseconds: timeoutNanoseconds)
@@ -87,7 +108,13 @@ public struct ReconnectingWatch {
             undecidedComparisons = 0
             if sendsCurrentKeys && id == nil { keys.beginCurrentKeys() }
             let sink = WatchSink(after: id, start: start, keys, body)
+            if let onOutage {
+                sink.onBegin = { onOutage(nil) }
+                // Members are replaced while one connection lasts.
+                sink.onHeartbeat = { [members, client] in members.refresh(by: client) }
+            }
             do throws(ClientError) {
+                defer { hasBegun = hasBegun || sink.hasBegun }
                 let response = try client.send(request, to: sink)
                 if !response.isSuccess {
                     guard restart(after: response) else { return response }
@@ -127,9 +154,9 @@ public struct ReconnectingWatch {
     ///   the new cluster could pass the last event's revision meanwhile.
     private mutating func compareCluster(_ client: inout ClusterClient) throws(ClientError) -> Bool {
         let response = try client.send(ClientRequest(.get, path: "/status"))
-        guard response.isSuccess, let document = JSONValue(response.body),
-            let found = NodeStatus(document)?.clusterID
-        else { return clusterID == nil || response.isDenied }
+        guard let found = members.known.learn(from: response) else {
+            return clusterID == nil || response.isDenied
+        }
         if let clusterID, clusterID != found, id != nil {
             onRestart(.otherCluster)
             // Before any event. If that is too old, the response names the first possible revision.
@@ -165,6 +192,20 @@ public struct ReconnectingWatch {
         id = nil
         start = sendsCurrentKeys ? nil : Array("\(revision)".utf8)
         isRestarted = true
+    }
+}
+
+/// The members that a watch knows. Its sink refreshes them.
+private final class MemberNotes {
+    var known: KnownMembers
+
+    init(_ known: KnownMembers) { self.known = known }
+
+    func refresh(by client: ClusterClient) {
+        var client = client
+        client.timeoutNanoseconds = 1_000_000_000
+        guard let response = try? client.send(ClientRequest(.get, path: "/status")) else { return }
+        known.learn(from: response)
     }
 }
 
@@ -218,6 +259,11 @@ private final class WatchSink: BodySink {
     private(set) var keys: ReportedKeys
     private(set) var hasEvents = false
     private(set) var isCancelled = false
+    /// Whether the first `progress` event has arrived.
+    private(set) var hasBegun = false
+    /// Are called for the first `progress` event, and for each later one.
+    var onBegin: () -> Void = {}
+    var onHeartbeat: () -> Void = {}
 
     init(
         after id: [UInt8]?, start: [UInt8]?, _ keys: ReportedKeys, _ body: @escaping (WatchEvent) -> Bool
@@ -240,6 +286,8 @@ private final class WatchSink: BodySink {
             if event.kind == "lagging" { return false }
             adoptID(of: event)
             if event.kind == "progress" {
+                if hasBegun { onHeartbeat() } else { onBegin() }
+                hasBegun = true
                 if keys.isReceivingCurrentKeys, !reportDisappeared(at: event) { return false }
             } else if !pass(event) {
                 return false

@@ -19,6 +19,7 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -157,19 +158,82 @@ int rast_set_parent_death_signal(int signal) { return or_errno(prctl(PR_SET_PDEA
 
 int rast_become_subreaper(void) { return or_errno(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)); }
 
-/// The parent of a running process, or 0.
-static int parent(int process) {
-    char path[32], text[512], state = 'Z';
-    int parent = 0;
-    snprintf(path, sizeof path, "/proc/%d/stat", process);
+void rast_forbid_core_dump(void) { prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); }
+
+int rast_fork(void) { return or_errno(fork()); }
+
+enum { signals_max = 64 };
+
+static uint64_t signal_bit(int signal) { return (uint64_t)1 << (signal - 1); }
+
+uint64_t rast_ignored_signals(void) {
+    uint64_t bits = 0;
+    struct sigaction action;
+    for (int signal = 1; signal <= signals_max; signal++) {
+        if (sigaction(signal, NULL, &action) == 0 && action.sa_handler == SIG_IGN) bits |= signal_bit(signal);
+    }
+    return bits;
+}
+
+uint64_t rast_blocked_signals(void) {
+    uint64_t bits = 0;
+    sigset_t set;
+    pthread_sigmask(SIG_BLOCK, NULL, &set);
+    for (int signal = 1; signal <= signals_max; signal++) {
+        if (sigismember(&set, signal) == 1) bits |= signal_bit(signal);
+    }
+    return bits;
+}
+
+/// Runs between fork and exec, where only async-signal-safe calls are allowed. Returns -1 after an error.
+static int prepare_child(int group, int input, uint64_t ignored, uint64_t blocked) {
+    if (group >= 0 && setpgid(0, group) < 0) return -1;
+    // dup2 would leave close-on-exec set on the same descriptor.
+    if (input == STDIN_FILENO && fcntl(input, F_SETFD, 0) < 0) return -1;
+    if (input > STDIN_FILENO && dup2(input, STDIN_FILENO) < 0) return -1;
+    sigset_t set;
+    sigemptyset(&set);
+    for (int number = 1; number <= signals_max; number++) {
+        signal(number, ignored & signal_bit(number) ? SIG_IGN : SIG_DFL);
+        if (blocked & signal_bit(number)) sigaddset(&set, number);
+    }
+    return sigprocmask(SIG_SETMASK, &set, NULL);
+}
+
+int rast_spawn(const char *program, char *const *arguments, char *const *environment, int group, int input,
+               uint64_t ignored_signals, uint64_t blocked_signals) {
+    // A successful exec closes this pipe. A failed one sends its errno.
+    int report[2];
+    if (pipe2(report, O_CLOEXEC) < 0) return -errno;
+    int child = or_errno(fork()), error = 0;
+    if (child == 0) {
+        if (prepare_child(group, input, ignored_signals, blocked_signals) == 0) {
+            execvpe(program, arguments, environment);
+        }
+        error = errno;
+        _exit(write(report[1], &error, sizeof error) < 0 ? 126 : 127);
+    }
+    close(report[1]);
+    while (read(report[0], &error, sizeof error) < 0 && errno == EINTR) continue;
+    close(report[0]);
+    if (error) waitpid(child, NULL, 0);
+    return error ? -error : child;
+}
+
+/// Fills in the process with this id. Returns 0 if it is gone.
+static int read_process(struct rast_process *process) {
+    char path[32], text[512], state = 0;
+    snprintf(path, sizeof path, "/proc/%d/stat", process->id);
     FILE *file = fopen(path, "re");
     if (!file) return 0;
     text[fread(text, 1, sizeof text - 1, file)] = 0;
     fclose(file);
     // The program's name is in parentheses, and can contain some itself.
     const char *rest = strrchr(text, ')');
-    if (!rest || sscanf(rest + 1, " %c %d", &state, &parent) != 2) return 0;
-    return state == 'Z' || state == 'X' ? 0 : parent;
+    if (!rest) return 0;
+    int count = sscanf(rest + 1, " %c %d %d %d", &state, &process->parent, &process->group, &process->session);
+    process->is_stopped = state == 'T';
+    return count == 4 && state != 'X';
 }
 
 int rast_processes(struct rast_process *processes, int capacity) {
@@ -180,7 +244,7 @@ int rast_processes(struct rast_process *processes, int capacity) {
     while ((bytes = rast_read_names(folder, names)) > 0) {
         for (const char *name = names; name < names + bytes; name += strlen(name) + 1) {
             struct rast_process process = {.id = atoi(name)};
-            if (process.id <= 0 || !(process.parent = parent(process.id))) continue;
+            if (process.id <= 0 || !read_process(&process)) continue;
             if (count < capacity) processes[count] = process;
             count++;
         }

@@ -1,55 +1,61 @@
-// Starts other programs, with no signals blocked.
+// Starts other programs.
 internal import CRastLinux
 internal import Glibc
 internal import RastNetwork
 
-/// Starts a program. A name without a slash is searched in the PATH.
+/// The signal settings that a program inherits. Signal n is bit n - 1.
+struct InheritedSignals: Sendable {
+    var ignored = rast_ignored_signals()
+    var blocked = rast_blocked_signals()
+
+    func ignores(_ signal: Int32) -> Bool { ignored >> UInt64(signal - 1) & 1 == 1 }
+}
+
+/// Starts a program in a process group, with no signals blocked. Group 0 is a new one, which Ctrl-C does not
+/// reach.
+func spawn(_ program: String, _ arguments: [String], inGroup group: pid_t) throws(SystemError) -> pid_t {
+    try spawn(
+        Array(program.utf8), arguments.map { Array($0.utf8) }, inGroup: group, input: nil,
+        environment: currentEnvironment(), signals: InheritedSignals(blocked: 0))
+}
+
+/// Starts a program as a shell does: it searches the PATH, and gives a script without `#!` to `sh`.
 ///
 /// - Parameters:
 ///   - program: the file to run.
 ///   - arguments: the arguments, with the program's name first.
-///   - group: its process group; 0 for a new one, which Ctrl-C does not reach. Nil for that of this process.
+///   - group: its process group; 0 for a new one. Nil for that of this process.
 ///   - input: its standard input; nil for that of this process.
-///   - environment: its variables as `NAME=value`; nil for those of this process.
+///   - environment: its variables as `NAME=value`.
+///   - signals: the signals that it ignores and blocks.
 /// - Returns: the process id.
 /// - Throws: `SystemError` with the errno.
 func spawn(
-    _ program: String, _ arguments: [String], inGroup group: pid_t? = nil, input: [UInt8]? = nil,
-    environment: [[UInt8]]? = nil
+    _ program: [UInt8], _ arguments: [[UInt8]], inGroup group: pid_t?, input: [UInt8]?,
+    environment: [[UInt8]], signals: InheritedSignals
 ) throws(SystemError) -> pid_t {
-    var attributes = posix_spawnattr_t()
-    posix_spawnattr_init(&attributes)
-    defer { posix_spawnattr_destroy(&attributes) }
-    var none = sigset_t()
-    sigemptyset(&none)
-    posix_spawnattr_setsigmask(&attributes, &none)
-    // The child of a ``Supervisor`` ignores this signal, and the program would inherit that.
-    var defaults = sigset_t()
-    sigemptyset(&defaults)
-    sigaddset(&defaults, SIGTTOU)
-    posix_spawnattr_setsigdefault(&attributes, &defaults)
-    posix_spawnattr_setpgroup(&attributes, group ?? 0)
-    let flags =
-        POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | (group == nil ? 0 : POSIX_SPAWN_SETPGROUP)
-    posix_spawnattr_setflags(&attributes, Int16(flags))
-    var actions = posix_spawn_file_actions_t()
-    posix_spawn_file_actions_init(&actions)
-    defer { posix_spawn_file_actions_destroy(&actions) }
+    func text(_ bytes: [UInt8]) -> [CChar] { bytes.map { CChar(truncatingIfNeeded: $0) } + [0] }
     var file: Int32?
     if let input { file = try memoryFile(input) }
     defer { if let file { close(file) } }
-    if let file { posix_spawn_file_actions_adddup2(&actions, file, STDIN_FILENO) }
-    var pointers: [UnsafeMutablePointer<CChar>?] = arguments.map { strdup($0) } + [nil]
-    let texts: [[CChar]] = (environment ?? []).map { $0.map(CChar.init(truncatingIfNeeded:)) + [0] }
-    var variables: [UnsafeMutablePointer<CChar>?] = texts.map { strdup($0) } + [nil]
-    defer { for pointer in pointers + variables { free(pointer) } }
-    var process: pid_t = 0
-    let code =
-        environment == nil
-        ? posix_spawnp(&process, program, &actions, &attributes, &pointers, environ)
-        : posix_spawnp(&process, program, &actions, &attributes, &pointers, &variables)
-    guard code == 0 else { throw SystemError("start \(program)", code: code) }
+    let words: [UnsafeMutablePointer<CChar>?] = arguments.map { strdup(text($0)) } + [nil]
+    let variables: [UnsafeMutablePointer<CChar>?] = environment.map { strdup(text($0)) } + [nil]
+    defer { for pointer in words + variables { free(pointer) } }
+    let process = rast_spawn(
+        text(program), words, variables, group ?? -1, file ?? -1, signals.ignored, signals.blocked)
+    guard process > 0 else { throw SystemError("execvp", code: -process) }
     return process
+}
+
+/// The variables of this process, as `NAME=value`.
+func currentEnvironment() -> [[UInt8]] {
+    var variables: [[UInt8]] = []
+    while let text = environ[variables.count] { variables.append(bytes(ofCString: text)) }
+    return variables
+}
+
+func bytes(ofCString text: UnsafePointer<CChar>) -> [UInt8] {
+    UnsafeBufferPointer(start: text, count: strlen(text)).map { UInt8(truncatingIfNeeded: $0) }
 }
 
 /// The descriptor of a file in memory. Unlike a pipe, it is complete at once, and needs no reader.

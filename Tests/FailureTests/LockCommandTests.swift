@@ -37,7 +37,7 @@ extension Failures {
         }
 
         @Test(
-            "the command gets the lock's revision, and signals and a lost lock end its whole process group",
+            "the command gets the lock's revision, and its end or a lost lock ends all its descendants",
             arguments: [SIGTERM, SIGKILL])
         func processGroup(signal: Int32) throws {
             let folder = try TemporaryFolder()
@@ -46,7 +46,8 @@ extension Failures {
             var said: String { (try? String(contentsOfFile: file, encoding: .utf8)) ?? "" }
             try withCluster { cluster in
                 var holder = try ChildProcess(
-                    TestCluster.program, ["lock", "m", "--", "bash", "-c", Self.script, "family", file],
+                    TestCluster.program,
+                    ["lock", "m", "--stop-timeout", "3s", "--", "bash", "-c", Self.script, "family", file],
                     environment: environment(cluster), log: "/dev/null")
                 defer {
                     holder.killNow()
@@ -72,9 +73,9 @@ extension Failures {
                     revoke.method = "DELETE"
                     try #require(cluster.sendUntilDecided(revoke).status == 200)
                     try #require(holder.wait(seconds: 40) == 3, "\(said)")
-                    try #require(Clock.now - start >= 10)
-                    try #require(living(file).isEmpty, "\(living(file))")
                 }
+                try #require(Clock.now - start >= 3)
+                try #require(living(file).isEmpty, "\(living(file))")
                 let isReported = Clock.poll(seconds: 10) {
                     ["command", "child", "orphan"].allSatisfy { said.contains("\($0)-terminated\n") }
                 }

@@ -22,7 +22,8 @@ extension Failures {
                 process = try ChildProcess(
                     TestCluster.program,
                     [
-                        "lock", "k", "--ttl", ttl, "--", "bash", "-c", LockEnd.work, "work", file,
+                        "lock", "k", "--ttl", ttl, "--stop-timeout", "5s", "--", "bash", "-c", LockEnd.work,
+                        "work", file,
                         ignoresTermination ? "1" : "",
                     ],
                     environment: ["RAST_ENDPOINTS=\(cluster.urls.joined(separator: ","))"],
@@ -46,7 +47,7 @@ extension Failures {
                 }
             }
 
-            /// The process that holds the lock: the child of the one that was started.
+            /// The process that holds the lock: a child of the one that was started.
             func holder() throws -> pid_t {
                 let processes = try FileManager.default.contentsOfDirectory(atPath: "/proc").compactMap {
                     pid_t($0)
@@ -56,7 +57,8 @@ extension Failures {
                         // `17 (name) S 12 …`: the parent follows the state.
                         let status = try? String(contentsOfFile: "/proc/\(id)/stat", encoding: .utf8)
                         let fields = status?.split(separator: ")").last?.split(separator: " ") ?? []
-                        return fields.count > 1 && fields[1] == "\(process.id)"
+                        return status?.contains("(lock-holder)") == true && fields.count > 1
+                            && fields[1] == "\(process.id)"
                     })
             }
         }

@@ -65,6 +65,7 @@ extension Failures {
         private static let rights = [
             "Service discovery": "--grant services/web/:rw",
             "A configuration file with reload": "--grant shop/:rw",
+            "Roll a change out, and back": "--grant web/:rw --lock restart/web",
             "A job that runs once": "--lock report",
         ]
 

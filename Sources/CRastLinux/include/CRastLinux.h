@@ -67,13 +67,28 @@ int rast_stream_socket(int family);
 int rast_set_parent_death_signal(int signal);
 /// Makes this process adopt orphaned descendants, instead of init.
 int rast_become_subreaper(void);
-/// A process and its parent.
+/// Keeps the kernel from writing a core dump of this process.
+void rast_forbid_core_dump(void);
+/// fork(2), which Swift hides. Only for a process with one thread. Returns its result or the negated errno.
+int rast_fork(void);
+/// The signals that this process ignores, and those that the calling thread blocks. Signal n is bit n - 1.
+uint64_t rast_ignored_signals(void);
+uint64_t rast_blocked_signals(void);
+/// Starts a program as execvp(3) does. Returns its process id or the negated errno. (posix_spawn(3) can neither
+/// make it ignore a signal, nor run a script without `#!`.) A negative `group` or `input` is inherited.
+int rast_spawn(const char *program, char *const *arguments, char *const *environment, int group, int input,
+               uint64_t ignored_signals, uint64_t blocked_signals);
+/// A line of /proc/PID/stat.
 struct rast_process {
     int id;
     int parent;
+    int group;
+    int session;
+    /// Whether a signal has stopped it.
+    _Bool is_stopped;
 };
-/// Lists the running processes from /proc. Returns their number, or the negated errno. Writes at most
-/// `capacity` of them.
+/// Lists the processes from /proc. Returns their number, or the negated errno. Writes at most `capacity` of
+/// them. Zombies count, because a process looks like one while it runs without its main thread.
 int rast_processes(struct rast_process *processes, int capacity);
 /// Names the calling thread, for debuggers and top.
 void rast_name_thread(const char *name);

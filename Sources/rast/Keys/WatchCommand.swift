@@ -12,7 +12,8 @@ struct WatchCommand: ParsableCommand {
         discussion: """
             Each line has an event's id, its kind (put, delete or expire), the key, and for a put the value, \
             separated by tabs. A terminal gets 60 characters of the value. If a connection is lost, the \
-            watch resumes at another node. No event is lost or repeated. Ctrl-C exits.
+            watch resumes at any member of the cluster, also after an outage. No event is lost or repeated. \
+            Ctrl-C exits.
 
             With --initial, the current keys come first, as put events with the id 0. If the nodes turn out \
             to be another cluster, such as a restored or a new one, a message on standard error says so, and \
@@ -32,8 +33,8 @@ struct WatchCommand: ParsableCommand {
               rast watch --output json | jq -r .key
 
             EXIT STATUS: 0 done (--count), 1 the events after --since or the last one are gone, 2 usage, \
-            3 unreachable, 126 or 127 the command cannot run. With --count and a command, that of its last \
-            run.
+            3 unreachable at the start, 126 or 127 the command cannot run. With --count and a command, that \
+            of its last run.
             """)
 
     @Argument(help: .value("prefix", "Only keys with this prefix (default: all keys)."))
@@ -47,6 +48,8 @@ struct WatchCommand: ParsableCommand {
     var initial = false
     @Option(help: .count("Exit after this number of events, or of runs of the command."))
     var count: Int?
+    @Option(help: .time("Run the command once no change has come for this long. (default: 0s)"))
+    var settle: String?
     @Option(help: "text: a line for each event; json: an object for each event.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
@@ -68,9 +71,13 @@ struct WatchCommand: ParsableCommand {
                 """)
         }
         try refuse("--initial", with: "--since", if: initial && since != nil)
+        let job = isSelected && !program.command.isEmpty ? try JobOptions(program.command, program.stop) : nil
         var query: [UInt8] = []
         let selector = try key.map { try keyBytes($0) } ?? argumentBytes(prefix ?? "", "PREFIX")
-        if isSelected, !program.command.isEmpty { throw ExitCode(try runProgram(selector: selector)) }
+        if let job { return try runProgram(job, selector: selector) }
+        if settle ?? program.stop.stopSignal ?? program.stop.stopTimeout != nil {
+            throw UsageError("--settle, --stop-signal and --stop-timeout need a COMMAND after --.")
+        }
         appendParameter(key == nil ? "prefix" : "key", selector, to: &query)
         var watch = ReconnectingWatch(
             try options.nodes(), query: query,
@@ -79,6 +86,11 @@ struct WatchCommand: ParsableCommand {
         watch.sendsCurrentKeys = initial
         watch.comparesClusters = true
         watch.onRestart = { printError(Self.explanation(of: $0, initial: initial)) }
+        var outage = OutageReport()
+        watch.onOutage = { error in
+            guard let error else { return outage.succeeded("the watch continues.") }
+            outage.failed("the watch has no node, and rast keeps trying: \(error)")
+        }
         var left = count ?? .max
         var errorText: (any Error)?
         let refusal = try watch.run { event in

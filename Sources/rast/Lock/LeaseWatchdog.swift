@@ -1,4 +1,5 @@
 // Stops a lock's command when its lease may have ended, even while the main thread waits for a node.
+internal import CRastLinux
 internal import Glibc
 internal import RastNetwork
 internal import Synchronization
@@ -12,7 +13,7 @@ final class LeaseWatchdog: Sendable {
     private struct WatchState {
         var deadline: UInt64
         /// The processes that were stopped here. Others may have been stopped by the user.
-        var stopped: [pid_t] = []
+        var stopped: Set<pid_t> = []
         var hasExpired = false
     }
     private let state: Mutex<WatchState>
@@ -47,8 +48,9 @@ final class LeaseWatchdog: Sendable {
         while true {
             let now = bootNanoseconds()
             let deadline = state.withLock { state in
-                if now >= state.deadline && !state.hasExpired { Self.stopAll(&state) }
-                return state.hasExpired ? now + Self.sleepMax / 100 : state.deadline
+                // Again and again, because a SIGCONT for the job lets its processes continue.
+                if now >= state.deadline { Self.stopAll(&state) }
+                return state.hasExpired ? now + Self.sleepMax / 20 : state.deadline
             }
             Self.sleep(until: min(deadline, now + Self.sleepMax))
         }
@@ -57,22 +59,13 @@ final class LeaseWatchdog: Sendable {
     /// Repeats until no process is new, because one may start another before it is stopped.
     private static func stopAll(_ state: inout WatchState) {
         state.hasExpired = true
+        var signalled: Set<pid_t> = []
         while true {
-            let new = (ProcessTree.descendants() ?? []).filter {
-                !state.stopped.contains($0) && !isStopped($0)
-            }
-            let stopped = new.filter { kill($0, SIGSTOP) == 0 }
+            let running = (ProcessTree.descendants() ?? []).filter { !$0.is_stopped }.map(\.id)
+            let stopped = running.filter { signalled.insert($0).inserted && kill($0, SIGSTOP) == 0 }
             if stopped.isEmpty { return }
-            state.stopped += stopped
+            state.stopped.formUnion(stopped)
         }
-    }
-
-    /// Whether a process is stopped already: `17 (name) T …` in its status.
-    private static func isStopped(_ process: pid_t) -> Bool {
-        guard let status = try? fileContents("/proc/\(process)/stat"),
-            let name = status.lastIndex(of: UInt8(ascii: ")")), name + 2 < status.count
-        else { return true }
-        return status[name + 2] == UInt8(ascii: "T")
     }
 
     private static func sleep(until time: UInt64) {

@@ -18,10 +18,12 @@ struct LockCommand: ParsableCommand {
             should refuse a smaller token than it has seen, because requests of an earlier holder can arrive \
             late.
 
-            If someone deletes the key, the command and all its descendants get SIGTERM, and SIGKILL after \
-            10 s. The same happens if `rast lock` itself is killed. If no node answers, they get SIGTERM \
-            when a quarter of --ttl is left (at most 10 s), and SIGKILL before the lease can end. The time \
-            that the machine was suspended counts. Signals are passed on to all of them.
+            Signals are passed on to the command. When it has ended, its descendants get SIGTERM, and \
+            SIGKILL after --stop-timeout. The lock stays until they are gone, even if `rast lock` is killed.
+
+            If someone deletes the key, all these processes get SIGTERM at once. If no node answers, they \
+            get it when a quarter of --ttl is left (at most 10 s), and SIGKILL before the lease can end. The \
+            time that the machine was suspended counts. A waiting client outlasts outages.
 
             With --hold, the lock stays for at least that time after it was taken, even if the command or \
             the machine has ended. So a cron job runs on only one of several machines.
@@ -46,6 +48,8 @@ struct LockCommand: ParsableCommand {
     var wait: String?
     @Option(help: .time("Keep the lock at least this long, 1s to 365d."))
     var hold: String?
+    @Flag(help: "Exit with 0 and print nothing if the lock is held. Without --wait, do not wait.")
+    var quietIfHeld = false
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     /// The lock's key, and the prefix of its queue.
@@ -65,24 +69,24 @@ struct LockCommand: ParsableCommand {
             held = time.nanoseconds
         }
         // Clients that wait would all run the job, one after the other.
-        var timeout: UInt64? = hold == nil ? nil : 0
-        if let wait {
-            guard let time = interval(wait) else {
-                throw UsageError("--wait expects a time such as 0s or 10m, not \"\(wait)\".")
-            }
-            timeout = time.nanoseconds
-        }
-        let runner = try CommandRunner(program, grace: lease.grace / 2)
-        // Only the holder reads the credentials, which may come from a pipe.
+        let timeout: UInt64? =
+            try wait.map { try timeOption("--wait", $0) } ?? (hold != nil || quietIfHeld ? 0 : nil)
+        var job = try JobOptions(program.command, program.stop)
+        job.endsDescendants = true
         let client = try options.client()
-        var holder = LockHolder(
-            client, key: key, queue: Self.keys(of: name).queue, lease, hold: held, runner: runner)
-        defer { holder.release() }
-        guard let revision = try holder.acquire(within: timeout) else {
+        try CommandRunner.run(job, as: "lock-holder", grace: lease.grace / 2) { runner in
+            var holder = LockHolder(client, name: name, lease, hold: held)
+            defer { holder.release() }
+            // Without --wait, wrong endpoints are reported, and not tried forever.
+            holder.waitsForFirstAnswer = wait != nil
+            holder.reportsOutages = !quietIfHeld
+            if let revision = try holder.acquire(within: timeout, check: runner.checkStop) {
+                return try holder.run(runner, revision: revision)
+            }
+            if quietIfHeld { return .exited(0) }
             let other = holder.describeHolder().map { ": \($0)" } ?? ""
             throw StartFailure("the lock \(quoted(key)) is held by somebody else\(other).")
         }
-        throw ExitCode(try holder.run(revision: revision))
     }
 }
 
@@ -92,9 +96,11 @@ struct LockError: CommandFailure {
     var exitStatus: Int32 = 3
     var description: String { reason }
 
-    static func refused(_ response: ClientResponse) -> LockError {
-        LockError(
-            reason: "\(response.endpoint): \(response.errorText)",
+    /// With the name of a lock, a denial names the grant for it.
+    static func refused(_ response: ClientResponse, lock: String? = nil) -> LockError {
+        let grant = lock.map { " The token needs `rast token create --lock \(shellWord($0))`." }
+        return LockError(
+            reason: "\(response.endpoint): \(response.errorText)\(response.status == 403 ? grant ?? "" : "")",
             exitStatus: response.isDenied ? 1 : 3)
     }
 

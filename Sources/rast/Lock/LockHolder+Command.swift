@@ -4,81 +4,56 @@ internal import RastBlockingClient
 internal import RastNetwork
 
 extension LockHolder {
-    /// Runs the command and returns its exit status. Ends the command if the lock is lost.
-    mutating func run(revision: UInt64) throws -> Int32 {
-        do {
-            // Do not start the command if the lease has ended meanwhile.
-            try keepAlive()
-            if isEnding { throw keepAliveError }
-            setenv("RAST_LOCK_REVISION", "\(revision)", 1)
-            let watchdog = try makeWatchdog()
-            var processes: ProcessTree? = try runner.start()
-            return try supervise(&processes, watchdog)
-        } catch is LeaseEnded {
-            throw LockError.leaseEnded
-        } catch is ClientError {
-            throw keepAliveError
-        }
-    }
-
-    /// Whether too little of the lease is left for the command to go on.
-    private var isEnding: Bool { bootNanoseconds() + term.grace >= leaseValidUntil }
-
-    private mutating func supervise(
-        _ processes: inout ProcessTree?, _ watchdog: LeaseWatchdog
-    ) throws -> Int32 {
+    /// Runs the command, and keeps the lock until all its processes are gone. Ends them if the lock is lost.
+    mutating func run(_ runner: CommandRunner, revision: UInt64) throws -> CommandEnd {
+        // Do not start the command if the lease has ended meanwhile.
+        if let loss = renew() { throw loss }
+        setenv("RAST_LOCK_REVISION", "\(revision)", 1)
+        let watchdog = try LeaseWatchdog(until: leaseValidUntil)
+        defer { watchdog.disarm() }
+        try runner.start()
         while true {
-            runner.passSignals(to: &processes)
-            if let status = processes?.takeStatus() {
-                watchdog.disarm()
-                return status
+            if let end = runner.end { return end }
+            if let loss = renew() {
+                // The command may have ended in time, while no node answered.
+                if let end = runner.end, !watchdog.hasExpired { return end }
+                end(runner, watchdog)
+                throw loss
             }
-            do {
-                try runner.checkParent()
-                try keepAlive()
-                if isEnding { throw keepAliveError }
-                watchdog.extend(to: leaseValidUntil)
-            } catch {
-                end(&processes, watchdog)
-                throw error
-            }
-            waitForSignal()
+            watchdog.extend(to: leaseValidUntil)
+            wait(for: runner)
         }
     }
 
-    private func makeWatchdog() throws(LockError) -> LeaseWatchdog {
-        do throws(SystemError) {
-            return try LeaseWatchdog(until: leaseValidUntil)
+    /// Keeps the lease alive. Returns an error if the command must not go on.
+    private mutating func renew() -> LockError? {
+        do {
+            try keepAlive()
         } catch {
-            throw LockError(reason: "\(error.description).", exitStatus: 1)
+            return error as? LockError ?? (error is LeaseEnded ? .leaseEnded : keepAliveError)
         }
+        return bootNanoseconds() + term.grace >= leaseValidUntil ? keepAliveError : nil
     }
 
-    /// Waits for a signal, such as SIGCHLD, or until the lease must be checked.
-    private func waitForSignal() { runner.wait(milliseconds: Int32(min(term.ttlMilliseconds / 12, 1_000))) }
+    /// Waits for a change of the job, or until the lease must be checked.
+    func wait(for runner: CommandRunner, until deadline: UInt64? = nil) {
+        runner.wait(until: min(deadline ?? .max, bootNanoseconds() + min(term.ttl / 12, 1_000_000_000)))
+    }
 
-    /// Ends the command and all its descendants: SIGTERM, and SIGKILL after 10 s.
+    /// Ends the command and all its descendants at once, because another client may get the lock.
     ///
-    /// The lease is kept alive meanwhile, so that no other client has the lock. If that fails, SIGKILL comes
+    /// The lease is kept alive meanwhile, so that no client of the queue does. If that fails, SIGKILL comes
     /// before the lease can end.
-    private mutating func end(_ processes: inout ProcessTree?, _ watchdog: LeaseWatchdog) {
-        let deadline = bootNanoseconds() + CommandRunner.graceNanoseconds
+    private mutating func end(_ runner: CommandRunner, _ watchdog: LeaseWatchdog) {
         // Somebody has revoked the lease. There is nothing left to protect, so the processes get their time.
-        // If it ended by itself, the watchdog is about to expire.
-        if lease == nil, bootNanoseconds() < leaseValidUntil, !watchdog.hasExpired { watchdog.disarm() }
-        processes?.send(SIGTERM)
-        while bootNanoseconds() < deadline, !watchdog.hasExpired {
-            while runner.signals.next() != nil {}
-            processes?.reap()
-            if processes?.running.isEmpty != false { return }
-            if lease != nil {
-                // The key may be gone, but the lease still protects the time until its end.
-                try? keepAlive()
-                if bootNanoseconds() + term.killMargin >= leaseValidUntil { break }
-                watchdog.extend(to: leaseValidUntil)
-            }
-            waitForSignal()
+        let isRevoked = lease == nil && bootNanoseconds() < leaseValidUntil && !watchdog.hasExpired
+        while runner.end == nil {
+            let limit = isRevoked ? .max : leaseValidUntil
+            watchdog.extend(to: limit)
+            runner.terminateAll(by: limit - min(limit, term.killMargin))
+            wait(for: runner)
+            // The key may be gone, but the lease still protects the time until its end.
+            if runner.end == nil, !watchdog.hasExpired { try? keepAlive() }
         }
-        runner.kill(&processes)
     }
 }

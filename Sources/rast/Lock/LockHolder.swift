@@ -10,14 +10,20 @@ internal import RastServer
 /// created revision creates the lock's key. The others each wait for their predecessor only, so a released
 /// lock wakes one client. The lock's key has the same lease, so both keys disappear at one revision when the
 /// lease ends.
-struct LockHolder: ~Copyable {
+struct LockHolder {
     private var client: ClusterClient
+    private let name: String
     private let key: [UInt8]
     private let queue: [UInt8]
     let term: LeaseTerm
     /// Nanoseconds for which the lock is kept in any case.
     private let hold: UInt64
-    var runner: CommandRunner
+    /// Whether the wait also outlasts an outage before any node has answered.
+    var waitsForFirstAnswer = true
+    var reportsOutages = true
+    private var outage = OutageReport()
+    /// The revision of this client's key in the queue, while it waits.
+    private var queueRevision: UInt64?
     /// Nil after the lease has ended, because its id can be reused.
     private(set) var lease: String?
     /// The lease is valid at least until this time of ``bootNanoseconds()``. It counts from the sending of
@@ -31,16 +37,12 @@ struct LockHolder: ~Copyable {
     /// Only a response replaces a denial, because the last attempt can have too little time to get one.
     private(set) var keepAliveError = LockError.noAnswer
 
-    init(
-        _ client: ClusterClient, key: [UInt8], queue: [UInt8], _ term: LeaseTerm,
-        hold: UInt64, runner: consuming CommandRunner
-    ) {
+    init(_ client: ClusterClient, name: String, _ term: LeaseTerm, hold: UInt64 = 0) {
         self.client = client
-        self.key = key
-        self.queue = queue
+        self.name = name
+        (key, queue) = LockCommand.keys(of: name)
         self.term = term
         self.hold = hold
-        self.runner = runner
     }
 
     /// The lease has ended on the server.
@@ -62,59 +64,63 @@ struct LockHolder: ~Copyable {
         case leaseEnded
     }
 
-    /// Waits for the lock.
+    /// Waits for the lock, also through outages.
     ///
     /// A client whose lease ends while it waits, as after a suspend of its machine, joins the queue again.
     ///
-    /// - Parameter timeout: nanoseconds to wait; nil waits forever.
+    /// - Parameters:
+    ///   - timeout: nanoseconds to wait; nil waits forever.
+    ///   - check: is called about once a second, and ends the wait by throwing.
     /// - Returns: the lock's revision; nil after the timeout.
-    /// - Throws: `LockError` after a signal, and `ClientError` if no node answers.
-    mutating func acquire(within timeout: UInt64?) throws -> UInt64? {
-        let start = bootNanoseconds()
+    /// - Throws: `LockError` if a node refuses, and `ClientError` if no node answers at the timeout.
+    mutating func acquire(within timeout: UInt64?, check: () throws -> Void) throws -> UInt64? {
+        let deadline = timeout.map { bootNanoseconds() + $0 } ?? .max
         while true {
             do {
-                return try waitInQueue(from: start, within: timeout)
+                return try waitInQueue(until: deadline, check: check)
             } catch is LeaseEnded {
-                lease = nil
+                (lease, queueRevision) = (nil, nil)
+            } catch let error as ClientError {
+                guard waitsForFirstAnswer || leaseValidUntil > 0, bootNanoseconds() < deadline else {
+                    throw error
+                }
+                if reportsOutages { outage.failed("rast keeps waiting for the lock: \(error)") }
+                usleep(100_000)
             }
         }
     }
 
     /// After the predecessor's key has gone, the queue is read again, because the predecessor may have given
     /// up while others are still before it.
-    private mutating func waitInQueue(from start: UInt64, within timeout: UInt64?) throws -> UInt64? {
-        func left() -> UInt64 { timeout.map { $0 - min($0, bootNanoseconds() - start) } ?? .max }
-        let queueRevision = try enqueue()
-        var predecessor = try findPredecessor(of: queueRevision)
+    private mutating func waitInQueue(until deadline: UInt64, check: () throws -> Void) throws -> UInt64? {
+        try check()
+        let place = try queueRevision ?? enqueue()
+        queueRevision = place
+        try keepAlive()
+        var predecessor = try findPredecessor(of: place)
+        outage.succeeded("the cluster answers again.")
         while true {
-            try checkSignals()
+            try check()
             if predecessor == nil {
+                // If the outcome stays unknown, the key may exist with this lease. Both are given up then.
+                queueRevision = nil
                 switch try take() {
                 case .done(let revision): return revision
                 // A client outside the queue holds the lock.
                 case .refused(let revision): predecessor = Predecessor(key: key, created: nil, seen: revision)
                 case .leaseEnded: throw LeaseEnded()
                 }
+                queueRevision = place
             }
             obstacle = predecessor?.key
-            let timeout = left()
-            if timeout == 0 { return nil }
+            let now = bootNanoseconds()
+            if now >= deadline { return nil }
             if let awaited = predecessor {
-                predecessor = try waitForDeletion(of: awaited, within: timeout)
-                if predecessor == nil, awaited.key != key {
-                    predecessor = try findPredecessor(of: queueRevision)
-                }
+                predecessor = try waitForDeletion(of: awaited, within: deadline - now)
+                if predecessor == nil, awaited.key != key { predecessor = try findPredecessor(of: place) }
             }
             try keepAlive()
         }
-    }
-
-    /// Throws if the user ends the wait, or has killed the other process.
-    private func checkSignals() throws {
-        while let signal = runner.signals.next() {
-            if signal != SIGCHLD { throw LockError(reason: "stopped", exitStatus: 128 + signal) }
-        }
-        try runner.checkParent()
     }
 
     /// The client that kept this one from the lock, in words; nil if its key names no host.
@@ -139,15 +145,17 @@ struct LockHolder: ~Copyable {
 
     /// Creates a lease, and a queue key with it. Returns the revision of the queue key.
     private mutating func enqueue() throws -> UInt64 {
-        while true {
-            try checkSignals()
-            let id = try grant()
-            switch try put(queue + Array(id.utf8)) {
-            case .done(let queueRevision): return queueRevision
-            case .refused: throw LockError(reason: "the queue key exists already")
-            // A retried request returns the same lease, which may have ended meanwhile.
-            case .leaseEnded: continue
-            }
+        // The keys of an earlier attempt would block this one until their lease ends.
+        if let lease, bootNanoseconds() < leaseValidUntil {
+            _ = try client.send(.write(.delete, "/leases/\(lease)".utf8))
+        }
+        lease = nil
+        let id = try grant()
+        switch try put(queue + Array(id.utf8)) {
+        case .done(let queueRevision): return queueRevision
+        case .refused: throw LockError(reason: "the queue key exists already")
+        // A retried request returns the same lease, which may have ended meanwhile.
+        case .leaseEnded: throw LeaseEnded()
         }
     }
 
@@ -172,7 +180,7 @@ struct LockHolder: ~Copyable {
             return .leaseEnded
         }
         guard response.isSuccess, let revision = JSONValue(response.body)?["revision"]?.number else {
-            throw LockError.refused(response)
+            throw LockError.refused(response, lock: name)
         }
         return .done(revision: revision)
     }

@@ -18,14 +18,19 @@ struct LockKey {
 
     private static let typePrefix = "text/plain; host="
 
-    /// A write of the holder's name. The value is only the process id, because scripts rely on that.
-    static func write(_ key: [UInt8]) -> ClientRequest {
+    /// The name of this machine, without characters that a header field could not carry.
+    static var host: String {
         var name = [CChar](repeating: 0, count: 256)
         gethostname(&name, name.count - 1)
         let host = name.prefix { $0 != 0 }.map { Character(Unicode.Scalar(UInt8(bitPattern: $0))) }
             .filter { $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) }
+        return String(host)
+    }
+
+    /// A write of the holder's name. The value is only the process id, because scripts rely on that.
+    static func write(_ key: [UInt8]) -> ClientRequest {
         var request = ClientRequest.write(.put, keyPath(key))
-        request.addField("Content-Type", (typePrefix + String(host)).utf8)
+        request.addField("Content-Type", (typePrefix + host).utf8)
         request.body = Array("\(getpid())".utf8)
         return request
     }

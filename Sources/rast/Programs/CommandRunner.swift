@@ -1,16 +1,7 @@
-// Starts a user's command, passes signals on to it, and ends it: for `lock`, `watch`, `exec` and `register`.
+// Runs a user's command for `lock`, `watch`, `exec` and `register`, in the runner's process.
 internal import ArgumentParser
 internal import Glibc
 internal import RastNetwork
-internal import RastServer
-
-/// The arguments of every subcommand that runs a command.
-struct CommandArguments: ParsableArguments {
-    @Argument(parsing: .postTerminator, help: .value("command", "The command, after --."))
-    var command: [String] = []
-    @Option(help: .private)
-    var parent: Int32?
-}
 
 /// A command cannot run, or cannot go on.
 struct CommandError: CommandFailure {
@@ -18,144 +9,134 @@ struct CommandError: CommandFailure {
     let exitStatus: Int32
 }
 
-/// Runs one command, once or repeatedly, in the child process of a ``Supervisor``.
-struct CommandRunner: ~Copyable {
-    /// How long the processes get between SIGTERM and SIGKILL.
-    static let graceNanoseconds: UInt64 = 10_000_000_000
+/// Runs one command, once or repeatedly.
+///
+/// A thread drives the ``Job``, so that no signal and no time limit waits for a request to the cluster.
+final class CommandRunner: Sendable {
+    /// The command's name, for messages.
+    let name: String
+    /// Ends ``wait(until:)``.
+    let waker: LoopWaker
+    private let job: Locked<Job>
+    private let jobWaker: LoopWaker
 
-    let command: [String]
-    let signals: SignalInbox
-    /// Nil if this is the only process of `rast`.
-    private let parent: ParentProcess?
-    /// The signals that were received, and that end a program by default.
-    private(set) var stopSignals: [Int32] = []
-
-    /// Call it before any thread is started. In the process that the user started, it does not return.
+    /// Calls `body` in a new process, and ends this one as its result says. Call it before any thread starts.
     ///
     /// - Parameters:
-    ///   - arguments: the command.
-    ///   - grace: nanoseconds that the command gets to end if the child process is killed.
-    /// - Throws: `ExitCode` with the status of the child process, and `UsageError` without a command.
-    init(_ arguments: CommandArguments, grace: UInt64 = Self.graceNanoseconds) throws {
-        guard !arguments.command.isEmpty else { throw UsageError("A COMMAND is expected after --.") }
-        let signals = try SignalInbox(withHangUp: true, and: [SIGCHLD, SIGUSR1, SIGUSR2])
-        if arguments.parent == nil, let status = Supervisor.run(signals, graceNanoseconds: grace) {
-            throw ExitCode(status)
+    ///   - options: the command, and how it ends.
+    ///   - name: the name of the new process.
+    ///   - grace: limits the nanoseconds that the command gets to end if that process is killed.
+    ///   - body: starts the command, and returns or throws a ``CommandEnd``.
+    /// - Throws: `ExitCode` or the error of `body`, in the new process.
+    static func run(
+        _ options: JobOptions, as name: String, grace: UInt64 = .max,
+        _ body: (CommandRunner) throws -> CommandEnd
+    ) throws {
+        let inherited = InheritedSignals()
+        let signals = try Supervisor.startRunner(named: name, grace: min(grace, options.stopTimeout))
+        let runner = try CommandRunner(Job(options, inherited: inherited, signals: signals), options.name)
+        defer {
+            // The kernel kills all processes of a container when process 1 exits.
+            if signals.isSupervisorProcessOne {
+                runner.change { $0.endEverything() }
+                while !runner.job.withLock({ $0.isIdle }) { runner.wait() }
+            }
         }
-        let parent = try arguments.parent.map { try ParentProcess($0) }
-        command = arguments.command
-        self.signals = signals
-        self.parent = parent
+        let end: CommandEnd
+        do { end = try body(runner) } catch let thrown as CommandEnd { end = thrown }
+        try runner.checkSupervisor()
+        if case .killed(let signal) = end { runner.change { $0.signals.tellSupervisor(.end(signal)) } }
+        throw ExitCode(end.exitStatus)
     }
 
-    /// Throws if the supervisor was killed.
-    func checkParent() throws(CommandError) {
-        guard parent?.hasEnded == true else { return }
-        throw CommandError(
-            description: "`rast \(Supervisor.subcommand)` was killed: its command was ended.", exitStatus: 3)
+    private init(_ job: Job, _ name: String) throws(SystemError) {
+        self.name = name
+        self.job = Locked(job)
+        waker = try LoopWaker()
+        jobWaker = try LoopWaker()
+        try Thread(named: "job") { [self] in drive() }.detach()
     }
 
-    /// Starts the command.
+    private func drive() {
+        while true {
+            jobWaker.clear()
+            let (descriptors, next): ([Int32], UInt64?) = job.withLock { job in
+                let before = (job.isIdle, job.commandEnd, job.isStopping)
+                job.step()
+                if before != (job.isIdle, job.commandEnd, job.isStopping) { waker.notify() }
+                return (job.signals.descriptors, job.nextStepAt)
+            }
+            waitForInput(on: descriptors + [jobWaker.descriptor.raw], until: next)
+        }
+    }
+
+    private func change<Outcome>(_ body: (inout Job) -> Outcome) -> Outcome {
+        defer { jobWaker.notify() }
+        return job.withLock(body)
+    }
+
+    /// How the command has ended. Its descendants may still run.
+    var commandEnd: CommandEnd? { job.withLock { $0.commandEnd } }
+    /// The same, once the descendants that end with it are gone.
+    var end: CommandEnd? { job.withLock { $0.isIdle ? $0.commandEnd : nil } }
+    /// Whether a signal has asked `rast` to end, or the supervisor was killed.
+    var isStopping: Bool { job.withLock { $0.isStopping } }
+
+    /// Throws if ``isStopping``.
+    func checkStop() throws {
+        try checkSupervisor()
+        if let request = job.withLock({ $0.stopRequest }) { throw CommandEnd.killed(by: request.signal) }
+    }
+
+    private func checkSupervisor() throws(CommandError) {
+        guard job.withLock({ $0.signals.isSupervisorGone }) else { return }
+        throw CommandError(description: "`rast` was killed: its command was ended.", exitStatus: 3)
+    }
+
+    /// Starts the command, unless ``isStopping``.
     ///
     /// - Parameters:
     ///   - input: its standard input; nil for that of this process.
-    ///   - environment: its variables as `NAME=value`; nil for those of this process.
-    /// - Returns: the command and its descendants.
-    /// - Throws: `CommandError` with the exit status that a shell would have.
-    func start(input: [UInt8]? = nil, environment: [[UInt8]]? = nil) throws(CommandError) -> ProcessTree {
-        do throws(SystemError) {
-            return try ProcessTree(command, inGroup: parent?.group, input: input, environment: environment)
-        } catch {
-            // Its process group disappears with the supervisor.
-            try checkParent()
+    ///   - environment: its variables as `NAME=value`.
+    /// - Throws: as ``checkStop()``, or `CommandError` with the exit status that a shell would have.
+    func start(input: [UInt8]? = nil, environment: [[UInt8]] = currentEnvironment()) throws {
+        try checkStop()
+        let result = change { job in
+            Result { () throws(SystemError) -> Bool in
+                // The check is repeated under the lock, so that no stop signal gets lost in between.
+                if job.stopRequest == nil { try job.start(input: input, environment: environment) }
+                return job.isIdle
+            }
+        }
+        switch result {
+        case .success(let isRefused): if isRefused { try checkStop() }
+        case .failure(let error):
+            // The job's process group disappears with the supervisor.
+            try checkSupervisor()
             throw CommandError(
-                description: "\(command[0]): \(error.reason).", exitStatus: error.code == ENOENT ? 127 : 126)
+                description: "\(name): \(error.reason).", exitStatus: error.code == ENOENT ? 127 : 126)
         }
     }
 
-    /// Reaps ended processes, and passes the pending signals on to the others.
-    mutating func passSignals(to processes: inout ProcessTree?) {
-        while let signal = signals.next() {
-            if signal == SIGCHLD { continue }
-            if [SIGTERM, SIGINT, SIGHUP].contains(signal) { stopSignals.append(signal) }
-            if signal != SIGINT || !isInForeground { processes?.send(signal) }
-        }
-        processes?.reap()
+    /// Sends the stop signal to the command. Returns false if it has ended by itself.
+    func stop() -> Bool { change { $0.stop() } }
+
+    /// Asks all processes at once to end. SIGKILL comes at `limit` at the latest; a later call can move it.
+    func terminateAll(by limit: UInt64) { change { $0.terminateAll(by: limit) } }
+
+    /// Lets the command have the stop signal that ``JobOptions/stopDelayMax`` holds back.
+    func releaseStopSignal(at time: UInt64) { change { $0.releaseStopSignal(at: time) } }
+
+    /// Waits until the job may have changed, or until a time of ``bootNanoseconds()``.
+    func wait(until deadline: UInt64? = nil) {
+        waitForInput(on: [waker.descriptor.raw], until: deadline)
+        waker.clear()
     }
 
-    /// Whether the terminal sends the SIGINT of Ctrl-C to the command, too.
-    private var isInForeground: Bool {
-        let terminal = Descriptor(owning: open("/dev/tty", O_RDONLY | O_CLOEXEC | O_NONBLOCK))
-        return !terminal.isNone && tcgetpgrp(terminal.raw) == parent?.group ?? getpgrp()
-    }
-
-    /// Waits for a signal such as SIGCHLD, or for the waker. Negative milliseconds mean no limit.
-    func wait(milliseconds: Int32 = -1, or waker: LoopWaker? = nil) {
-        var sources = [signals.descriptor.raw, waker?.descriptor.raw ?? -1].map {
-            pollfd(fd: $0, events: Int16(POLLIN), revents: 0)
-        }
-        poll(&sources, 2, milliseconds)
-        waker?.clear()
-    }
-
-    /// Passes signals on until the command ends, or until `isInterrupted` returns true.
-    ///
-    /// - Parameters:
-    ///   - processes: the command; nil if none has started yet.
-    ///   - waker: has `isInterrupted` called again.
-    ///   - isInterrupted: gets the ``stopSignals``.
-    /// - Returns: the command's exit status; nil after an interruption.
-    /// - Throws: `CommandError` if the supervisor was killed. The command has ended then.
-    mutating func supervise(
-        _ processes: inout ProcessTree?, wokenBy waker: LoopWaker? = nil,
-        until isInterrupted: ([Int32]) -> Bool = { _ in false }
-    ) throws(CommandError) -> Int32? {
+    func waitForEnd() -> CommandEnd {
         while true {
-            passSignals(to: &processes)
-            if let status = processes?.takeStatus() { return status }
-            if parent?.hasEnded == true { end(&processes) }
-            try checkParent()
-            if isInterrupted(stopSignals) { return nil }
-            wait(or: waker)
+            if let end { return end }
+            wait()
         }
-    }
-
-    /// Ends the command and all its descendants: SIGTERM, and SIGKILL after the grace time.
-    mutating func end(_ processes: inout ProcessTree?) {
-        let deadline = bootNanoseconds() + Self.graceNanoseconds
-        processes?.send(SIGTERM)
-        while bootNanoseconds() < deadline {
-            passSignals(to: &processes)
-            if processes?.running.isEmpty != false { break }
-            wait(milliseconds: 100)
-        }
-        kill(&processes)
-    }
-
-    /// Sends SIGKILL until no process is left, because one may start another just then.
-    ///
-    /// It gives up after the grace time: a process that waits for a disk cannot be killed.
-    mutating func kill(_ processes: inout ProcessTree?) {
-        let deadline = bootNanoseconds() + Self.graceNanoseconds
-        while bootNanoseconds() < deadline, processes?.send(SIGKILL) == true {
-            wait(milliseconds: 100)
-            passSignals(to: &processes)
-        }
-        processes?.reap()
-    }
-}
-
-/// Reports a problem of background work once, and then its end.
-struct OutageReport {
-    private var isFailing = false
-
-    mutating func failed(_ text: String) {
-        if !isFailing { printError(text) }
-        isFailing = true
-    }
-
-    mutating func succeeded(_ text: String) {
-        if isFailing { printError(text) }
-        isFailing = false
     }
 }

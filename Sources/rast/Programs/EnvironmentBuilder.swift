@@ -1,11 +1,22 @@
 // Turns keys into the environment variables of `rast exec`, and refuses those that would select code.
 internal import Glibc
-internal import RastBlockingClient
+
+/// The environment of a command, with the origin of its variables.
+struct CommandVariables {
+    /// `NAME=value`, sorted.
+    let environment: [[UInt8]]
+    /// The names that the keys of each prefix set.
+    let names: [Set<[UInt8]>]
+}
 
 /// Builds a command's environment from the inherited one and from keys.
 struct EnvironmentBuilder {
-    private let prefix: [UInt8]
-    private let allowed: [String]
+    /// The parts of the keys that the names lack. A later prefix wins.
+    let prefixes: [[UInt8]]
+    /// The protected names that keys may set.
+    var allowed: [String] = []
+    var isUpper = false
+    var trimsNewlines = false
     /// `NAME=value`, by name.
     private var inherited: [[UInt8]: [UInt8]] = [:]
     /// The problems of the last keys, so that each is reported once.
@@ -24,38 +35,74 @@ struct EnvironmentBuilder {
         JDK_JAVA_OPTIONS _JAVA_OPTIONS DOTNET_STARTUP_HOOKS PHPRC PHP_INI_SCAN_DIR LUA_INIT* RAST_*
         """.split(separator: " ")
 
-    /// - Parameters:
-    ///   - prefix: the part of the keys that the names lack.
-    ///   - allowed: protected names that keys may set.
-    ///   - keepsToken: whether the command inherits the token of `rast`.
-    init(prefix: [UInt8], allowed: [String], keepsToken: Bool) {
-        self.prefix = prefix
-        self.allowed = allowed
-        var next = environ
-        while let text = next.pointee {
-            let variable = UnsafeBufferPointer(start: text, count: strlen(text)).map(UInt8.init(bitPattern:))
+    /// `keepsToken` says whether the command inherits the token of `rast`.
+    init(prefixes: [[UInt8]], keepsToken: Bool) {
+        self.prefixes = prefixes
+        for variable in currentEnvironment() {
             inherited[Array(variable.prefix { $0 != UInt8(ascii: "=") })] = variable
-            next += 1
         }
         if keepsToken { return }
         for name in ["RAST_TOKEN", "RAST_TOKEN_FILE"] { inherited[Array(name.utf8)] = nil }
     }
 
-    /// The variables as `NAME=value`, sorted. Prints a message for each key that is newly left out.
-    mutating func environment(with keys: [FollowedKey]) -> [[UInt8]] {
+    /// The variables for the keys of each prefix. Prints each problem of a key that is new.
+    ///
+    /// - Throws: `CommandError` if two keys of a prefix get one name, or if no command could start.
+    mutating func variables(from ranges: [[FollowedKey]]) throws(CommandError) -> CommandVariables {
         var variables = inherited
         var problems: [String] = []
-        for entry in keys {
-            let name = Array(entry.key.dropFirst(prefix.count))
-            if let problem = problem(of: String(decoding: name, as: UTF8.self), entry.value) {
-                problems.append("the key \(quoted(entry.key)) is left out: \(problem).")
-            } else {
-                variables[name] = name + "=".utf8 + entry.value
+        var origins: [Set<[UInt8]>] = []
+        for (prefix, keys) in zip(prefixes, ranges) {
+            var set: Set<[UInt8]> = []
+            let names = try VariableNames.names(of: keys.map(\.key), without: prefix, upper: isUpper)
+            for (entry, name) in zip(keys, names) {
+                let value = trimsNewlines ? Self.trimmed(entry.value) : entry.value
+                if let problem = problem(of: String(decoding: name, as: UTF8.self), value) {
+                    problems.append("the key \(quoted(entry.key)) is left out: \(problem).")
+                    continue
+                }
+                problems += Self.warnings(for: entry.key, prefix: prefix, name: name, value: value)
+                variables[name] = name + "=".utf8 + value
+                set.insert(name)
             }
+            origins.append(set)
         }
         for problem in problems where !reported.contains(problem) { printError(problem) }
         reported = Set(problems)
-        return variables.values.sorted { $0.lexicographicallyPrecedes($1) }
+        // execve(2) counts a NUL and a pointer for each.
+        let size = variables.values.reduce(0) { $0 + $1.count + 9 }
+        let sizeMax = sysconf(Int32(_SC_ARG_MAX))
+        guard size < sizeMax else {
+            throw CommandError(
+                description: "the variables have \(size) bytes, and Linux passes on at most \(sizeMax).",
+                exitStatus: 126)
+        }
+        return CommandVariables(
+            environment: variables.values.sorted { $0.lexicographicallyPrecedes($1) }, names: origins)
+    }
+
+    /// Without the line ends at its end: LF, or CR LF.
+    private static func trimmed(_ value: [UInt8]) -> [UInt8] {
+        var value = value
+        while value.last == 0x0A { value.removeLast(value.dropLast().last == 0x0D ? 2 : 1) }
+        return value
+    }
+
+    /// The likely mistakes in a variable that is set nevertheless.
+    private static func warnings(for key: [UInt8], prefix: [UInt8], name: [UInt8], value: [UInt8]) -> [String]
+    {
+        var warnings: [String] = []
+        if value.last == 0x0A {
+            warnings.append("the value of \(quoted(key)) ends with a line feed: --trim-newline removes it.")
+        }
+        if let last = prefix.last.map({ Character(Unicode.Scalar($0)) }),
+            !last.isASCII || last.isLetter || last.isNumber
+        {
+            warnings.append(
+                "the key \(quoted(key)) becomes the variable \(quoted(name)), because PREFIX ends within a "
+                    + "word: did you mean \(quoted(prefix + "/".utf8))?")
+        }
+        return warnings
     }
 
     /// Why this cannot be a variable; nil if it can.
@@ -64,8 +111,9 @@ struct EnvironmentBuilder {
         guard let first = name.first, !first.isNumber,
             name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") })
         else {
+            let hint = name.dropLast().contains { "/-.".contains($0) } ? ". --upper turns / - . into _" : ""
             return "\(quoted(Array(name.utf8))) is not a variable's name: use letters, digits and _, "
-                + "and no digit first"
+                + "and no digit first\(hint)"
         }
         let isProtected = Self.protectedNames.contains {
             $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0

@@ -1,121 +1,163 @@
-// Follows the keys of a range in a thread, and keeps only their latest state.
+// Follows the keys of one or more ranges in threads, and keeps only their latest state.
 internal import Glibc
 internal import RastBlockingClient
 internal import RastNetwork
 
-/// A key with its value, as a command gets it.
-struct FollowedKey: Equatable, Sendable {
-    let key: [UInt8]
-    let value: [UInt8]
+/// The keys of all ranges at one revision.
+struct KeyState: Sendable {
+    /// The keys of each range.
+    let ranges: [[FollowedKey]]
     let revision: UInt64
+    /// The id of the cluster that has them; nil if the nodes do not show it.
+    var cluster: String?
+
+    /// Reads the ranges. A reader that has read before waits for a change.
+    init(reading readers: inout [KeyReader], by client: inout ClusterClient) throws {
+        let unused = readers
+        var before: [[FollowedKey]]?
+        // Each range needs a request. Keys that two passes agree on have existed together between them.
+        for _ in 0..<10 {
+            readers = unused
+            for index in readers.indices { try readers[index].read(by: &client) }
+            if Set(readers.map(\.revision)).count == 1 || readers.map(\.keys) == before { break }
+            before = readers.map(\.keys)
+        }
+        ranges = readers.map(\.keys)
+        revision = readers.first?.revision ?? 0
+    }
+
+    func isOfOtherCluster(than other: String?) -> Bool { cluster != nil && other != nil && cluster != other }
 }
 
-/// Reads a range with long polls. Each response has the whole range at one revision.
-///
-/// So no state shows half of a transaction, and none depends on the nodes' history of events.
-struct KeyReader {
-    private var client: ClusterClient
-    private var request = ClientRequest.read("/kv".utf8)
-    /// The store's revision in the last response. Nil reads without waiting.
-    private var revision: UInt64?
-    private var tag: [UInt8]?
-
-    /// A node that hangs, or a new cluster with a lower revision, is noticed after this time.
-    private static let waitNanoseconds: UInt64 = 10_000_000_000
-    /// Smaller lists are transferred after each wait, because a new cluster can repeat an entity tag.
-    private static let taggedBytesMin = 64 << 10
-
-    private final class ListBody: BodySink {
-        var bytes: [UInt8] = []
-        func received(_ chunk: ArraySlice<UInt8>) -> Bool {
-            bytes += chunk
-            return true
-        }
-    }
-
-    /// Reads the keys that begin with `prefix`, or if `isExact` only that key.
-    init(_ client: ClusterClient, prefix: [UInt8], isExact: Bool = false) {
-        self.client = client
-        request.addField("Accept", "application/x-ndjson".utf8)
-        request.add(isExact ? "start" : "prefix", prefix)
-        if isExact { request.add("end", prefix + [0]) }
-    }
-
-    /// The keys: at once in the first call and after an error, otherwise after a change or a wait.
-    ///
-    /// - Returns: nil if the node knows that they are unchanged.
-    /// - Throws: `ClientError`, or `CommandError` if a node refuses.
-    mutating func read() throws -> [FollowedKey]? {
-        var request = request
-        if let revision {
-            request.add("after", "\(revision)")
-            request.waitNanoseconds = Self.waitNanoseconds
-            if let tag { request.addField("If-None-Match", tag) }
-        }
-        revision = nil
-        let body = ListBody()
-        let response = try client.send(request, to: body)
-        guard response.isSuccess || response.status == 304 else {
-            throw CommandError(description: "\(response.endpoint): \(response.errorText)", exitStatus: 1)
-        }
-        let keys = response.isSuccess ? try Self.keys(in: body.bytes, from: response.endpoint) : nil
-        revision = response.number("Rast-Revision")
-        if keys != nil { tag = body.bytes.count < Self.taggedBytesMin ? nil : response.field("ETag") }
-        return keys
-    }
-
-    /// Leaves out keys that are not UTF-8, which only etcd's API can create.
-    private static func keys(in lines: [UInt8], from node: Endpoint) throws(CommandError) -> [FollowedKey] {
-        var keys: [FollowedKey] = []
-        for line in lines.split(separator: 0x0A) {
-            guard let entry = JSONValue(Array(line)), let revision = entry["revision"]?.number,
-                let text = entry["value"],
-                let value = entry["encoding"]?.string == "base64" ? text.base64 : text.bytes
-            else {
-                throw CommandError(description: "\(node): its response is not a list of keys.", exitStatus: 1)
-            }
-            guard entry["keyBase64"] == nil, let key = entry["key"]?.bytes else { continue }
-            keys.append(FollowedKey(key: key, value: value, revision: revision))
-        }
-        return keys
-    }
-}
-
-/// A thread that reads the keys after each change. It outlasts any outage.
+/// Threads that read the keys after each change. They outlast any outage.
 final class KeyFollower: Sendable {
-    /// Is notified when ``takeChanged()`` has new keys.
-    let waker: LoopWaker
-    private let changed = Locked<[FollowedKey]?>(nil)
+    private struct FollowerState {
+        var latest: KeyState
+        /// Whether ``takeSettled()`` has yet to return ``latest``.
+        var isNew = false
+        /// The times of the first and the last change of a value since the keys were last taken.
+        var changes: (first: UInt64, last: UInt64)?
+        var outage = OutageReport()
+    }
+
+    /// The keys at the start.
+    let first: KeyState
+    private let readers: [KeyReader]
+    private let source: Locked<KeySource>
+    private let state: Locked<FollowerState>
+    private let settle: UInt64
+    private let waker: LoopWaker
 
     /// Limit the load of keys that change all the time, and of requests that are denied.
     private static let pauseMicroseconds: UInt32 = 50_000
     private static let retryMicroseconds: UInt32 = 500_000
+    /// Keys that never settle are taken after ten times the settling time, but not before this.
+    private static let settleLimitMin: UInt64 = 30_000_000_000
 
-    /// Continues after the reader has returned `keys`.
-    init(_ reader: KeyReader, after keys: [FollowedKey]) throws(SystemError) {
-        waker = try LoopWaker()
-        try Thread(named: "follower") { [self] in follow(reader, after: keys) }.detach()
+    /// Reads the keys for the first time, and starts the threads.
+    ///
+    /// - Parameters:
+    ///   - readers: one for each range, unused so far.
+    ///   - client: the cluster.
+    ///   - settle: nanoseconds without a change, after which the keys count as settled.
+    ///   - waker: is notified of new keys.
+    /// - Throws: the error of the first read.
+    init(_ readers: [KeyReader], client: ClusterClient, settle: UInt64, waker: LoopWaker) throws {
+        var (source, used) = (KeySource(client: client), readers)
+        first = try source.read(&used)
+        self.readers = readers
+        self.source = Locked(source)
+        state = Locked(FollowerState(latest: first))
+        self.settle = settle
+        self.waker = waker
+        for (index, reader) in used.enumerated() {
+            try Thread(named: "follower") { [self, source] in follow(reader, index, from: source) }.detach()
+        }
     }
 
-    /// The latest keys; nil if they have not changed since the last call.
-    func takeChanged() -> [FollowedKey]? { changed.withLock { $0.take() } }
+    /// When the changed keys will have settled; nil if no change is waiting.
+    var settlesAt: UInt64? { state.withLock { settlingTime(of: $0) } }
 
-    private func follow(_ reader: KeyReader, after keys: [FollowedKey]) {
-        var (reader, last, outage) = (reader, keys, OutageReport())
+    private func settlingTime(of state: FollowerState) -> UInt64? {
+        guard state.isNew else { return nil }
+        guard let changes = state.changes else { return 0 }
+        return min(changes.last + settle, changes.first + max(10 * settle, Self.settleLimitMin))
+    }
+
+    /// The latest keys, if they have been written since the last call and have settled.
+    func takeSettled() -> KeyState? {
+        state.withLock { state in
+            guard let time = settlingTime(of: state), time <= bootNanoseconds() else { return nil }
+            (state.isNew, state.changes) = (false, nil)
+            return state.latest
+        }
+    }
+
+    /// Reads all ranges now. A long poll may hang at a node for seconds, and miss a change meanwhile.
+    func refresh() throws {
+        try source.withLock { source in
+            var readers = readers
+            return Result { publish(try source.read(&readers)) }
+        }.get()
+    }
+
+    private func follow(_ reader: KeyReader, _ index: Int, from source: KeySource) {
+        var (own, source) = ([reader], source)
         while true {
             do {
-                let keys = try reader.read()
-                outage.succeeded("the keys can be read again.")
-                if let keys, keys != last {
-                    last = keys
-                    changed.withLock { $0 = keys }
-                    waker.notify()
+                let found = try source.read(&own)
+                let latest = state.withLock { $0.latest }
+                if readers.count == 1 {
+                    publish(found)
+                } else if found.ranges[0] != latest.ranges[index] || found.cluster != latest.cluster {
+                    try refresh()
                 }
+                state.withLock { $0.outage.succeeded("the keys can be read again.") }
                 usleep(Self.pauseMicroseconds)
             } catch {
-                outage.failed("the keys cannot be read, and rast keeps trying: \(error)")
+                own = [readers[index]]
+                let text = "the keys cannot be read, and rast keeps trying: \(error)"
+                state.withLock { $0.outage.failed(text) }
                 usleep(Self.retryMicroseconds)
             }
+        }
+    }
+
+    private func publish(_ found: KeyState) {
+        func values(_ state: KeyState) -> [[UInt8]] { state.ranges.joined().flatMap { [$0.key, $0.value] } }
+        state.withLock { state in
+            let last = state.latest
+            // Another thread has read a later state.
+            if found.cluster != nil, found.cluster == last.cluster, found.revision < last.revision { return }
+            state.latest = found
+            if found.ranges != last.ranges || found.cluster != last.cluster { state.isNew = true }
+            guard values(found) != values(last) else { return }
+            let now = bootNanoseconds()
+            state.changes = (state.changes?.first ?? now, now)
+        }
+        waker.notify()
+    }
+}
+
+/// A client that names the cluster of each state, and turns to other members if its endpoints fail.
+private struct KeySource: Sendable {
+    private var client: ClusterClient
+    private var members: KnownMembers
+
+    init(client: ClusterClient) {
+        self.client = client
+        members = KnownMembers(besides: client.endpoints)
+    }
+
+    mutating func read(_ readers: inout [KeyReader]) throws -> KeyState {
+        do {
+            var state = try KeyState(reading: &readers, by: &client)
+            // The client asks the node that has answered last.
+            state.cluster = members.learn(from: try client.send(ClientRequest(.get, path: "/status")))
+            return state
+        } catch let error as ClientError {
+            client.endpoints = members.usableEndpoints()
+            throw error
         }
     }
 }

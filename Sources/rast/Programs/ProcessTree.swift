@@ -1,83 +1,87 @@
-// A command with all its descendant processes.
+// The descendants of this process.
 //
-// A process group would be simpler, but a command in the background group cannot read from the terminal. So
-// this process becomes a subreaper (PR_SET_CHILD_SUBREAPER): it adopts orphaned descendants, and finds all of
-// them by their parents.
+// A process group would be simpler, but a command in a background group cannot read from the terminal, and
+// any process can leave its group. So this process becomes a subreaper (PR_SET_CHILD_SUBREAPER): it adopts
+// orphaned descendants, and finds all of them by their parents.
 internal import CRastLinux
 internal import Glibc
-internal import RastNetwork
 
-/// A running command and its descendants. A process has only one at a time.
-struct ProcessTree {
-    private let command: pid_t
-    /// The command's exit status once it has ended; 128 plus the signal number if a signal ended it.
-    private var status: Int32?
-    private var hasEnded = false
-
-    /// Starts the command, with the parameters of ``spawn(_:_:inGroup:input:environment:)``.
-    init(
-        _ command: [String], inGroup group: pid_t?, input: [UInt8]?, environment: [[UInt8]]?
-    ) throws(SystemError) {
-        _ = rast_become_subreaper()
-        self.command = try spawn(command[0], command, inGroup: group, input: input, environment: environment)
+/// The descendants that this process has got since the tree was created.
+struct ProcessTree: Sendable {
+    enum ProcessScope: Sendable {
+        case all
+        /// Without daemons: the processes that have left the session of this one with setsid(2).
+        case session
     }
 
-    /// The exit status, in the first call after the command was reaped.
-    mutating func takeStatus() -> Int32? { status.take() }
+    /// The children that existed before. Their ids cannot be reused until they are reaped here.
+    private var earlier: Set<pid_t> = []
+    /// The processes that have got SIGTERM. Many programs take a second one as the order to quit at once.
+    var terminated: Set<pid_t> = []
 
-    /// All running processes, parents before their children. Without /proc, only the command itself is known.
-    var running: [pid_t] { Self.descendants() ?? (hasEnded ? [] : [command]) }
+    init() {
+        _ = rast_become_subreaper()
+        guard Self.hasChildren else { return }
+        earlier = Set((Self.descendants() ?? []).filter { $0.parent == getpid() }.map(\.id))
+    }
 
-    /// All running descendants of this process, parents before their children; nil without /proc.
-    static func descendants() -> [pid_t]? {
-        var processes: [rast_process] = []
-        var capacity = 1_024
-        while true {
-            processes = [rast_process](repeating: rast_process(), count: capacity)
-            let count = Int(rast_processes(&processes, Int32(capacity)))
-            if count < 0 { return nil }
-            if count <= capacity {
-                processes.removeLast(capacity - count)
-                break
-            }
-            // Twice as many, because new ones may start meanwhile.
-            capacity = count * 2
+    /// Counts the earlier children, too.
+    mutating func includeEarlier() { earlier = [] }
+
+    /// Parents come before their children. Nil without /proc.
+    func processes(in scope: ProcessScope) -> [rast_process]? {
+        let session = getsid(0)
+        return Self.descendants { !earlier.contains($0.id) && (scope == .all || $0.session == session) }
+    }
+
+    func isEmpty(_ scope: ProcessScope) -> Bool {
+        // The kernel knows this exactly, while a list can miss a process that forks and exits.
+        if scope == .all, earlier.isEmpty { return !Self.hasChildren }
+        return processes(in: scope)?.isEmpty != false
+    }
+
+    /// Reaps the children that have ended. Returns the statuses of waitpid(2), which also gets `options`.
+    mutating func reap(options: Int32 = 0) -> [(process: pid_t, status: Int32)] {
+        var changes: [(process: pid_t, status: Int32)] = []
+        var status: Int32 = 0
+        while case let child = waitpid(-1, &status, WNOHANG | options), child > 0 {
+            changes.append((child, status))
+            guard CommandEnd(waitStatus: status) != nil else { continue }
+            earlier.remove(child)
+            terminated.remove(child)
         }
-        let children = Dictionary(grouping: processes, by: \.parent)
-        var found = (children[getpid()] ?? []).map(\.id)
+        return changes
+    }
+
+    private static var hasChildren: Bool {
+        var information = siginfo_t()
+        return waitid(P_ALL, 0, &information, WEXITED | WNOHANG | WNOWAIT) == 0
+    }
+
+    /// Parents before their children, without the subtrees of those that are not included. Nil without /proc.
+    static func descendants(where isIncluded: (rast_process) -> Bool = { _ in true }) -> [rast_process]? {
+        guard let all = allProcesses() else { return nil }
+        var children = Dictionary(grouping: all.filter(isIncluded), by: \.parent)
+        var found = children.removeValue(forKey: getpid()) ?? []
         var next = 0
         while next < found.count {
-            found += (children[found[next]] ?? []).map(\.id)
+            found += children.removeValue(forKey: found[next].id) ?? []
             next += 1
         }
         return found
     }
 
-    /// Sends a signal to all processes. Returns whether any received it.
-    ///
-    /// Parents come first, because a shell would start its next command when the current one ends.
-    @discardableResult
-    func send(_ signal: Int32) -> Bool {
-        var isSent = false
-        for process in running where kill(process, signal) == 0 { isSent = true }
-        return isSent
-    }
-
-    /// Reaps the children that have ended.
-    mutating func reap() {
-        // A later descendant can get the id of the command.
-        guard let end = Self.reap(command), !hasEnded else { return }
-        hasEnded = true
-        status = end & 0x7F == 0 ? end >> 8 & 0xFF : 128 + end & 0x7F
-    }
-
-    /// The same for any children. Returns the status from `waitpid` if `wanted` is among them.
-    static func reap(_ wanted: pid_t) -> Int32? {
-        var found: Int32?
-        var end: Int32 = 0
-        while case let child = waitpid(-1, &end, WNOHANG), child > 0 {
-            if child == wanted { found = end }
+    private static func allProcesses() -> [rast_process]? {
+        // The ids in the /proc of another PID namespace mean other processes here.
+        var name = [CChar](repeating: 0, count: 16)
+        guard readlink("/proc/self", &name, 15) > 0, atoi(name) == getpid() else { return nil }
+        var capacity = 1_024
+        while true {
+            var processes = [rast_process](repeating: rast_process(), count: capacity)
+            let count = Int(rast_processes(&processes, Int32(capacity)))
+            if count <= capacity { return count < 0 ? nil : Array(processes.prefix(count)) }
+            // Twice as many, because new ones may start meanwhile.
+            capacity = count * 2
         }
-        return found
     }
 }

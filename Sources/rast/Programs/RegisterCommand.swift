@@ -16,6 +16,9 @@ struct RegisterCommand: ParsableCommand {
             key that has expired or was deleted is stored again. A value that another client writes later \
             is left alone. Signals are passed on to the command.
 
+            With --drain, clients get time to see that the key is gone before the command gets SIGTERM, \
+            SIGINT or SIGQUIT. A second such signal is passed on at once.
+
             EXAMPLES:
               rast register services/web/$HOSTNAME http://$HOSTNAME:8080 -- ./server
               rast list services/web/                 the running instances
@@ -31,27 +34,37 @@ struct RegisterCommand: ParsableCommand {
     @OptionGroup var program: CommandArguments
     @Option(help: .time("How long the key survives a machine that disappeared, 2s to 1h."))
     var ttl = "10s"
+    @Option(help: .time("At a stop, delete the key first, and pass the signal on this much later."))
+    var drain: String?
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
+        var job = try JobOptions(program.command, program.stop)
         let key = try keyBytes(key, isWritten: true)
         let (value, term) = (try argumentBytes(value, "VALUE"), try LeaseTerm(ttl))
-        var runner = try CommandRunner(program)
-        let registration = Locked(KeyRegistration(try options.client(), key: key, value: value, term))
-        defer { registration.withLock { $0.end() } }
-        try registration.withLock { state in Result { try state.begin() } }.get()
-        // A thread, because signals must not wait for a node that hangs.
-        try Thread(named: "registration") {
-            while true {
-                usleep(UInt32(term.waitingInterval / 1_000))
-                registration.withLock { $0.refresh() }
+        let drain = try drain.map { try timeOption("--drain", $0) }
+        let client = try options.client()
+        // A cluster that does not answer delays the signal by the time of one request.
+        job.stopDelayMax = drain.map { $0 + client.timeoutNanoseconds }
+        try CommandRunner.run(job, as: "register-runner") { runner in
+            let registration = Locked(KeyRegistration(client, key: key, value: value, term))
+            defer { registration.withLock { $0.end() } }
+            try registration.withLock { state in Result { try state.begin() } }.get()
+            try Thread(named: "registration") {
+                while true {
+                    usleep(UInt32(term.waitingInterval / 1_000))
+                    registration.withLock { $0.refresh() }
+                }
+            }.detach()
+            try runner.start()
+            while runner.commandEnd == nil, drain == nil || !runner.isStopping { runner.wait() }
+            registration.withLock { $0.end() }
+            if let drain, runner.commandEnd == nil {
+                printError("\(runner.name) is being stopped: \(quoted(key)) is no longer registered.")
+                runner.releaseStopSignal(at: bootNanoseconds() + drain)
             }
-        }.detach()
-        var processes: ProcessTree?
-        runner.passSignals(to: &processes)
-        if let signal = runner.stopSignals.first { throw ExitCode(128 + signal) }
-        processes = try runner.start()
-        throw ExitCode(try runner.supervise(&processes) ?? 0)
+            return runner.waitForEnd()
+        }
     }
 }
 
@@ -126,7 +139,7 @@ private struct KeyRegistration {
     /// Revokes the lease. That deletes the key, unless another client has written it since.
     mutating func end() {
         hasEnded = true
-        guard let lease else { return }
+        guard let lease = lease.take() else { return }
         let response = try? client.send(.write(.delete, "/leases/\(lease)".utf8))
         if response?.isSuccess == true || response?.status == 404 { return }
         printError("the key \(quoted(key)) cannot be deleted: it expires with its lease.")

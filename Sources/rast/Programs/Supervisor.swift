@@ -1,95 +1,129 @@
-// The process that a user starts to run a command under `rast`: it does the work in a child process.
+// The process that a user starts to run a command under `rast`. It leaves the work to the runner, and shows
+// the caller how the command has stopped or ended (docs/internals/programs.md).
 //
-// SIGKILL gives a process no time to end its command. So there are two processes, and each ends the command
-// if the other one is killed:
+//     supervisor ─┬─ runner ── command and its descendants
+//                 └─ witness
 //
-//     rast lock (supervisor)  →  lock-holder  →  COMMAND and its descendants
-//
-// Without the supervisor, the child ends the command, and keeps the lease alive until that has ended.
-// Without the child, the supervisor inherits the command's processes, and ends them before a lock's lease can
-// end. The child has its own process group and name, so that killing a group or all programs named `rast`
-// leaves one.
+// All but the runner stay in the caller's process group.
 internal import CRastLinux
 internal import Glibc
 internal import RastNetwork
-internal import RastServer
 
-enum Supervisor {
-    /// The subcommand of this process, such as `lock`.
-    static var subcommand: String { CommandLine.arguments.dropFirst().first ?? "" }
-    /// The name of the child process.
-    static var childName: String { subcommand == "lock" ? "lock-holder" : "\(subcommand)-runner" }
+/// Passes its signals to the runner. Ends the command if the runner is killed.
+struct Supervisor {
+    private let runner: pid_t
+    private let witness: pid_t
+    private let signals: SignalQueue
+    private var link: RunnerLink
+    private var processes: ProcessTree
 
-    /// Runs the same command line with `--parent`, passes signals on to it, and returns its exit status.
+    /// Starts the witness and the runner. Call it before any thread is started.
     ///
     /// - Parameters:
-    ///   - signals: those for this process.
-    ///   - graceNanoseconds: how long the command's processes get to end if the child was killed.
-    /// - Returns: nil if the child cannot be started, as without /proc.
-    static func run(_ signals: borrowing SignalInbox, graceNanoseconds: UInt64) -> Int32? {
-        // Adopt the command's processes if the child ends before them.
-        _ = rast_become_subreaper()
-        let words = CommandLine.arguments.dropFirst(2)
-        guard
-            let child = try? spawn(
-                "/proc/self/exe", [childName, subcommand, "--parent", "\(getpid())"] + words, inGroup: 0)
-        else { return nil }
-        while true {
-            while let signal = signals.next() { if signal != SIGCHLD { kill(child, signal) } }
-            if let end = ProcessTree.reap(child) {
-                // The low seven bits are the number of a signal.
-                if end & 0x7F == 0 { return end >> 8 & 0xFF }
-                endAll(graceNanoseconds)
-                let work = subcommand == "lock" ? "held the lock" : "ran the command"
-                printError("the process that \(work) was killed: the command was ended.")
-                return 3
-            }
-            var signal = pollfd(fd: signals.descriptor.raw, events: Int16(POLLIN), revents: 0)
-            poll(&signal, 1, -1)
+    ///   - name: the name of the runner's process.
+    ///   - grace: nanoseconds that the command's processes get to end if the runner is killed.
+    /// - Returns: only in the runner, with the source of its signals.
+    /// - Throws: `SystemError` if a process cannot be started.
+    static func startRunner(named name: String, grace: UInt64) throws(SystemError) -> SignalCollector {
+        let (signals, supervisor) = (try SignalQueue(), getpid())
+        var (witnessEnd, toWitness) = try RunnerLink.pair()
+        let witness = try fork(named: "signal-witness")
+        if witness == 0 {
+            toWitness.close()
+            while !witnessEnd.isClosed { _ = report(signals, to: &witnessEnd, exceptFrom: nil) }
+            _exit(0)
         }
-    }
-
-    /// Ends all descendants: SIGTERM, then SIGKILL.
-    private static func endAll(_ graceNanoseconds: UInt64) {
-        let start = bootNanoseconds()
-        var signal = SIGTERM
-        while let processes = ProcessTree.descendants(), !processes.isEmpty {
-            for process in processes {
-                kill(process, signal)
-                // The watchdog may have stopped it.
-                kill(process, SIGCONT)
-            }
-            repeat {
-                usleep(10_000)
-                _ = ProcessTree.reap(0)
-            } while signal == SIGTERM && bootNanoseconds() - start < graceNanoseconds
-                && ProcessTree.descendants()?.isEmpty == false
-            signal = SIGKILL
-            // A process that waits for a disk cannot be killed.
-            if bootNanoseconds() - start > graceNanoseconds + 10_000_000_000 { return }
+        witnessEnd.close()
+        var (ownEnd, toSupervisor) = try RunnerLink.pair()
+        let processes = ProcessTree()
+        let runner = try fork(named: name)
+        if runner == 0 {
+            ownEnd.close()
+            return SignalCollector(signals, supervisor: supervisor, link: toSupervisor, witness: toWitness)
         }
-    }
-}
-
-/// The supervisor, as the child sees it.
-struct ParentProcess {
-    let id: pid_t
-    /// The process group of the terminal's job, which the command belongs to.
-    let group: pid_t
-
-    /// Prepares this process to be the child.
-    ///
-    /// - Throws: `StartFailure` if the supervisor has ended already.
-    init(_ id: pid_t) throws(StartFailure) {
-        rast_name_thread(Supervisor.childName)
-        // A background process that writes to its terminal may be stopped otherwise.
-        _ = signal(SIGTTOU, SIG_IGN)
-        // Wakes the child when the supervisor ends.
-        rast_set_parent_death_signal(SIGCHLD)
-        self.id = id
-        group = getpgid(id)
-        if hasEnded { throw StartFailure("The parent, process \(id), has ended.") }
+        toSupervisor.close()
+        toWitness.close()
+        var this = Supervisor(
+            runner: runner, witness: witness, signals: signals, link: ownEnd, processes: processes)
+        this.run(grace: grace)
     }
 
-    var hasEnded: Bool { getppid() != id }
+    /// The child gets its own name, so that killing all programs named `rast` leaves it.
+    private static func fork(named name: String) throws(SystemError) -> pid_t {
+        let child = rast_fork()
+        if child < 0 { throw SystemError("fork", code: -child) }
+        guard child == 0 else { return child }
+        rast_name_thread(name)
+        // ps(1) shows the memory of the arguments, where one follows the other.
+        guard let start = CommandLine.unsafeArgv[0] else { return 0 }
+        var length = 0
+        for index in 0..<Int(CommandLine.argc) {
+            guard let word = CommandLine.unsafeArgv[index], word == start + length else { break }
+            length += strlen(word) + 1
+        }
+        strncpy(start, name, length - 1)
+        return 0
+    }
+
+    /// Waits for a signal or a message, and reports the signals. Returns the messages.
+    private static func report(
+        _ signals: SignalQueue, to link: inout RunnerLink, exceptFrom runner: pid_t?
+    ) -> [RunnerLink.LinkMessage] {
+        waitForInput(on: [signals.descriptor, link.descriptor])
+        let messages = link.receive()
+        for signal in signals.take(exceptFrom: runner) { link.send(.received(signal)) }
+        for message in messages where message == .flush { link.send(.flush) }
+        return messages
+    }
+
+    private mutating func run(grace: UInt64) -> Never {
+        var endSignal: Int32?
+        var status: Int32?
+        var hasWitness = true
+        while status == nil || !link.isClosed {
+            var suspension: Int32?
+            for message in Self.report(signals, to: &link, exceptFrom: runner) {
+                switch message {
+                case .suspend(let signal): suspension = signal
+                case .resume: suspension = nil
+                case .end(let signal): endSignal = signal
+                case .flush, .received: break
+                }
+            }
+            if let suspension { suspend(by: suspension) }
+            for change in processes.reap() {
+                if change.process == runner { status = change.status }
+                if change.process == witness { hasWitness = false }
+            }
+        }
+        if hasWitness, kill(witness, SIGKILL) == 0 { waitpid(witness, nil, 0) }
+        guard case .exited(let code) = CommandEnd(waitStatus: status ?? 0) else { endJob(within: grace) }
+        if let endSignal {
+            // Shells end a script after Ctrl-C only if its current command has died of SIGINT.
+            rast_forbid_core_dump()
+            kill(getpid(), endSignal)
+            Signals.allowDefaultAction(of: endSignal)
+        }
+        exit(code)
+    }
+
+    /// Stops this process as the command has stopped, so that a shell sees it.
+    private func suspend(by signal: Int32) {
+        // A SIGCONT discards the signal from here on. An earlier one of the runner has come after `resume`.
+        kill(getpid(), signal)
+        if link.nextMessage == .resume { return }
+        Signals.allowDefaultAction(of: signal)
+    }
+
+    /// Ends the processes that the killed runner has left to this one.
+    private mutating func endJob(within grace: UInt64) -> Never {
+        var ending = JobEnding(.all, killAt: bootNanoseconds() + grace)
+        while ending.step(&processes, terminates: true) == .underWay {
+            waitForInput(on: [signals.descriptor], until: bootNanoseconds() + JobEnding.stepNanoseconds)
+            _ = signals.take()
+            _ = processes.reap()
+        }
+        printError("the process that ran the command was killed: the command was ended.")
+        exit(3)
+    }
 }

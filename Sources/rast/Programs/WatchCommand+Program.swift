@@ -1,47 +1,69 @@
 // `rast watch PREFIX -- COMMAND`: runs a command with the keys, at the start and after changes.
 internal import ArgumentParser
+internal import Glibc
 internal import RastBlockingClient
 internal import RastJSON
 internal import RastServer
 
 extension WatchCommand {
-    /// Runs the command until a signal arrives or `--count` is reached. Returns the exit status.
-    func runProgram(selector: [UInt8]) throws -> Int32 {
+    /// Runs the command until a signal arrives or `--count` is reached.
+    func runProgram(_ options: JobOptions, selector: [UInt8]) throws {
         try refuse("COMMAND", with: "--since", if: since != nil)
         try refuse("COMMAND", with: "--output", if: output != .text)
-        var runner = try CommandRunner(program)
-        var reader = KeyReader(try options.client(), prefix: selector, isExact: key != nil)
-        var next = try reader.read()
-        let follower = try KeyFollower(reader, after: next ?? [])
-        var processes: ProcessTree?
-        // The input of the last run, if that succeeded.
-        var applied: [UInt8]?
-        var runs = 0
+        var job = options
+        job.furtherStopSignals = [SIGHUP]
+        let settle = try timeOption("--settle", settle ?? "0s")
+        let (reader, client) = (KeyReader(prefix: selector, isExact: key != nil), try self.options.client())
+        try CommandRunner.run(job, as: "watch-runner") { runner in
+            let follower = try KeyFollower([reader], client: client, settle: settle, waker: runner.waker)
+            var state = follower.first
+            // The input of the last run, if that succeeded.
+            var applied: [UInt8]?
+            var runs = 0
+            while true {
+                let input = Self.object(of: state.ranges[0])
+                if input != applied {
+                    let end = try Self.run(runner, input: input, isFirst: runs == 0)
+                    runs += 1
+                    applied = end == .exited(0) ? input : nil
+                    if runs == count { return end }
+                    if applied == nil, !runner.isStopping {
+                        printError("\(runner.name) failed with \(end): it runs again after a write.")
+                    }
+                }
+                state = try Self.nextState(after: state, follower, runner)
+            }
+        }
+    }
+
+    private static func run(_ runner: CommandRunner, input: [UInt8], isFirst: Bool) throws -> CommandEnd {
+        do {
+            try runner.start(input: input)
+        } catch let error as CommandError where !isFirst && !runner.isStopping {
+            // A deployment may replace the command's file just now. At the start, it is a mistake.
+            printError(error.description)
+            return .exited(error.exitStatus)
+        }
+        return runner.waitForEnd()
+    }
+
+    /// Waits for the keys of the next run.
+    private static func nextState(
+        after last: KeyState, _ follower: KeyFollower, _ runner: CommandRunner
+    ) throws -> KeyState {
         while true {
-            _ = try runner.supervise(&processes, wokenBy: follower.waker) { stopSignals in
-                next = follower.takeChanged() ?? next
-                return next != nil || !stopSignals.isEmpty
+            try runner.checkStop()
+            guard let state = follower.takeSettled() else {
+                runner.wait(until: follower.settlesAt)
+                continue
             }
-            if let signal = runner.stopSignals.first { return 128 + signal }
-            let input = Self.object(of: next.take() ?? [])
-            if input == applied { continue }
-            let status: Int32
-            do throws(CommandError) {
-                processes = try runner.start(input: input)
-                status = try runner.supervise(&processes) ?? 0
-            } catch {
-                // A deployment may replace the command's file just now. At the start, it is a mistake.
-                try runner.checkParent()
-                if runs == 0 { throw error }
-                printError(error.description)
-                status = error.exitStatus
+            guard state.isOfOtherCluster(than: last.cluster) else { return state }
+            let text = "the nodes are another cluster than before, or a restored one"
+            guard state.ranges[0].isEmpty else {
+                printError("\(text): \(runner.name) gets its keys from now on.")
+                return state
             }
-            runs += 1
-            applied = status == 0 ? input : nil
-            if runs == count { return status }
-            if status != 0, runner.stopSignals.isEmpty {
-                printError("\(runner.command[0]) failed with status \(status): it runs again after a write.")
-            }
+            printError("\(text), and have none of the keys: \(runner.name) runs when they have some.")
         }
     }
 

@@ -42,7 +42,7 @@ final class ShellSession {
         let log = "\(folder.path)/output-\(children.count)"
         children.append(try ChildProcess("/bin/bash", arguments("exec \(command)"), log: log))
         func output() -> String { (try? String(contentsOfFile: log, encoding: .utf8)) ?? "" }
-        try #require(Clock.poll(seconds: 30) { output().contains(words) }, "\(output())")
+        try #require(Clock.poll(seconds: 30) { words.isEmpty || output().contains(words) }, "\(output())")
         return output()
     }
 }

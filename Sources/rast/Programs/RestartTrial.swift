@@ -1,0 +1,58 @@
+// The key in which an instance of `rast exec --one-at-a-time` records that it tries new values.
+internal import Glibc
+internal import RastBlockingClient
+
+/// A start with new values, which has not yet stayed up for long enough.
+///
+/// The key is written before the start, and has no lease. So values that take a whole machine down count as
+/// failed, too.
+struct RestartTrial {
+    /// The instance, in words.
+    let instance: String
+    var hasFailed = false
+    /// For each prefix, a text that identifies the state of its keys and reveals no value.
+    private let states: [String: String]
+    /// The revision of the key that this was read from.
+    private(set) var revision: UInt64?
+
+    static var thisInstance: String { "process \(getpid()) on \(LockKey.host)" }
+
+    /// A trial of this instance.
+    init(_ keys: KeyState, prefixes: [[UInt8]]) {
+        instance = Self.thisInstance
+        // A put raises the highest revision, and a delete alone lowers the count.
+        let texts = keys.ranges.map {
+            "\(keyCount($0.count)) up to revision \($0.map(\.revision).max() ?? 0)"
+        }
+        let names = prefixes.map { String(decoding: $0, as: UTF8.self) }
+        states = Dictionary(zip(names, texts)) { first, _ in first }
+    }
+
+    /// Nil if the response has no trial.
+    init?(_ response: ClientResponse) {
+        guard response.isSuccess, let document = JSONValue(response.body),
+            let instance = document["instance"]?.bytes, let entries = document["prefixes"]?.elements
+        else { return nil }
+        self.instance = printable(instance, charactersMax: 300)
+        hasFailed = document["failed"]?.boolean == true
+        let pairs = entries.map { ($0["prefix"]?.string ?? "", $0["state"]?.string ?? "") }
+        states = Dictionary(pairs) { first, _ in first }
+        revision = response.keyRevision
+    }
+
+    var json: [UInt8] {
+        let entries = states.sorted { $0.key < $1.key }.map {
+            jsonObject(["prefix": jsonString($0.key), "state": jsonString($0.value)])
+        }
+        let list: [UInt8] = Array("[".utf8) + Array(entries.joined(separator: ",".utf8)) + Array("]".utf8)
+        return jsonObject([
+            "instance": jsonString(instance), "failed": Array("\(hasFailed)".utf8), "prefixes": list,
+        ])
+    }
+
+    /// Whether both have the same keys in the prefixes that they share.
+    func hasKeys(of other: RestartTrial) -> Bool {
+        let shared = states.filter { other.states[$0.key] != nil }
+        return !shared.isEmpty && shared.allSatisfy { other.states[$0.key] == $0.value }
+    }
+}

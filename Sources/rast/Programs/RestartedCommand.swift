@@ -1,0 +1,92 @@
+// Decides which changes of the keys restart the command of `rast exec --restart`.
+
+/// A command that follows its keys, except through changes that look like a mistake.
+final class RestartedCommand {
+    let runner: CommandRunner
+    let follower: KeyFollower
+    private var builder: EnvironmentBuilder
+    private let allowsEmpty: Bool
+    /// The variables of the last start.
+    private var applied: CommandVariables
+    /// The cluster that they came from.
+    private var cluster: String?
+    /// The last keys that had settled and were accepted, with their variables.
+    private(set) var wanted: (keys: KeyState, variables: CommandVariables)
+    /// Why the latest keys are refused.
+    private var refusal: String?
+
+    /// Takes over a command that has started with `variables`, from the follower's first keys.
+    init(
+        _ runner: CommandRunner, _ follower: KeyFollower, _ builder: EnvironmentBuilder,
+        _ variables: CommandVariables, allowsEmpty: Bool
+    ) {
+        self.runner = runner
+        self.follower = follower
+        self.builder = builder
+        self.allowsEmpty = allowsEmpty
+        applied = variables
+        cluster = follower.first.cluster
+        wanted = (follower.first, variables)
+    }
+
+    /// Reads the keys that have settled. Returns them if the command may start with them now.
+    func takeKeys() -> KeyState? {
+        let settled = follower.takeSettled()
+        if let keys = settled {
+            do throws(CommandError) {
+                wanted = (keys, try accept(keys))
+                if refusal.take() != nil { printError("\(runner.name) follows the keys again.") }
+            } catch {
+                if refusal != error.description {
+                    printError("\(runner.name) is not restarted: \(error.description)")
+                }
+                refusal = error.description
+            }
+        }
+        let isSettled = settled != nil || follower.settlesAt == nil
+        return isSettled && refusal == nil && !runner.isStopping ? wanted.keys : nil
+    }
+
+    /// The same, if they differ from the variables that the command has.
+    func takeChange() -> KeyState? {
+        guard let keys = takeKeys(), wanted.variables.environment != applied.environment else { return nil }
+        return keys
+    }
+
+    private func accept(_ keys: KeyState) throws(CommandError) -> CommandVariables {
+        let variables = try builder.variables(from: keys.ranges)
+        // A cluster with the same values is a restored one.
+        if keys.isOfOtherCluster(than: cluster), variables.environment != applied.environment {
+            throw CommandError(
+                description: "the nodes are another cluster than before, and have other values. To use "
+                    + "them, start rast anew. It also follows once they have the values in use.",
+                exitStatus: 1)
+        }
+        cluster = keys.cluster ?? cluster
+        let all = Set(variables.names.joined())
+        for (index, prefix) in builder.prefixes.enumerated() where variables.names[index].isEmpty {
+            let lost = applied.names[index]
+            // The last override of another prefix's variable may go.
+            if allowsEmpty || lost.isEmpty || lost.count == 1 && lost.isSubset(of: all) { continue }
+            throw CommandError(
+                description: "no key with the prefix \(quoted(prefix)) is left for it. `rast revert` brings "
+                    + "keys back, and --allow-empty permits such a restart.",
+                exitStatus: 1)
+        }
+        if variables.environment == applied.environment { applied = variables }
+        return variables
+    }
+
+    /// Asks the command to end for a restart. Returns false if it has ended by itself.
+    func stop() -> Bool {
+        guard runner.stop() else { return false }
+        printError("the keys have changed: \(runner.name) is restarted.")
+        return true
+    }
+
+    /// Starts the command with the last keys that were accepted.
+    func start() throws {
+        applied = wanted.variables
+        try runner.start(environment: applied.environment)
+    }
+}

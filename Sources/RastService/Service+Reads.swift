@@ -30,6 +30,9 @@ extension Service {
         case .afterOwnWrites:
             let guarantee = hasOwnWrites() ? ReadGuarantee.local(atLeast: Revision(0)) : .current
             read(query, guarantee, for: ticket, until: deadline)
+        case .afterKnownWrites:
+            let isSettled = replica.applied == replica.raft.log.lastIndex
+            read(query, isSettled ? .afterOwnWrites : .current, for: ticket, until: deadline)
         case .bounded(let revision, let age) where !replica.isFresh(within: age):
             let read = WaitingRead(
                 ticket: ticket, deadline: deadline, query: query, revisionMin: revision, isLocal: true,

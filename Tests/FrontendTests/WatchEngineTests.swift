@@ -150,7 +150,8 @@ struct WatchEngineTests {
     func pollAfterRestore() throws {
         put(["a"])
         let jump =
-            #"{"after":2000000000,"put":[{"key":"b","value":"","createdRevision":2,"revision":2,"version":1}]}"#
+            #"{"after":2000000000,"put":[{"key":"b","value":"","#
+            + #""createdRevision":2,"revision":2,"version":1}]}"#
         #expect(http.ask("POST", "/import", jump).status == 200)
         #expect(http.ask("GET", "/kv/a?wait=30s&after=7").status == 200)
         #expect(http.ask("GET", "/kv/a?wait=30s&after=2").status == nil)
@@ -166,6 +167,25 @@ struct WatchEngineTests {
         three.run(milliseconds: 20)
         #expect(try leader.send([], on: stream).count == 500)
         #expect(three.deliveredCount - before < 10)
+    }
+
+    @Test("watches of a burst share a round to the quorum, unless a write is under way or progress is wanted")
+    func burst() throws {
+        let three = try ThreeNodes()
+        let leader = LocalHTTP2(try #require(three.leader))
+        let stream = leader.call("Watch/Watch")
+        func needsRound(_ message: ProtobufMessage) throws -> Bool {
+            let early = try leader.send([message], on: stream).count
+            three.run(milliseconds: early == 0 ? 10 : 0)
+            #expect(try early + leader.send([], on: stream).count == 1)
+            return early == 0
+        }
+        #expect(try (0..<4).map { try needsRound(creation("w\($0)")) } == [true, false, false, false])
+        #expect(try needsRound([3: .bytes([])]))
+        _ = leader.call("KV/Put", [1: "a"])
+        #expect(try needsRound(creation("a")))
+        three.run(milliseconds: 20)
+        #expect(try needsRound(creation("b")))
     }
 
     @Test("a write waits for the client's deadline, beyond the usual 3 s")

@@ -114,7 +114,9 @@ struct PackageTests {
 
     @Test("no assignment leaks its old value")
     func leaks() {
-        let harmless: Set = ["security?.token", "key?.key", "stream?.endStatus"]
+        let harmless: Set = [
+            "security?.token", "key?.key", "stream?.end", "stream?.owesHead", "stream?.isBlocked",
+        ]
         expectNone(Rules.leakingAssignments(sources, except: harmless))
     }
 

@@ -9,8 +9,9 @@ internal import RastService
 final class EtcdWatchCall: CallHandler {
     /// They wait for the store to be current.
     private var commands: [EtcdWatchCommand]
-    /// No order of its elements may reach a message.
     private var watches: [Int64: EtcdWatcher] = [:]
+    /// Oldest first. Up to half of them may have ended.
+    private var created: [EtcdWatcher] = []
     private var nextID: Int64 = 0
     private var memoryBytes = 0
     private var progressRequests = 0
@@ -19,16 +20,19 @@ final class EtcdWatchCall: CallHandler {
     private var hasNotifiedWatches = false
     /// The commands wait for the leader's revision, which they can do without.
     private var awaitsLeader = false
+    /// Until then, further watches share the last request for that revision (rule 42).
+    private var sharesReadUntil: UInt64 = 0
     private var checkedToken: AccessToken?
     /// The messages of all its watches are written one after the other.
-    fileprivate var envelope = EtcdEnvelope()
+    @safe @exclusivity(unchecked) fileprivate var envelope = EtcdEnvelope()
 
     /// While a stream needs a leader and has none, it looks for one this often. (In nanoseconds.)
     private static let retryTime: UInt64 = 5_000_000
+    private static let sharedReadTime: UInt64 = 20_000_000
 
     init(_ commands: [EtcdWatchCommand]) { self.commands = commands }
 
-    private var orderedWatches: [EtcdWatcher] { watches.values.sorted { $0.id < $1.id } }
+    private var orderedWatches: [EtcdWatcher] { created.filter { watches[$0.id] === $0 } }
 
     // Steps -----------------------------------------------------------------------------------------------
 
@@ -100,9 +104,18 @@ final class EtcdWatchCall: CallHandler {
         }
         awaitsLeader = call.service.hasLeader
         if call.needsLeader, !awaitsLeader { return call.listen(until: call.now + Self.retryTime) }
-        // A follower's store may lack writes that were acknowledged. Without a leader it is all there is.
         call.restartTimeout()
-        call.ask(.read(.events(after: nil), awaitsLeader ? .current : .local(atLeast: Revision(0))))
+        call.ask(.read(.events(after: nil), nextGuarantee(at: call.now)))
+    }
+
+    /// A follower's store may lack writes that were acknowledged. Without a leader it is all there is.
+    ///
+    /// Go creates a watch only when it has the response for the last one. So they cannot come in a batch.
+    private func nextGuarantee(at now: UInt64) -> ReadGuarantee {
+        guard awaitsLeader else { return .local(atLeast: Revision(0)) }
+        if now < sharesReadUntil, !commands.contains(where: \.isProgress) { return .afterKnownWrites }
+        sharesReadUntil = now + Self.sharedReadTime
+        return .current
     }
 
     func checkRights(_ call: borrowing CallContext) {
@@ -150,13 +163,16 @@ final class EtcdWatchCall: CallHandler {
             nextID += 1
         }
         hasNotifiedWatches = hasNotifiedWatches || request.wantsProgress
-        watches[request.id] = EtcdWatcher(request, of: self, call)
+        let watch = EtcdWatcher(request, of: self, call)
+        watches[request.id] = watch
+        created.append(watch)
         return header.created(request.id)
     }
 
     fileprivate func remove(_ watch: EtcdWatcher, _ call: borrowing CallContext) {
         if let subscription = watch.subscription { call.unsubscribe(subscription) }
         watches[watch.id] = nil
+        if created.count > 2 * watches.count { created = orderedWatches }
         _ = hold(-watch.request.memoryBytes, call)
     }
 
@@ -179,9 +195,9 @@ final class EtcdWatchCall: CallHandler {
 private final class EtcdWatcher: EventReceiver {
     let request: EtcdWatch
     /// The subscription has this watcher until it ends.
-    private(set) var subscription: Subscription?
+    @safe @exclusivity(unchecked) private(set) var subscription: Subscription?
     /// The revision after which its client would resume it.
-    private(set) var reported: Revision
+    @safe @exclusivity(unchecked) private(set) var reported: Revision
     /// The store's revision when it was created.
     private let createdAt: Revision
     /// Its subscriptions end before it does.

@@ -24,7 +24,7 @@ enum EventGrouping {
 /// An event that has subscribers. It is encoded once for each coding, when the first of them needs that.
 final class MatchedEvent {
     let event: Event
-    private var encodings: [(key: Int, bytes: [UInt8])] = []
+    @safe @exclusivity(unchecked) private var encodings: [(key: Int, bytes: [UInt8])] = []
 
     init(_ event: Event) { self.event = event }
 

@@ -8,8 +8,8 @@ final class Topic {
     var live = SubscriptionSet()
     var scanning = SubscriptionSet()
     /// The new events that not all live subscribers have taken, and the number of those before them.
-    var events: [MatchedEvent] = []
-    var takenCount = 0
+    @safe @exclusivity(unchecked) var events: [MatchedEvent] = []
+    @safe @exclusivity(unchecked) var takenCount = 0
     /// It has events that came after the present round of turns began.
     var isTouched = false
 

@@ -44,7 +44,8 @@ extension WatchHub {
             (turns, length) = (turns + 1, max(length, feed.roundLength))
             takeTurn(subscription, &calls)
             // At least one is served, also if the thread has lost the processor for the whole slice.
-            if clocks.monotonicNanoseconds >= end { break }
+            // A turn without a send takes little more time than reading the clock.
+            if unflushed.isEmpty || turns % 16 == 0, clocks.monotonicNanoseconds >= end { break }
         }
         flushWritten(&calls)
         // Time in which other processes had the processor does not count.
@@ -112,7 +113,7 @@ extension WatchHub {
             }
             if portion.isLarge {
                 guard hasRoom(for: .max, id, &calls),
-                    let large = encode(portion, delivery.coding, id, &calls),
+                    let large = encode(portion, delivery.coding, for: subscription.waiter, &calls),
                     let bytes = large.bytes
                 else { return false }
                 (portion.bytes, portion.large) = (bytes, large)
@@ -166,8 +167,9 @@ extension WatchHub {
     /// A large portion, which may not be encoded yet; nil while there is no memory for it. In both cases the
     /// call continues later.
     private func encode(
-        _ portion: EventPortion, _ coding: any EventCoding, _ id: CallID, _ calls: inout CallTable
+        _ portion: EventPortion, _ coding: any EventCoding, for waiter: Waiter, _ calls: inout CallTable
     ) -> LargePortion? {
+        let id = waiter.id
         var large = calls.largePortions.known(portion, coding, at: calls.now)
         if large == nil {
             let bytes = portion.events.reduce(0) { $0 + coding.encodedBytesMax(of: $1.event) }
@@ -176,7 +178,10 @@ extension WatchHub {
             large = calls.largePortions.encode(portion, coding, bytesMax: bytes, at: now, time, on: host)
             calls.updateEventMemory()
         }
-        if let large, large.bytes == nil { large.waiting.append(id) }
+        if let large, large.bytes == nil {
+            large.waiting.append(id)
+            waiter.awaitedPortion = large
+        }
         return large
     }
 
@@ -199,6 +204,8 @@ extension WatchHub {
 
     /// Continues the stalled subscribers of a call, as far as it takes their events.
     func resume(_ waiter: Waiter, _ calls: inout CallTable) {
+        let awaited = waiter.awaitedPortion.take()
+        defer { withExtendedLifetime(awaited) {} }
         guard !waiter.stalled.isEmpty, calls.service.endOfStreams?.lacksOnlyLeader != false else { return }
         while let subscription = waiter.stalled.popFirst() {
             subscription.isStalled = false

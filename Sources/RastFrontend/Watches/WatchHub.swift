@@ -19,7 +19,7 @@ final class WatchHub {
     /// The subscriptions whose calls did not take their backlog, with the moment at which it is dropped.
     var expiring: Deque<(subscription: Subscription, at: UInt64)> = []
     /// The waiters with unflushed events of the present slice.
-    var unflushed: [Waiter] = []
+    @safe @exclusivity(unchecked) var unflushed: [Waiter] = []
     /// The last portion of any number of events. The next subscriber of its topic mostly needs the same.
     var lastPortion: (portion: EventPortion, topic: Topic, coding: Int, backlogCount: Int)?
     var health = StreamHealth()
@@ -154,7 +154,7 @@ final class WatchHub {
     func leave(_ waiter: Waiter) {
         if exchange(&waiter.isEnded, with: true) { return }
         for subscription in exchange(&waiter.subscriptions, with: []) { cancel(subscription) }
-        (waiter.stalled, waiter.awaitedProgress) = ([], nil)
+        (waiter.stalled, waiter.awaitedProgress, waiter.awaitedPortion) = ([], nil, nil)
         waiterCount -= 1
         if waiters.count > 2 * waiterCount { waiters.removeAll { $0.isEnded } }
     }

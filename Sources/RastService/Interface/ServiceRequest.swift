@@ -178,6 +178,8 @@ public enum ReadGuarantee: Equatable, Sendable {
     case confirmed(isLocal: Bool)
     /// It is this node's own, and has all writes that this node has answered.
     case afterOwnWrites
+    /// The same, and it has all writes in this node's log.
+    case afterKnownWrites
 
     /// Linearizable, for state that only the leader has.
     public static var onLeader: Self { .linearizable(atLeast: Revision(0), requestsReadIndex: false) }

@@ -116,7 +116,7 @@ public struct Service: ~Copyable {
         state.clusterTime = max(replica.clusterTime, replica.store.clusterTime)
         if replica.stateIntegrity != .trusted {
             state.endOfStreams = noLeader(.divergedState)
-        } else if state.endOfStreams != nil || now >= health.nextReview {
+        } else if state.endOfStreams != nil || state.isRemoved || now >= health.nextReview {
             state.endOfStreams = reviewHealth().map { noLeader(NoLeaderReason($0)) }
         }
         // A store that is being replaced must not open the node.

@@ -32,8 +32,8 @@ internal import RastWire
 
     // The request -----------------------------------------------------------------------------------------
 
-    var request: Request { @inline(__always) _read { yield call.request } }
-    var message: RequestMessage { @inline(__always) _read { yield call.message } }
+    var request: Request { @inline(__always) get { call.request } }
+    var message: RequestMessage { @inline(__always) get { call.message } }
     var key: ByteSlice { call.key }
     var body: ByteSlice { call.message.body ?? ByteSlice([]) }
     var caller: Caller? { call.caller }
@@ -60,8 +60,8 @@ internal import RastWire
 
     // The node --------------------------------------------------------------------------------------------
 
-    var service: ServiceState { @inline(__always) _read { yield calls.service } }
-    var settings: FrontendSettings { @inline(__always) _read { yield calls.settings } }
+    var service: ServiceState { @inline(__always) get { calls.service } }
+    var settings: FrontendSettings { @inline(__always) get { calls.settings } }
     var access: AccessControl { calls.access }
     var host: any FrontendHost { calls.host }
     var shares: MemoryBudget { calls.shares }

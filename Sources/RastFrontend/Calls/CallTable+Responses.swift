@@ -114,10 +114,15 @@ extension CallTable {
     }
 
     mutating func append(_ id: CallID, _ response: Response) {
-        if case .message(let message, let written) = response, !calls[id].speaksGRPC {
+        switch response {
+        case .message(let message, _) where calls[id].speaksGRPC:
+            calls[id].sink.buffer.append(whole: message.joined)
+            calls[id].stream?.end = .success
+            count(id, status: 200)
+        case .message(let message, let written):
             writer(id).append(etcd: message.joined, written: written, to: &calls[id].sink.buffer.bytes)
             count(id, status: 200)
-        } else {
+        case .http, .error:
             let encoded = encoder(id).encode(response)
             calls[id].sink.buffer.append(whole: encoded.text.joined)
             calls[id].stream?.end = encoded.end

@@ -2425,6 +2425,7 @@ components:
           additionalProperties: false
           properties:
             id: { type: string, description: 'The cluster''s id, if it has one already.' }
+            name: { type: string, description: 'The value of this node''s `--cluster-name`, if it is given.' }
             leader: { $ref: '#/components/schemas/Place', description: Omitted if no leader is known. }
             nextMemberId: { type: integer, format: int64, description: An id that no member has or had. }
             format:

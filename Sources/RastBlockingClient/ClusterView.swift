@@ -50,6 +50,7 @@ public struct NodeStatus: Sendable {
     /// The node's condition as in the HTTP API: `whole`, `disk_full`, …
     public let condition: String?
     public let clusterID: String?
+    public let clusterName: String?
     public let leader: UInt64?
     /// The leader's URL, as the node knows it.
     public let leaderURL: String?
@@ -76,6 +77,7 @@ public struct NodeStatus: Sendable {
         url = node["url"]?.string ?? ""
         condition = node["condition"]?.string
         clusterID = document["cluster"]?["id"]?.string
+        clusterName = document["cluster"]?["name"]?.string
         leader = document["cluster"]?["leader"]?["id"]?.number
         leaderURL = document["cluster"]?["leader"]?["url"]?.string
         leaderContactMilliseconds = document["raft"]?["lastLeaderContactMs"]?.number

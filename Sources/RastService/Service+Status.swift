@@ -17,6 +17,7 @@ extension Service {
         status.condition = NodeCondition(view)
         status.uptimeSeconds = (now - meters.startedAt).milliseconds / 1_000
         status.clusterID = view.cluster?.description
+        status.clusterName = settings.clusterName
         status.leader = view.leader.flatMap { leader in
             peer(leader).map { Status.NodeAddress(id: leader.rawValue, url: $0.clientURL) }
         }

@@ -167,6 +167,7 @@ public struct ServiceSettings: Sendable {
     /// For `/status` and messages.
     public var version = ""
     public var dataPath = ""
+    public var clusterName: String?
 
     public init() {}
 }

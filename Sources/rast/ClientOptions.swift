@@ -20,7 +20,9 @@ struct ClientOptions: ParsableArguments {
 
     static let endpointDefault = "http://127.0.0.1:8001"
     static var endpointsHelp: ArgumentHelp {
-        .value("url,url", "URLs of one or more nodes (default: RAST_ENDPOINTS, or else \(endpointDefault)).")
+        .value(
+            "url,url",
+            "URLs of one or more nodes (default: RAST_ENDPOINTS, the context, or \(endpointDefault)).")
     }
     private static let timeoutDefault = "5s"
 
@@ -143,6 +145,19 @@ func keyBytes(_ text: String, isWritten: Bool = false) throws(UsageError) -> [UI
 
 /// A key in quotes, for messages.
 func quoted(_ key: [UInt8]) -> String { "\"\(printable(key, charactersMax: 100))\"" }
+
+/// The first keys in quotes, for messages.
+func keyNames(_ keys: [[UInt8]]) -> String {
+    (keys.prefix(10).map(quoted) + (keys.count > 10 ? ["…"] : [])).joined(separator: ", ")
+}
+
+/// Warns of a prefix such as `shop`, whose slash was probably forgotten.
+func warnOfMissingSlash(after prefix: [UInt8], _ consequence: @autoclosure () -> String) {
+    guard let last = String(decoding: prefix, as: UTF8.self).last, last.isLetter || last.isNumber else {
+        return
+    }
+    printError("\(consequence()): did you mean the prefix \(quoted(prefix + "/".utf8))?")
+}
 
 /// A number of keys in words.
 func keyCount(_ count: some BinaryInteger) -> String { count == 1 ? "1 key" : "\(count) keys" }

@@ -1,20 +1,58 @@
-// Adapts the words of the command line for the parser: negative numbers, and names of commands.
+// Adapts the words of the command line for the parser: their order, negative numbers, and names of commands.
 internal import Glibc
 internal import RastServer
 
 /// The words of a command line, as the parser gets them.
 enum CommandLineWords {
     /// Commands whose arguments are free text, and may be negative numbers.
-    private static let textCommands: Set = ["get", "put", "delete", "list", "watch", "history", "revert"]
+    private static let textCommands: Set = [
+        "get", "put", "edit", "delete", "list", "watch", "history", "revert",
+    ]
     /// The arguments before `--`, for commands that run another one.
     private static let argumentNames = ["lock": ["NAME"], "exec": ["PREFIX"], "register": ["KEY", "VALUE"]]
     /// Before a word that is an argument, though it begins with a dash. No argument of a process has a NUL.
     private static let mark: Character = "\0"
 
+    /// The options that may come before the command. Each has a value.
+    private static let globalOptions: Set<Substring> = [
+        "--context", "--endpoints", "--timeout", "--token-file", "--cacert", "--cert", "--cert-key", "--key",
+        "--output",
+    ]
+    private static let commandsWithSubcommands: Set = ["members", "token", "cert", "context"]
+
+    /// Moves global options behind the command and its subcommand, and writes `-o` as `--output`.
+    static func withCommandFirst(_ words: [String]) -> [String] {
+        let end = words.firstIndex(of: "--") ?? words.endIndex
+        var rest = (words[..<end].map(withLongOutput) + words[end...])[...]
+        var (path, options) = ([String](), [String]())
+        while let word = rest.first {
+            if globalOptions.contains(word.prefix { $0 != "=" }) {
+                let count = word.contains("=") ? 1 : 2
+                options += rest.prefix(count)
+                rest = rest.dropFirst(count)
+                continue
+            }
+            if word.hasPrefix("-") { break }
+            path.append(rest.removeFirst())
+            guard path.count == 1, commandsWithSubcommands.contains(word) else { break }
+        }
+        return path + options + rest
+    }
+
+    /// kubectl also takes `-o=json` and `-ojson`.
+    private static func withLongOutput(_ word: String) -> String {
+        if word == "-o" || word.hasPrefix("-o=") { return "--output" + word.dropFirst(2) }
+        return ["-ojson", "-otext", "-oyaml"].contains(word) ? "--output=" + word.dropFirst(2) : word
+    }
+
     /// Prepares the words for the parser.
     ///
     /// - Throws: `UsageError` if the first word is no command, with the one that was probably meant.
     static func prepared(_ words: [String], commands: [String]) throws(UsageError) -> [String] {
+        if let first = words.first, globalOptions.contains(first.prefix { $0 != "=" }) {
+            throw UsageError(
+                "A command is missing after \(first.prefix { $0 != "=" }) and its value; see `rast --help`.")
+        }
         guard let command = words.first, !command.hasPrefix("-") else { return words }
         guard commands.contains(command) || command == "help" else {
             let wrong = "There is no command \"\(command)\""
@@ -120,7 +158,7 @@ enum CommandLineWords {
         "info": "status", "ping": "health", "check": "health", "transaction": "txn", "subscribe": "watch",
         "follow": "watch", "dump": "backup", "save": "backup", "migrate": "import",
         "load": "bench", "benchmark": "bench", "leader": "transfer-leader", "simulator": "simulate",
-        "version": "--version", "tls": "cert", "certificate": "cert",
+        "version": "--version", "tls": "cert", "certificate": "cert", "config": "context", "login": "context",
         "undo": "revert", "rollback": "revert", "versions": "history", "purge": "history",
     ]
 

@@ -22,6 +22,8 @@ struct Rast: ParsableCommand {
               rast status --watch            show the leader and all members
               rast backup FILE               save the store
 
+            Options that select a cluster, and -o json, may also come before the command.
+
             SHELL COMPLETIONS:
               rast --generate-completion-script bash \\
                 > ~/.local/share/bash-completion/completions/rast
@@ -38,6 +40,7 @@ struct Rast: ParsableCommand {
                 subcommands: [
                     GetCommand.self,
                     PutCommand.self,
+                    EditCommand.self,
                     DeleteCommand.self,
                     ListCommand.self,
                     WatchCommand.self,
@@ -57,6 +60,7 @@ struct Rast: ParsableCommand {
                 subcommands: [
                     DevCommand.self,
                     ServeCommand.self,
+                    ContextCommand.self,
                     StatusCommand.self,
                     HealthCommand.self,
                     MembersCommand.self,
@@ -67,6 +71,7 @@ struct Rast: ParsableCommand {
                 subcommands: [
                     CertCommand.self,
                     TokenCommand.self,
+                    WhoamiCommand.self,
                 ]),
             CommandGroup(
                 name: "Data",
@@ -86,10 +91,13 @@ struct Rast: ParsableCommand {
                 ]),
         ])
 
+    /// The arguments of the process, with the command first.
+    private static let words = CommandLineWords.withCommandFirst(Array(CommandLine.arguments.dropFirst()))
+
     /// Replaces the parser's own `main`: usage errors exit with 2, and each error takes one line.
     static func main() {
         do {
-            var arguments = HelpText.replacingLongOption(in: Array(CommandLine.arguments.dropFirst()))
+            var arguments = HelpText.replacingLongOption(in: words)
             if arguments.first == "serve" { arguments = try ServeOptions.completed(arguments) }
             arguments = try CommandLineWords.prepared(
                 arguments, commands: configuration.subcommands.compactMap { $0.configuration.commandName })
@@ -120,7 +128,6 @@ struct Rast: ParsableCommand {
     /// The parser's error and a hint at the right `--help`, without the usage text.
     private static func oneLine(_ error: any Error) -> String {
         let lines = message(for: error).split(separator: "\n").map { String($0) }
-        let words = Array(CommandLine.arguments.dropFirst())
         let problem = lines.joined(separator: " ")
         if let correction = CommandLineWords.correction(of: problem, words) { return correction }
         let text = CommandLineWords.completed(problem, words)

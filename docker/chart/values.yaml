@@ -3,6 +3,9 @@
 # The number of nodes: 3, 5 or 7. Changing it changes the members. 0 stops the cluster, and keeps its data.
 replicas: 3
 
+# Shown by the dashboard and by commands, such as production. Empty: NAMESPACE/NAME.
+clusterName: ""
+
 image:
   # The name in your registry.
   repository: rast

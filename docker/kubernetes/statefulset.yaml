@@ -98,6 +98,8 @@ spec:
             # Names that end in `svc` resolve in all namespaces, with any cluster domain.
             - name: PEER_DOMAIN
               value: rast-peers.$(NAMESPACE).svc
+            - name: RAST_CLUSTER_NAME
+              value: "$(NAMESPACE)/rast"
             # For node.sh, and for `kubectl exec`.
             - name: RAST_ENDPOINTS
               value: https://localhost:8001

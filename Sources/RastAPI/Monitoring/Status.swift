@@ -71,6 +71,8 @@ public struct Status: Sendable, Equatable {
     public var condition = NodeCondition.healthy
     /// The cluster's id, once it has one.
     public var clusterID: String?
+    /// The value of this node's `--cluster-name`.
+    public var clusterName: String?
     public var leader: NodeAddress?
     public var term: UInt64 = 0
 

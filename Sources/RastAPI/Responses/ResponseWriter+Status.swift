@@ -57,6 +57,7 @@ extension Status {
         }
         json.object("cluster") {
             $0.field("id", clusterID)
+            $0.field("name", clusterName)
             if let leader { $0.object("leader", leader.write) }
             $0.field("term", term)
             $0.field("nextMemberId", nextMemberID)

@@ -58,6 +58,7 @@ extension NodeConfiguration {
         settings.diskReserveBytes = UInt64(diskReserveBytes)
         settings.version = version
         settings.dataPath = data
+        settings.clusterName = clusterName
         if !security.allowsInsecurePeers {
             let isUnguarded = !security.authenticatesPeers && peers.count == 1 && join == nil
             settings.peerProof =

@@ -26,6 +26,8 @@ public struct NodeConfiguration: Sendable {
     /// No newer format is activated.
     public var heldFormat: FormatVersion?
     public var data: String
+    /// A label for people. It is not stored, and nodes do not compare it.
+    public var clusterName: String?
     public var heartbeat = Defaults.heartbeat
     public var electionTimeout = Defaults.electionTimeout
     public var valueBytesMax = Defaults.valueBytesMax
@@ -161,6 +163,12 @@ public struct NodeConfiguration: Sendable {
                     + "(\(heartbeat.milliseconds)ms).")
         }
         try checkSizes()
+        if let name = clusterName?.unicodeScalars,
+            !(1...128).contains(name.count)
+                || name.contains(where: { [.control, .format].contains($0.properties.generalCategory) })
+        {
+            throw UsageError("--cluster-name expects 1 to 128 characters, without control characters.")
+        }
         if !ProcessSettings.ioThreadsRange.contains(process.ioThreads ?? 0) {
             throw UsageError(
                 "--io-threads expects auto, or 0 to \(ProcessSettings.ioThreadsRange.upperBound).")

@@ -79,6 +79,7 @@ extension NodeConfiguration {
         Flag("--join", \.join),
         Flag("--hold-format", \.heldFormat),
         Flag("--data", \.data),
+        Flag("--cluster-name", \.clusterName),
         Flag("--heartbeat", \.heartbeat),
         Flag("--election-timeout", \.electionTimeout),
         Flag("--max-value-size", \.valueBytesMax),

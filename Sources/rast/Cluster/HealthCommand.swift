@@ -1,6 +1,7 @@
 // `rast health`: probes one node, for container health checks.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastServer
 
 struct HealthCommand: ParsableCommand {
@@ -30,32 +31,39 @@ struct HealthCommand: ParsableCommand {
     var ready = false
     @Option(help: .time("The time limit for the response."))
     var timeout = "2s"
+    @Option(help: "text: a sentence; json: an object, also for a node that fails the check.")
+    var output = OutputFormat.text
     @OptionGroup(title: "Security") var credentials: CredentialOptions
 
     func run() throws {
         let endpoint = try chosenEndpoint()
         let request = ClientRequest(.get, path: ready ? "/readyz" : "/livez")
         let time = try ClientOptions.nanoseconds(timeout)
-        switch ClusterClient.send(request, to: endpoint, timeoutNanoseconds: time) {
-        case .success(let response) where response.isSuccess:
-            try writeLine("\(endpoint) \(ready ? "is ready" : "is alive")")
-        case .success(let response):
-            throw failed("\(endpoint) is not \(ready ? "ready" : "healthy"): \(response.errorText)")
-        case .failure(let failure) where failure.cause == .rejected:
-            throw failed(ClientError.rejected(failure).description)
-        case .failure(let failure):
-            throw failed(
-                "\(endpoint) is not reached: \(failure.reason). Start that node, or give another URL.")
+        let problem: String? =
+            switch ClusterClient.send(request, to: endpoint, timeoutNanoseconds: time) {
+            case .success(let response) where response.isSuccess: nil
+            case .success(let response):
+                "\(endpoint) is not \(ready ? "ready" : "healthy"): \(response.errorText)"
+            case .failure(let failure) where failure.cause == .rejected:
+                ClientError.rejected(failure).description
+            case .failure(let failure):
+                "\(endpoint) is not reached: \(failure.reason). Start that node, or give another URL."
+            }
+        if output == .json {
+            let report = JSONWriter.line {
+                $0.field("url", endpoint.description)
+                $0.field(ready ? "ready" : "alive", problem == nil)
+                $0.field("error", problem)
+            }
+            try writeOutput(report)
         }
+        if let problem { throw failed(problem) }
+        if output == .text { try writeLine("\(endpoint) \(ready ? "is ready" : "is alive")") }
     }
 
     private func chosenEndpoint() throws(UsageError) -> Endpoint {
-        guard let url else {
-            // Never empty: parsing rejects an empty list.
-            return try credentials.endpoints(endpoints)[0]
-        }
-        if endpoints != nil { throw UsageError("URL and --endpoints exclude each other.") }
-        let credentials = try credentials.load()
-        return try checkedURL(in: "URL", Endpoint(url, credentials: credentials))
+        if url != nil, endpoints != nil { throw UsageError("URL and --endpoints exclude each other.") }
+        // Never empty: parsing rejects an empty list.
+        return try credentials.endpoints(url ?? endpoints, in: url == nil ? "--endpoints" : "URL")[0]
     }
 }

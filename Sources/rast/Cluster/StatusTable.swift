@@ -88,7 +88,10 @@ struct StatusTable {
 
     private var cluster: String {
         guard let id = latest?.clusterID else { return latest == nil ? "Cluster unknown" : "No cluster yet" }
-        return clean("Cluster \(id)" + (view.format.map { ", \($0)" } ?? ""))
+        // Each node has its own option, so the names differ while it is changed.
+        let names = Set(view.rows.compactMap(\.status?.clusterName)).sorted().map { "\"\($0)\"" }
+        let label = names.isEmpty ? id : "\(names.joined(separator: " or ")), id \(id)"
+        return clean("Cluster \(label)" + (view.format.map { ", \($0)" } ?? ""))
     }
 
     /// Only the operator knows which cluster has the right data.

@@ -51,6 +51,8 @@ enum KeySelection {
         let given: KeyValuePairs = [
             "--endpoints": cluster.endpoints, "--token-file": credentials.tokenFile,
             "--cacert": credentials.cacert, "--cert": credentials.cert, "--cert-key": credentials.certKey,
+            // The user may switch to another context before pasting the command.
+            "--context": (try? credentials.context(for: cluster.endpoints))?.name,
         ]
         let options = given.flatMap { name, value -> [String] in
             value.map { $0.hasPrefix("-") ? ["\(name)=\($0)"] : [name, $0] } ?? []

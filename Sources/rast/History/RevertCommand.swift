@@ -41,6 +41,7 @@ struct RevertCommand: ParsableCommand {
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
+        if prefix || all, !dryRun { options.nameCluster(before: "reverting") }
         let keys = try KeySelection(name, isPrefix: prefix, isAll: all)
         let moment = try PastMoment(to, option: "--to")
         var client = try options.client()

@@ -89,6 +89,7 @@ struct DeleteCommand: ParsableCommand {
             throw UsageError(
                 "--prefix expects the beginning of keys, such as flags/. --all deletes every key.")
         }
+        if !dryRun { options.nameCluster(before: "deleting") }
         var client = try options.client()
         if dryRun { return try showKeys(prefix, with: &client) }
         var deleted = DeletedKeys()

@@ -127,12 +127,11 @@ struct CreateNodeCommand: ParsableCommand {
                     + "not \(quoted(Array(wrong.utf8))).")
         }
         let name = name ?? first.replacing("*", with: "wildcard").filter { $0 != "[" && $0 != "]" }
-        let (ca, certificate, key) = try options.issue(.node(hosts: hosts), name: name)
+        _ = try options.issue(.node(hosts: hosts), name: name)
         try writeLine(
             """
-            Use it with:
-              rast serve --tls-cert \(certificate) --tls-key \(key) \\
-                --peer-tls-cert \(certificate) --peer-tls-key \(key) --peer-tls-ca \(ca) …
+            Copy these two files and ca.pem to a folder of the node, and use it with:
+              rast serve --certs \(shellWord(options.dir)) …
             """)
     }
 }

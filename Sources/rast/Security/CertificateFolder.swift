@@ -24,14 +24,7 @@ struct CertificateFolder: ~Copyable {
     static let certificateDays = 730
 
     init(_ path: String, creating: Bool = false) throws(StartFailure) {
-        if creating {
-            for end in path.indices.dropFirst().filter({ path[$0] == "/" }) + [path.endIndex] {
-                let folder = String(path[..<end])
-                if mkdir(folder, 0o755) != 0, errno != EEXIST {
-                    throw StartFailure("Cannot create \(folder): \(String(cString: strerror(errno))).")
-                }
-            }
-        }
+        if creating { try createFolders(path, mode: 0o755) }
         let raw = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard raw >= 0 else {
             let code = errno
@@ -115,6 +108,16 @@ struct CertificateFolder: ~Copyable {
 extension Certificate {
     /// Its use in one word.
     var kind: String { isAuthority ? "ca" : isForServers ? "node" : "client" }
+}
+
+/// Creates a folder, and those above it that are missing.
+func createFolders(_ path: String, mode: mode_t) throws(StartFailure) {
+    for end in path.indices.dropFirst().filter({ path[$0] == "/" }) + [path.endIndex] {
+        let folder = String(path[..<end])
+        if mkdir(folder, mode) != 0, errno != EEXIST {
+            throw StartFailure("Cannot create \(folder): \(String(cString: strerror(errno))).")
+        }
+    }
 }
 
 /// Unpredictable bytes as hexadecimal digits.

@@ -19,7 +19,7 @@ struct TokenCommand: ParsableCommand {
             With --file, they change a file for `rast serve --tokens FILE` instead. Each node needs a copy.
 
             EXAMPLES:
-              rast token create root --admin > root.token
+              rast token create root --admin --to root.token
               export RAST_TOKEN_FILE=root.token
               rast token create ci --grant app/:rw --lock deploy --expires 90d
               rast token create api --certificate api.example.com --grant app/:r
@@ -57,9 +57,17 @@ private struct CreateToken: ParsableCommand {
     var certificate: String?
     @Option(help: .time("The end of its validity: 12h, 90d, 2027-01-01 or 2027-01-01T00:00:00Z."))
     var expires: String?
+    @Option(help: .file("Write the secret to this new file, which only you can read."), completion: .file())
+    var to: String?
+    @Option(help: "text: the secret; json: an object with the name, and the secret in \"token\".")
+    var output = OutputFormat.text
     @OptionGroup var options: TokenOptions
 
     func run() throws {
+        try refuse("--to", with: "--certificate", if: to != nil && certificate != nil)
+        if to == "" || to == "-" || to != nil && to == options.file {
+            throw UsageError("--to expects the name of a new file.")
+        }
         if lock.contains("") { throw UsageError("--lock expects a name of at least one byte.") }
         let locks = lock.map(LockCommand.keys(of:)).flatMap {
             [
@@ -75,20 +83,34 @@ private struct CreateToken: ParsableCommand {
         } catch {
             throw UsageError("The token is not valid: \(error.problem).")
         }
-        let secret: String?
-        if let file = options.file {
-            secret = try TokenFileEditor(path: file).create(token)
+        var secret: String?
+        if let to {
+            try SecretFile.write(to: to) { try create(token) ?? "" }
         } else {
-            var client = try TokensClient(options.cluster)
-            secret = try client.create(token)
+            secret = try create(token)
         }
-        if let secret { try writeLine(secret) }
+        if output == .json {
+            let report = JSONWriter.line {
+                token.write(to: &$0)
+                $0.field("token", secret)
+            }
+            try writeOutput(report)
+        } else if let secret {
+            try writeLine(secret)
+        }
         if token.grants.isEmpty, !admin, !backup {
             printError("\"\(name)\" has no --grant: it reads only /status and /metrics.")
         }
         if secret != nil, isatty(STDOUT_FILENO) == 1 {
             printError("keep this token: only its hash is stored.")
         }
+    }
+
+    /// Returns the secret; nil for a certificate's token.
+    private func create(_ token: AccessToken) throws -> String? {
+        if let file = options.file { return try TokenFileEditor(path: file).create(token) }
+        var client = try TokensClient(options.cluster)
+        return try client.create(token)
     }
 
     private static func grant(_ text: String) throws(UsageError) -> Grant {
@@ -120,6 +142,8 @@ private struct ListTokens: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "Print the names, expiry dates and grants of the tokens.")
 
+    @Option(help: "text: a table; json: an object for each token.")
+    var output = OutputFormat.text
     @OptionGroup var options: TokenOptions
 
     func run() throws {
@@ -131,18 +155,26 @@ private struct ListTokens: ParsableCommand {
             var client = try TokensClient(options.cluster)
             tokens = try client.list()
         }
+        if output == .json { return try writeOutput(tokens.flatMap { $0.encoded(as: .visible) + [0x0A] }) }
         let rows = tokens.map { token in
             let expiry = token.isExpired(at: now) ? "expired" : token.expires?.description ?? "never"
-            var rights = token.grants.map { grant in
-                let rights = (grant.mayRead ? "r" : "") + (grant.mayWrite ? "w" : "")
-                return "\(grant.isExact ? "=" : "")\(String(decoding: grant.prefix, as: UTF8.self)):\(rights)"
-            }
-            if token.mayBackUp { rights.append("backup") }
-            if token.isAdmin { rights = ["admin"] }
-            if let name = token.certificate { rights.append("(certificate \(name))") }
-            return [token.name, expiry, rights.joined(separator: " ")]
+            return [token.name, expiry, token.rightsText]
         }
         try writeTable([["NAME", "EXPIRES", "GRANTS"]] + rows)
+    }
+}
+
+extension AccessToken {
+    /// Its rights on one line, such as `app/:rw backup`.
+    var rightsText: String {
+        var rights = grants.map { grant in
+            let rights = (grant.mayRead ? "r" : "") + (grant.mayWrite ? "w" : "")
+            return "\(grant.isExact ? "=" : "")\(String(decoding: grant.prefix, as: UTF8.self)):\(rights)"
+        }
+        if mayBackUp { rights.append("backup") }
+        if isAdmin { rights = ["admin"] }
+        if let certificate { rights.append("(certificate \(certificate))") }
+        return rights.joined(separator: " ")
     }
 }
 

@@ -117,7 +117,8 @@ struct DevCommand: ParsableCommand {
 
     /// The value of RAST_ENDPOINTS with which client commands find these nodes; nil if they find them anyway.
     private func endpointsToExport(_ urls: [String]) -> String? {
-        let found = environmentValue("RAST_ENDPOINTS") ?? ClientOptions.endpointDefault
+        let hasContext = environmentValue("RAST_CONTEXT") != nil || (try? ContextFile.read())?.current != nil
+        let found = environmentValue("RAST_ENDPOINTS") ?? (hasContext ? "" : ClientOptions.endpointDefault)
         return urls.contains(found) || found == urls.joined(separator: ",")
             ? nil : urls.joined(separator: ",")
     }

@@ -50,6 +50,9 @@ struct ServeCommand: ParsableCommand {
     var peers: String?
     @Option(help: .value("dir", "The data directory. It is created if it does not exist."))
     var data: String
+    @Option(
+        help: .value("name", "A name for people, such as production. The dashboard and commands show it."))
+    var clusterName: String?
     @Option(help: .time("The interval between a leader's heartbeats."))
     var heartbeat = Self.text(NodeConfiguration.Defaults.heartbeat)
     @Option(help: .time("A node campaigns after one to two times this time without a leader."))
@@ -180,12 +183,18 @@ struct ServeCommand: ParsableCommand {
         let address = try Self.listenAddress(listen, for: "--listen")
         var url: BaseURL?
         if let advertise { url = try BaseURL(advertise, for: "--advertise") }
+        let node = try RastServer.NodeConfiguration.nodeID(
+            id == "hostname" ? try hostNumber() : id ?? "1", for: "--id")
+        let peers = try peers.map(RastServer.NodeConfiguration.peers) ?? []
+        var peerURL = peers.first { $0.id == node }?.url
+        if let text = members.advertisePeer { peerURL = try BaseURL(text, for: "--advertise-peer") }
+        // With its own certificate for clients, the node needs that of --certs only for its peers.
+        let urls = [peerURL, security.tlsCert == nil || peerURL == nil ? url : nil].compactMap { $0 }
+        let hosts = urls.isEmpty ? [address.locallyReachable.host] : Set(urls.map(\.place.host)).sorted()
         var configuration = try RastServer.NodeConfiguration(
-            node: try RastServer.NodeConfiguration.nodeID(
-                id == "hostname" ? try hostNumber() : id ?? "1", for: "--id"),
-            listen: address, advertise: url,
-            peers: try peers.map(RastServer.NodeConfiguration.peers) ?? [], data: data,
-            security: try security.settings())
+            node: node, listen: address, advertise: url, peers: peers, data: data,
+            security: try security.settings(hosts: hosts, id: "\(node)"))
+        configuration.clusterName = clusterName
         configuration.heartbeat = try time(heartbeat, for: "--heartbeat")
         configuration.electionTimeout = try time(electionTimeout, for: "--election-timeout")
         // etcd's flags of these names count milliseconds.

@@ -5,6 +5,11 @@ internal import RastNetwork
 internal import RastServer
 
 struct ServeSecurityOptions: ParsableArguments {
+    @Option(
+        help: .value(
+            "dir", "TLS for clients and peers, from the CA and this node's certificate of `rast cert`."),
+        completion: .directory)
+    var certs: String?
     @Option(help: .file("The certificate for clients, followed by its chain, in PEM. Turns on HTTPS."))
     var tlsCert: String?
     @Option(help: .file("The key of --tls-cert."))
@@ -37,12 +42,19 @@ struct ServeSecurityOptions: ParsableArguments {
     @Flag(help: "Accept peers without a proof, also on other machines.")
     var insecurePeers = false
 
-    func settings() throws(UsageError) -> SecuritySettings {
+    /// `hosts` and `id` identify this node's certificate in `--certs`.
+    func settings(hosts: [String], id: String) throws(UsageError) -> SecuritySettings {
+        var files: NodeCertificateFiles?
+        if let certs { files = try NodeCertificateFiles.find(in: certs, hosts: hosts, id: id) }
+        // A certificate of its own, such as a public one for clients, does not take the folder's key.
         var settings = SecuritySettings()
         settings.clientTLS = SecuritySettings.TLSFiles(
-            certificate: tlsCert, key: tlsKey, authority: tlsClientCa)
+            certificate: tlsCert ?? files?.certificate, key: tlsKey ?? (tlsCert == nil ? files?.key : nil),
+            authority: tlsClientCa)
         settings.peerTLS = SecuritySettings.TLSFiles(
-            certificate: peerTlsCert, key: peerTlsKey, authority: peerTlsCa)
+            certificate: peerTlsCert ?? files?.certificate,
+            key: peerTlsKey ?? (peerTlsCert == nil ? files?.key : nil),
+            authority: peerTlsCa ?? files?.authority)
         settings.peerNames = peerAllowName.flatMap { Notation.list($0, itemsHaveSpaces: true) }
         settings.peerSecretFile = peerSecretFile
         settings.tokensFile = tokens

@@ -23,6 +23,10 @@ struct LogCommand: ParsableCommand {
 
     @Argument(help: .value("data-dir", "A node's data directory."))
     var folder: String
+    @Option(help: "The only format.")
+    var output = LogOutput.json
+
+    enum LogOutput: String, ExpressibleByArgument, CaseIterable { case json }
 
     func run() throws {
         let directory = try DataDirectory.openToRead(folder)

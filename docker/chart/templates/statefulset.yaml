@@ -95,6 +95,8 @@ spec:
             # Names that end in `svc` resolve in all namespaces, with any cluster domain.
             - name: PEER_DOMAIN
               value: {{ $name }}-peers.$(NAMESPACE).svc
+            - name: RAST_CLUSTER_NAME
+              value: {{ .Values.clusterName | default (printf "$(NAMESPACE)/%s" $name) | quote }}
             # For node.sh, and for `kubectl exec`.
             - name: RAST_ENDPOINTS
               value: https://localhost:8001

@@ -128,7 +128,8 @@ let package = Package(
             "RastNode",
             ["RastServer", "RastNetwork", "RaftCore", .product(name: "Logging", package: "swift-log")]),
         target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastNetwork", "RastTLS"]),
-        target("RastImport", ["RastBlockingClient", "RastJSON", "RastNetwork"]),
+        .systemLibrary(name: "CRastYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
+        target("RastImport", ["RastBlockingClient", "RastJSON", "RastNetwork", "CRastYAML"]),
         target(
             "RastLoad",
             [
@@ -207,7 +208,7 @@ let package = Package(
             dependencies: [
                 "RastEtcdAPI", "RastAPI", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue",
                 "RastReplica", "RastSnapshot", "RastWire", "RastAccess", "RastService", "RastFrontend",
-                "RastSimulation",
+                "RastSimulation", "RastImport",
             ],
             path: "Fuzz/Targets", swiftSettings: common),
         .testTarget(name: "FuzzTests", dependencies: ["FuzzTargets"], swiftSettings: common),

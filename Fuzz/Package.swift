@@ -1,5 +1,5 @@
 // swift-tools-version: 6.3
-// Fuzzing with libFuzzer: the deterministic modules with instrumentation, and a driver (see scripts/fuzz).
+// Fuzzing with libFuzzer: the decoders with instrumentation, and a driver (see scripts/fuzz).
 import PackageDescription
 
 /// The settings of the main manifest, except for those of optimization.
@@ -11,8 +11,10 @@ let common: [SwiftSetting] = [
 ]
 let deterministic: [SwiftSetting] = common + [.strictMemorySafety()]
 
-func target(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-    .target(name: name, dependencies: dependencies, path: "Modules/\(name)", swiftSettings: deterministic)
+func target(
+    _ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = deterministic
+) -> Target {
+    .target(name: name, dependencies: dependencies, path: "Modules/\(name)", swiftSettings: settings)
 }
 
 let package = Package(
@@ -65,12 +67,21 @@ let package = Package(
                 "CRastNghttp2",
                 .product(name: "HeapModule", package: "swift-collections"),
             ]),
+        // The readers of files, and the modules that they need to compile.
+        .target(name: "CRastLinux", path: "Modules/CRastLinux"),
+        .systemLibrary(name: "CRastOpenSSL", path: "Modules/CRastOpenSSL", pkgConfig: "openssl"),
+        .systemLibrary(name: "CRastYAML", path: "Modules/CRastYAML", pkgConfig: "yaml-0.1"),
+        target("RastTLS", ["CRastOpenSSL"], settings: common),
+        target("RastNetwork", ["CRastLinux", "RastIO", "RastTLS"], settings: common),
+        target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastNetwork", "RastTLS"], settings: common),
+        target(
+            "RastImport", ["RastBlockingClient", "RastJSON", "RastNetwork", "CRastYAML"], settings: common),
         .target(
             name: "FuzzTargets",
             dependencies: [
                 "RastEtcdAPI", "RastAPI", "RastAccess", "RaftCore", "RastHTTP", "RastJSON", "RastJournal",
                 "RastKeyValue", "RastReplica", "RastSnapshot", "RastWire", "RastService", "RastFrontend",
-                "RastSimulation",
+                "RastSimulation", "RastImport",
             ],
             path: "Targets", swiftSettings: common),
         .executableTarget(

@@ -10,7 +10,8 @@ FROM swift:6.3-bookworm AS build
 # The packages of scripts/setup that the base image lacks.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends libdeflate-dev libnghttp2-dev libssl-dev pkg-config zlib1g-dev \
+    && apt-get install --yes --no-install-recommends \
+        libdeflate-dev libnghttp2-dev libssl-dev libyaml-dev pkg-config zlib1g-dev \
     && rm -rf /var/lib/apt/lists/*
 
 WORKDIR /rast

@@ -35,6 +35,8 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
     case protobuf
     /// A whole node that receives arbitrary frames of HTTP/2.
     case frames
+    /// The files of `rast import` in each format, and their export.
+    case files
 
     public func feed(_ bytes: [UInt8]) throws(Contradiction) {
         switch self {
@@ -53,6 +55,7 @@ public enum FuzzTarget: String, CaseIterable, Sendable {
         case .conversations: try feedConversations(bytes)
         case .protobuf: try feedProtobuf(bytes)
         case .frames: try feedFrames(bytes)
+        case .files: try feedFiles(bytes)
         }
     }
 }

@@ -29,8 +29,21 @@ public struct JSONFile: Sendable {
             _ = try JSONValue(parsing: text)
             return nil
         } catch {
-            return "\(position(of: error.offset)): \(error.problem.message)."
+            let cause = extensionOfJSON(at: error.offset).map {
+                ". JSON has no \($0), unlike its dialects JSONC or JSON5"
+            }
+            return "\(position(of: error.offset)): \(error.problem.message)\(cause ?? "")."
         }
+    }
+
+    /// The name of a common extension of JSON that begins at the offset of an error.
+    private func extensionOfJSON(at offset: Int) -> String? {
+        let rest = text.dropFirst(offset)
+        if ["//", "/*", "#"].contains(where: { rest.starts(with: $0.utf8) }) { return "comments" }
+        if rest.starts(with: "NaN".utf8) || rest.starts(with: "Infinity".utf8) { return "NaN or Infinity" }
+        if rest.first == UInt8(ascii: "'") { return "single quotes" }
+        let isEnd = rest.first == UInt8(ascii: "}") || rest.first == UInt8(ascii: "]")
+        return isEnd && text.prefix(offset).last { $0 > 0x20 } == UInt8(ascii: ",") ? "trailing comma" : nil
     }
 
     /// Adds file, line and column to a node's error about this text.

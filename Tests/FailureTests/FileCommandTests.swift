@@ -47,9 +47,9 @@ extension Failures {
                 rast put a/x 1; rast put a/y ''; rast export >before; api /kv?prefix=a/ >page
                 api /v3/kv/range -d '{"key":"YS8=","range_end":"YTA="}' >range
                 """)
-            for dump in ["page", "range"] {
+            for (dump, format) in [("page", "json"), ("range", "yaml")] {
                 try shell.run("rast import \(dump) --prefix a/ --prune", 1, "--select a/ instead")
-                try shell.run("rast import \(dump) --prefix a/ --prune --format json", 1, "a saved list")
+                try shell.run("rast import \(dump) --prefix a/ --prune --format \(format)", 1, "a saved list")
                 try shell.run(
                     "rast import \(dump) --select a/ --prune", 0, "0 deleted, 2 unchanged", "a/held")
             }
@@ -157,13 +157,74 @@ extension Failures {
         func variables() throws {
             let value = "'; touch run; '$(touch run) `touch run` \"\\\r\n# ä\n"
             try node.put(["e/A"], value)
-            #expect(try shell.run(#"rast export e/ --format env >e; . ./e; printf %s "$A""#) == value)
+            try shell.run("rast export e/ --format env >e", 0, "\"e/A\" has", "docker compose")
+            #expect(try shell.run(#". ./e; printf %s "$A""#) == value)
             try shell.run("test ! -e run; rast import e --prefix e/", 0, "1 unchanged")
             for (index, name) in ["$(touch run)", "a/b", "1a", "RANDOM", "LD_PRELOAD"].enumerated() {
                 try node.put(["\(index)/A", "\(index)/\(name)"], "a[$(touch run)]")
                 try shell.run("rast export \(index)/ --format env >e", 1, "cannot be a variable")
                 try shell.run("test ! -s e")
             }
+        }
+
+        @Test("shells and libraries read random values of an export as they were stored")
+        func otherReaders() throws {
+            let script = URL(filePath: #filePath).deletingLastPathComponent().appending(
+                path: "../Acceptance/check-files")
+            try shell.run("'\(script.path)' --rast \"$(command -v rast)\" --values 150", 0, "passed")
+        }
+
+        @Test("nested settings come back with their arrays, and with names that cannot be nested")
+        func nested() throws {
+            try shell.run(
+                """
+                printf 'db:\\n  hosts:\\n  - a\\n  - 1\\n  port: "5"\\nflag: "no"\\n' >in.yaml
+                rast import in.yaml --prefix a/; rast export a/ --format yaml | cmp - in.yaml
+                rast export a/ -o json | jq -e '. == {db: {hosts: ["a", 1], port: "5"}, flag: "no"}'
+                rast put a/flag/x 1; rast put a//y/ 2; rast export a/ --format json >out.json
+                rast import out.json --prefix a/ --prune --dry-run --exit-code
+                """, 0, "5 unchanged")
+            try shell.run("printf '\\377' | rast put a/bin; rast export a/ --format json", 1, "is not text")
+            try shell.run("rast export a/ --format yaml | rast import - --prefix a/", 0, "6 unchanged")
+            try shell.run("rast import in.yaml --prefix a/ --prune --dry-run --exit-code", 1, "3 deleted")
+            try shell.run(
+                "rast import in.yaml --prefix a/ --prune -o json | jq -e '.deleted[1] == \"a/bin\"'"
+            )
+        }
+
+        @Test("a dry run prints the diff of the values, and reports drift by its exit status")
+        func drift() throws {
+            try shell.run("printf 'x=1\\ny=2' >e; rast import e --prefix a/")
+            let review = "rast import e --prefix a/ --prune --dry-run --diff --exit-code 2>/dev/null"
+            #expect(try shell.run(review).isEmpty)
+            let lines = [
+                "--- a/w\tcluster", "+++ /dev/null\tsource", "@@ -1 +0,0 @@", "-0", "--- a/x\tcluster",
+                "+++ a/x\tsource", "@@ -1 +1 @@", "-3", "+1", "--- /dev/null\tcluster", "+++ a/y\tsource",
+                "@@ -0,0 +1 @@", "+2",
+            ]
+            try shell.run("rast put a/w 0; rast put a/x 3; rast delete a/y")
+            #expect(try shell.run(review, 1) == lines.joined(separator: "\n") + "\n")
+            try shell.run("rast import e --diff", 2, "--dry-run")
+        }
+
+        @Test("probable mistakes get a warning, and an export without keys fails")
+        func traps() throws {
+            try shell.run("echo PORT=1 | rast import - --prefix shop", 0, "\"shopPORT\"", "\"shop/\"")
+            try shell.run("rast export shpo/ --format env", 1, "no key begins")
+            #expect(try shell.run("rast export shpo/ --format env --allow-empty").isEmpty)
+            try shell.run("rast put e/LD_SDK_KEY 1; rast export e/ --format env", 1, "--allow LD_SDK_KEY")
+            try shell.run("rast put u/db/host 1; rast export u/ --format env", 1, "--upper")
+            #expect(try shell.run("rast export u/ --format env --upper") == "DB_HOST='1'\n")
+            try shell.run("rast put u/db-host 1; rast export u/ --format env --upper", 1, "both become")
+            #expect(try shell.run("rast export e/ --format env --allow LD_SDK_KEY") == "LD_SDK_KEY='1'\n")
+            try shell.run(
+                """
+                mkdir -p g/.github; touch g/.github/ci g/.env g/PORT~ g/.PORT.swp; echo 1 >g/PORT
+                rast put g/.github/old 1; rast import g --prefix g/ --prune
+                """, 0, #"".PORT.swp", ".github/", "PORT~""#, #"--hidden no: ".env""#, "line feed",
+                "2 added, 0 changed, 0 del")
+            try shell.run("rast import g --prefix h/ --hidden no", 0, "1 added")
+            try shell.run("rast import g --prefix i/ --hidden yes", 0, "5 added")
         }
 
         @Test("an etcd with only v2 keys is not taken for an empty one")

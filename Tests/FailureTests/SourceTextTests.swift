@@ -8,8 +8,8 @@ private func entries(_ bytes: [UInt8], name: String = "f") throws -> [FileEntry]
     return entries
 }
 
-private func pairs(_ bytes: some Sequence<UInt8>) throws -> [String] {
-    try entries(Array(bytes)).map { String(decoding: $0.key + [0x3D] + $0.value, as: UTF8.self) }
+private func pairs(_ bytes: some Sequence<UInt8>, name: String = "f") throws -> [String] {
+    try entries(Array(bytes), name: name).map { String(decoding: $0.key + [0x3D] + $0.value, as: UTF8.self) }
 }
 
 private let samples: [(text: String, pairs: [String])] = [
@@ -27,6 +27,59 @@ private let samples: [(text: String, pairs: [String])] = [
         export=ä=5$
         """#,
         ["A=one two", "B=x\n\"$y", "C=l1\nl2 $HOME", "D=", "E=#fff", "F=it's", "export=ä=5$"]
+    ),
+    (
+        #"""
+        APP_NAME=Old
+        APP_NAME=Shop
+        FROM="${APP_NAME} ${UNSET:-a b} \${APP_NAME}"
+        RULE=Host(`${APP_NAME}.example.com`) $(x) $1
+        DIR=C:\dir\
+        PATTERN="\d+\v"
+        IT='it\'s'
+        OLD='C:\'
+        export hosts[0]='#a'
+        """#,
+        [
+            "APP_NAME=Shop", "FROM=Shop a b ${APP_NAME}", "RULE=Host(`Shop.example.com`) $(x) $1",
+            #"DIR=C:\dir\"#,
+            "PATTERN=\\d+\u{B}", "IT=it's", #"OLD=C:\"#, "hosts[0]=#a",
+        ]
+    ),
+    (
+        #"""
+        ! comment \
+        url=https\://example.com
+        list = a, \
+               b # "c"
+        a\ b:\u00e9\ud83d\ude00\t\d
+        empty
+        port 1
+        port  =  2
+        """#,
+        ["url=https://example.com", "list=a, b # \"c\"", "a b=é😀\td", "empty=", "port=2"]
+    ),
+    (
+        """
+        ---
+        base: &base {country: no, version: 1.10}
+        other: &other {country: se, mode: 0755}
+        app:
+          version: '2'  # comment
+          <<: [*base, *other]
+          hosts: [a, 1.10, "2", no, true, {b: null}]
+          "<<": !!binary eA==
+          text: |
+            one
+            two
+          empty:
+        ---
+        """,
+        [
+            "base/country=no", "base/version=1.10", "other/country=se", "other/mode=0755", "app/country=no",
+            "app/mode=0755", "app/version=2", #"app/hosts=["a",1.10,"2","no",true,{"b":null}]"#, "app/<<=x",
+            "app/text=one\ntwo\n", "app/empty=",
+        ]
     ),
     (
         "{\"db\": {\"host\": \"h}\\\"\",\n \"port\": 5.50}, \"on\": true, \"list\": [1,\n {\"a\": null}]}",
@@ -85,11 +138,19 @@ struct SourceTextTests {
     func ambiguous() {
         let entry = #"{"key":"a","value":"x"}"# + "\n"
         let cases = [
-            ("A=1\nA=2", "twice, first in line 1"), ("A=1\nB='x\nC=2", "not closed"),
-            ("\nB=\"x\nC=\"y\"", "its end in line 3"), ("\nB='x' y", "text follows"),
-            ("\nB=${A}", "would expand"), ("\nB=\"`a`\"", "would expand"), ("\nB: 1", "NAME=value"),
-            ("\nB = #fff", "comment"), ("\nB=a\\\nb", "may continue"), ("\nB=“x”", "typographic"),
-            ("\nB=\"C:\\dir\"", "backslash"), ("\nB\0=\0", "UTF-8"),
+            ("A=1\nB='x\nC=2", "not closed"), ("\nB=\"x\nC=\"y\"", "its end in line 3"),
+            ("\nB='x' y", "text follows"), ("\nB=${HOME}", "no earlier line"), ("A=1\nB=$A", "${NAME}"),
+            ("A=1\nB=${A:?}", "only ${NAME}"), ("A=\nB=${A:-x}", "readers differ"),
+            ("A=1\nB: 1", "NAME=value"),
+            ("\nB = #fff", "comment"), ("\nB=\"\\'\"", "readers differ"), ("\nB\0=\0", "UTF-8"),
+            ("a: 1\na: 2", "twice, first in line 1"), ("a: 1\n---\nb: 2", "second YAML document"),
+            ("a:\n\tb: 1", "tabs"), ("a: 1\nb: *c", "no complete anchor"), ("a: &a 1\nb: &a [*a]", "anchor"),
+            ("a: 1\nb: !vault x", "!vault"), ("a: 1\nb: {{ .x }}", "template"), ("a: 1\n<<: 1", "merge"),
+            ("\n- a", "name: value"), ("a: 1\nb: [!!binary /w==]", "binary"),
+            ("a = 1\n[db]\nb = 2", "TOML or INI"), ("\n[db]\nb = 2", "TOML or INI"), ("\n<a/>", "XML"),
+            ("\n```yaml\na: 1\n```", "Markdown"),
+            ("\nError: context deadline exceeded", "a program's message"),
+            ("{\n// c\n\"a\":1}", "no comments"), ("{\"a\":[1,\n]}", "no trailing comma"),
             ("{\"a\":{\"b\":1},\n\"a/b\":2}", "twice"), ("{\"a\":{\"b\":1},\n\"a\":{\"c\":1}}", "twice"),
             ("{\n\"a\":null}", "is null"), ("{\n\"\":1}", "empty"), ("{\"a\":1,\n}", "column 1"),
             ("\n" + entry, "--format"), ("\n[\(entry)]", "--format"), (entry + entry, "twice"),
@@ -101,6 +162,55 @@ struct SourceTextTests {
             let message =
                 #expect(throws: EntryError.self, "\(text)") { try pairs(text.utf8) }?.description ?? ""
             #expect(message.hasPrefix("f, line 2") && message.contains(words), "\(text): \(message)")
+        }
+    }
+
+    @Test("the name of a file decides between formats, and a doubtful reading has a warning")
+    func names() throws {
+        let text = #"A="x\:y" # z"#.utf8
+        #expect(try pairs(text, name: "a.properties") == [#"A="x:y" # z"#])
+        #expect(try pairs(text, name: "dir/.env.local") == [#"A=x\:y"#])
+        #expect(try pairs([0x61, 0x3D, 0xE9], name: "a.properties") == ["a=é"])
+        #expect(try pairs("a='x\nb\\:c'".utf8) == ["a=x\nb\\:c"])
+        #expect(try pairs("{a: {b: c}}".utf8, name: "a.YML") == ["a/b=c"])
+        #expect(try pairs("a.b=${c.d}\ne.f: 1".utf8) == ["a.b=${c.d}", "e.f=1"])
+        for (text, name, words) in [
+            ("a = 1", "a.toml", "TOML"), ("a.b=1 # c", "f", "--format properties"), ("A=a$$", "f", "$$"),
+            ("A=“x”", "f", "typographic"), (#"A="\`""#, "f", "backslash"), (#"a=b\:c"#, "f", ".properties"),
+        ] {
+            let warnings = try SourceText(Array(text.utf8), name: name).contents(as: nil).warnings
+            #expect(warnings.count == 1 && warnings.allSatisfy { $0.contains(words) }, "\(text): \(warnings)")
+        }
+        for (text, name, words) in [
+            ("[a]\nb=1", "a.ini", "is INI"), ("a=\\u12", "a.properties", "four hexa"),
+        ] {
+            let error = #expect(throws: EntryError.self) { try pairs(text.utf8, name: name) }
+            #expect(error?.description.contains(words) == true, "\(text)")
+        }
+    }
+
+    @Test("expansion and depth are refused at their limits")
+    func limits() throws {
+        func nested(_ depth: Int) -> String {
+            "a: " + String(repeating: "[", count: depth - 1) + String(repeating: "]", count: depth - 1)
+        }
+        #expect(try pairs(nested(64).utf8).count == 1)
+        let cases = [
+            (nested(65), "64 levels"), (nested(10_000), "64 levels"),
+            ("a0: &a0 x\n" + (1...70).map { "a\($0): &a\($0) [*a\($0 - 1)]\n" }.joined(), "64 levels"),
+            (
+                "a0: &a0 x\n" + (1...40).map { "a\($0): &a\($0) [*a\($0 - 1), *a\($0 - 1)]\n" }.joined(),
+                "100000 values"
+            ),
+            (
+                "a: &a \(String(repeating: "x", count: 1 << 15))\nb:\n"
+                    + String(repeating: "- *a\n", count: 513), "16 MiB"
+            ),
+            ("A=x\n" + String(repeating: "A=${A}${A}\n", count: 40), "16 MiB"),
+        ]
+        for (text, words) in cases {
+            let error = #expect(throws: EntryError.self) { try pairs(text.utf8) }
+            #expect(error?.description.contains(words) == true, "\(text.prefix(40))")
         }
     }
 
@@ -130,7 +240,7 @@ struct SourceTextTests {
     private static let fragments =
         [
             "'", "\"", "\\", "\n", "\r", "\r\n", " ", "#", "$", "$(a)", "`", "=", "a", "ä", "{", "}", "[",
-            "]", ",",
+            "]", ",", "${a}", "/", ": ",
         ]
         .map { Array($0.utf8) }
 
@@ -144,7 +254,9 @@ struct SourceTextTests {
         }
         for _ in 0..<300 {
             var entry = FileEntry(key: [0x41], value: bytes([]), line: 1)
-            #expect(try entries(EnvFile.assignment(of: entry, to: entry.key)) == [entry])
+            var writer = EnvWriter()
+            try writer.add(entry, as: entry.key)
+            #expect(try entries(writer.text) == [entry])
             entry.key += bytes([[0], [0xFF]])
             (entry.value, entry.contentType, entry.ttl) = (bytes([[0], [0xFF]]), "a/b", 5)
             #expect(try entries(entry.exported) == [entry])

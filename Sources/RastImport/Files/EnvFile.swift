@@ -1,181 +1,250 @@
-// Reads and writes `.env` files (files.md).
-internal import RastJSON
+// Reads `.env` files (files.md).
 
-/// The syntax that shells and dotenv libraries share. Where they disagree, a line is an error.
-public struct EnvFile {
+/// Takes the lines on which docker compose and python-dotenv agree, and the quoting of a shell.
+struct EnvFile {
+    typealias Scalars = ArraySlice<Unicode.Scalar>
+
     private let source: SourceText
-    private var rest: ArraySlice<UInt8>
-    private var line = 1
+    private var rest: Scalars
     /// The line on which the current assignment begins.
-    private var firstLine = 1
+    private var line = 1
+    private var contents = SourceContents([])
+    /// The position of each name in the entries.
+    private var positions: [[UInt8]: Int] = [:]
+    private var expandedBytes = 0
 
-    /// Shells evaluate these variables, or find programs by them, so quotes do not make them safe.
-    private static let evaluatedNames: Set = [
-        "CDPATH", "IFS", "PATH", "HISTCMD", "LINENO", "MAILCHECK", "MAILPATH",
-        "OPTIND", "PROMPT", "PROMPT_COMMAND", "PS0", "PS1", "PS2", "PS3", "PS4", "RANDOM", "RPROMPT",
-        "SECONDS",
-        "SRANDOM",
+    /// Stands for `\$` until the variables are expanded. No text has this character.
+    private static let literalDollar: Unicode.Scalar = "\0"
+    private static let escapes: [Unicode.Scalar: Unicode.Scalar] = [
+        "a": "\u{7}", "b": "\u{8}", "f": "\u{C}", "n": "\n", "r": "\r", "t": "\t", "v": "\u{B}", "\"": "\"",
+        "\\": "\\", "$": literalDollar, "`": "`",
     ]
 
-    /// An assignment that a POSIX shell and ``SourceText`` read as exactly this value.
-    ///
-    /// - Parameters:
-    ///   - entry: the key, for errors, and the value.
-    ///   - name: the variable.
-    /// - Returns: the line.
-    /// - Throws: if the name or the value cannot be that of a variable.
-    public static func assignment(of entry: FileEntry, to name: [UInt8]) throws(EntryError) -> [UInt8] {
-        func refusal(_ reason: String) -> EntryError {
-            EntryError("\(quotedKey(entry.key)) cannot be a variable: \(reason).")
-        }
-        guard let first = name.first, !isDigit(first), name.allSatisfy(isWordByte) else {
-            throw refusal("\(quotedKey(name)) is not a letter or _, followed by letters, digits and _")
-        }
-        let variable = String(decoding: name, as: UTF8.self)
-        guard !evaluatedNames.contains(variable), !["BASH", "LD_"].contains(where: variable.hasPrefix) else {
-            throw refusal("its value would control which code a shell runs")
-        }
-        guard !entry.value.contains(0), isUTF8(entry.value.span) else {
-            throw refusal("its value is not text")
-        }
-        var text = name + "='".utf8
-        for byte in entry.value {
-            // The quotes keep a reader from taking CR LF for the end of a line.
-            if byte == 0x0A, text.last == 0x0D { text += "''".utf8 }
-            if byte == UInt8(ascii: "'") { text += #"'\''"#.utf8 } else { text.append(byte) }
-        }
-        return text + "'\n".utf8
-    }
-
-    static func entries(of source: SourceText) throws(EntryError) -> [FileEntry] {
-        var file = EnvFile(source: source, rest: source.bytes[...])
-        var entries: [FileEntry] = []
+    static func contents(of source: SourceText) throws(EntryError) -> SourceContents {
+        var file = EnvFile(source: source, rest: Array(source.text.unicodeScalars)[...])
         while !file.rest.isEmpty {
-            file.firstLine = file.line
-            if !file.endLine() { entries.append(try file.assignment()) }
+            let start = file.rest
+            if !file.rest.skipLineEnd() { try file.readAssignment() }
+            file.line += start[..<file.rest.startIndex].count { $0 == "\n" }
         }
-        return entries
+        return file.contents
     }
 
-    private static func isDigit(_ byte: UInt8) -> Bool { byte &- 0x30 < 10 }
-    private static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 }
+    private func error(_ problem: String) -> EntryError { source.error(problem, line: line) }
 
-    private static func isWordByte(_ byte: UInt8) -> Bool {
-        isDigit(byte) || (byte | 0x20) &- 0x61 < 26 || byte == UInt8(ascii: "_")
-    }
-
-    private mutating func take(while isWanted: (UInt8) -> Bool) -> ArraySlice<UInt8> {
-        let taken = rest.prefix(while: isWanted)
-        rest = rest.dropFirst(taken.count)
-        return taken
-    }
-
-    private mutating func skip(_ text: String) -> Bool {
-        guard rest.starts(with: text.utf8) else { return false }
-        rest = rest.dropFirst(text.utf8.count)
-        return true
-    }
-
-    /// Skips blanks, a comment and the line feed. Returns whether the line has ended.
-    private mutating func endLine() -> Bool {
-        _ = take(while: Self.isBlank)
-        if skip("#") { _ = take { $0 != 0x0A } }
-        guard rest.isEmpty || skip("\n") else { return false }
-        line += 1
-        return true
-    }
-
-    private func error(_ problem: String) -> EntryError { source.error(problem, line: firstLine) }
+    private mutating func warn(_ problem: String) { contents.warnings.append(error(problem).description) }
 
     private mutating func name() -> [UInt8] {
-        let name = take { Self.isWordByte($0) || "./-".utf8.contains($0) }
-        _ = take(while: Self.isBlank)
-        return Array(name)
+        let name = rest.take {
+            $0.isWordCharacter || "./-[]".unicodeScalars.contains($0) || $0.properties.isAlphabetic
+                || $0.properties.numericType != nil
+        }
+        _ = rest.take(while: \.isBlank)
+        return name.utf8
     }
 
-    private mutating func assignment() throws(EntryError) -> FileEntry {
+    private mutating func readAssignment() throws(EntryError) {
+        _ = rest.take(while: \.isBlank)
         var key = name()
-        if key.elementsEqual("export".utf8), rest.first != UInt8(ascii: "=") { key = name() }
-        guard !key.isEmpty, skip("=") else {
-            throw error("NAME=value was expected, with a name of ASCII letters, digits and _ . / -")
+        if key.elementsEqual("export".utf8), rest.first != "=" { key = name() }
+        guard !key.isEmpty, rest.skip("=") else {
+            throw error("NAME=value was expected, with a name of letters, digits and _ . / -")
         }
-        let isQuoted = rest.first { !Self.isBlank($0) }.map { "'\"".utf8.contains($0) } ?? false
-        return FileEntry(key: key, value: isQuoted ? try quotedValue() : try bareValue(), line: firstLine)
+        let isQuoted = ["'", "\""].contains(rest.first { !$0.isBlank })
+        let entry = FileEntry(key: key, value: isQuoted ? try quotedValue() : try bareValue(), line: line)
+        if let position = positions[key] {
+            contents.entries[position] = entry
+        } else {
+            positions[key] = contents.entries.count
+            contents.entries.append(entry)
+        }
     }
 
     private mutating func bareValue() throws(EntryError) -> [UInt8] {
-        let text = take { $0 != 0x0A }
+        let text = rest.take { $0 != "\n" }
+        _ = rest.skip("\n")
         let comment = text.indices.dropFirst().first {
-            text[$0] == UInt8(ascii: "#") && Self.isBlank(text[$0 - 1])
+            text[$0] == "#" && " \t".unicodeScalars.contains(text[$0 - 1])
         }
-        var value = text[..<(comment ?? text.endIndex)].drop(while: Self.isBlank)
-        while value.last.map(Self.isBlank) == true { value.removeLast() }
-        if value.isEmpty, let comment, text[comment...].dropFirst().first.map(Self.isWordByte) == true {
+        var value = text[..<(comment ?? text.endIndex)].drop(while: \.isBlank)
+        while value.last?.isBlank == true { value.removeLast() }
+        if value.isEmpty, let comment, text[comment...].dropFirst().first?.isWordCharacter == true {
             throw error("# may begin the value or a comment: put the value in quotes")
         }
-        if value.last == UInt8(ascii: "\\") || value.contains(0x0D) {
+        if value.contains("\r") {
             throw error("the value may continue on another line: put it in single quotes")
         }
-        if ["“", "”", "„", "‘", "’", "\u{A0}"].contains(where: { value.starts(with: $0.utf8) }) {
-            throw error("the value begins with a typographic quote or space: use straight quotes")
+        if let first = value.first, "“”„‘’".unicodeScalars.contains(first) {
+            warn("the typographic quotes are a part of the value: use straight quotes")
         }
-        for index in value.indices { try refuseExpansion(at: value[index...]) }
-        _ = endLine()
-        return Array(value)
+        return try expanded(value)
     }
 
-    private func refuseExpansion(at text: ArraySlice<UInt8>) throws(EntryError) {
-        let isName = text.dropFirst().first.map { Self.isWordByte($0) || "{(".utf8.contains($0) } ?? false
-        guard text.first == UInt8(ascii: "`") || text.first == UInt8(ascii: "$") && isName else { return }
-        throw error("a shell would expand $ or ` here, and rast does not: put the value in single quotes")
+    // MARK: Quotes
+
+    private mutating func quotedValue() throws(EntryError) -> [UInt8] {
+        _ = rest.take(while: \.isBlank)
+        let start = rest
+        let value = if let value = singleQuotedWithEscapes() { value } else { try adjacentParts() }
+        // Where CR LF ends the assignment, it also ends the lines of the value. Otherwise the CR is data.
+        let text = start[..<rest.startIndex]
+        let endsWithLF = text.last == "\n" && text.dropLast().last != "\r"
+        guard !endsWithLF, text.dropLast(2).contains("\r") else { return value }
+        return value.replacing([0x0D, 0x0A], with: [0x0A])
+    }
+
+    /// Reads `'it\'s'`. Nil if there is no such escape, or if the text is meant for a shell, where a
+    /// backslash does not escape a single quote: `'C:\'` and `'a\'\''b'`.
+    private mutating func singleQuotedWithEscapes() -> [UInt8]? {
+        var (text, value) = (rest, Scalars())
+        guard text.skip("'") else { return nil }
+        var hasEscape = false
+        while !text.skip("'") {
+            if text.starts(with: #"\'\''"#.unicodeScalars) { return nil }
+            if text.skip(#"\'"#) {
+                hasEscape = true
+                value.append("'")
+            } else if text.skip(#"\\"#) {
+                value += ["\\", "\\"]
+            } else {
+                guard let next = text.popFirst() else { return nil }
+                value.append(next)
+            }
+        }
+        let hasTakenNextLine = value.last == "=" && value.contains("\n")
+        guard hasEscape, !hasTakenNextLine, text.skipLineEnd() else { return nil }
+        rest = text
+        return value.utf8
     }
 
     /// Adjacent quoted parts form one value, as in a shell.
-    private mutating func quotedValue() throws(EntryError) -> [UInt8] {
-        _ = take(while: Self.isBlank)
+    private mutating func adjacentParts() throws(EntryError) -> [UInt8] {
+        let start = rest
         var value: [UInt8] = []
         while true {
-            if skip("'") {
-                let part = take { $0 != UInt8(ascii: "'") }
-                guard skip("'") else { throw error("the quote ' is not closed") }
-                line += part.count { $0 == 0x0A }
-                value += part
-            } else if skip("\"") {
-                value += try doubleQuotedPart()
-            } else if skip("\\'") {
+            if rest.skip("'") {
+                value += rest.take { $0 != "'" }.utf8
+                guard rest.skip("'") else { throw error("the quote ' is not closed") }
+            } else if rest.skip("\"") {
+                let part = try doubleQuotedPart()
+                value += try expanded(part)
+            } else if rest.skip(#"\'"#) {
                 value.append(UInt8(ascii: "'"))
-            } else if endLine() {
+            } else if rest.skipLineEnd() {
                 return value
             } else {
+                let lines = start[..<rest.startIndex].count { $0 == "\n" }
                 throw error(
-                    line == firstLine
+                    lines == 0
                         ? "text follows the closing quote"
-                        : "the quote is not closed, or text follows its end in line \(line)")
+                        : "the quote is not closed, or text follows its end in line \(line + lines)")
             }
         }
     }
 
-    private static let escapes: [(text: String, byte: UInt8)] = [
-        ("\\n", 0x0A), ("\\r", 0x0D), ("\\t", 0x09), ("\\\"", 0x22), ("\\\\", 0x5C), ("\\$", 0x24),
-        ("\\`", 0x60),
-    ]
-
-    private mutating func doubleQuotedPart() throws(EntryError) -> [UInt8] {
-        var part: [UInt8] = []
-        while !skip("\"") {
-            if rest.first == UInt8(ascii: "\\") {
-                guard let escape = Self.escapes.first(where: { rest.starts(with: $0.text.utf8) }) else {
-                    throw error("a backslash begins no known escape: double it, or use single quotes")
+    private mutating func doubleQuotedPart() throws(EntryError) -> Scalars {
+        var part = Scalars()
+        var hasBacktick = false
+        while !rest.skip("\"") {
+            guard let next = rest.popFirst() else { throw error("the quote \" is not closed") }
+            if next == "\\", let escaped = rest.first {
+                if escaped == "'" || escaped == "0" {
+                    throw error("readers differ on \\\(escaped): remove the backslash, or double it")
                 }
-                rest = rest.dropFirst(2)
-                part.append(escape.byte)
-                continue
+                if let meant = Self.escapes[escaped] {
+                    hasBacktick = hasBacktick || escaped == "`"
+                    rest.removeFirst()
+                    part.append(meant)
+                    continue
+                }
             }
-            try refuseExpansion(at: rest)
-            guard let byte = rest.popFirst() else { throw error("the quote \" is not closed") }
-            if byte == 0x0A { line += 1 }
-            part.append(byte)
+            part.append(next)
         }
+        if hasBacktick { warn("\\` is read as `, like a shell does. docker compose keeps the backslash") }
         return part
+    }
+
+    // MARK: Variables
+
+    private mutating func expanded(_ value: Scalars) throws(EntryError) -> [UInt8] {
+        var (text, bytes) = (value, [UInt8]())
+        while true {
+            bytes += text.take { $0 != "$" }.utf8
+            if text.skip("${") {
+                bytes += try variable(&text)
+            } else if text.skip("$") {
+                if let next = text.first, next.isWordCharacter, !("0"..."9").contains(next) {
+                    throw error(
+                        "readers differ on $NAME: write ${NAME}, or put the value in single quotes"
+                    )
+                }
+                if text.starts(with: ["$", "{"]) {
+                    throw error("readers differ on $${: put the value in single quotes")
+                }
+                if text.first == "$" { warn("$$ is stored as it is, while docker compose reads one $") }
+                bytes.append(UInt8(ascii: "$"))
+            } else {
+                return bytes.map { $0 == 0 ? UInt8(ascii: "$") : $0 }
+            }
+        }
+    }
+
+    /// Reads the rest of `${NAME}` or `${NAME:-default}`.
+    private mutating func variable(_ text: inout Scalars) throws(EntryError) -> [UInt8] {
+        let name = text.take(while: \.isWordCharacter).utf8
+        let fallback = text.skip(":-") ? text.take { $0 != "}" && $0 != "$" } : nil
+        guard let first = name.first, first > UInt8(ascii: "9"), text.skip("}") else {
+            throw error("only ${NAME} and ${NAME:-default} are expanded: put other text in single quotes")
+        }
+        guard let value = positions[name].map({ contents.entries[$0].value }) else {
+            if let fallback { return fallback.utf8 }
+            throw error(
+                "no earlier line sets \(quotedKey(name)), and rast does not read the environment: "
+                    + "set it above, or write ${\(String(decoding: name, as: UTF8.self)):-default}")
+        }
+        if let fallback, value.isEmpty ? !fallback.isEmpty : fallback.contains("{") {
+            throw error("readers differ on this default, because \(quotedKey(name)) is set: write the value")
+        }
+        expandedBytes += value.count
+        guard expandedBytes <= SourceText.expansionBytesMax else {
+            throw error("variables expand to more than \(SourceText.expansionBytesMax >> 20) MiB")
+        }
+        return value
+    }
+}
+
+extension Unicode.Scalar {
+    var isWordCharacter: Bool {
+        switch self {
+        case "a"..."z", "A"..."Z", "0"..."9", "_": true
+        default: false
+        }
+    }
+
+    fileprivate var isBlank: Bool { self != "\n" && properties.isWhitespace }
+}
+
+extension ArraySlice<Unicode.Scalar> {
+    var utf8: [UInt8] { [UInt8](String(String.UnicodeScalarView(self)).utf8) }
+
+    mutating func take(while isWanted: (Element) -> Bool) -> Self {
+        let taken = prefix(while: isWanted)
+        self = dropFirst(taken.count)
+        return taken
+    }
+
+    mutating func skip(_ text: String) -> Bool {
+        guard starts(with: text.unicodeScalars) else { return false }
+        self = dropFirst(text.unicodeScalars.count)
+        return true
+    }
+
+    /// Skips blanks, a comment and the line feed, if the line has nothing else.
+    fileprivate mutating func skipLineEnd() -> Bool {
+        var rest = drop(while: \.isBlank)
+        if rest.first == "#" { rest = rest.drop { $0 != "\n" } }
+        guard rest.isEmpty || rest.skip("\n") else { return false }
+        self = rest
+        return true
     }
 }

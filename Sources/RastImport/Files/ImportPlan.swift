@@ -8,6 +8,8 @@ public struct EntryChange: Sendable {
 
     public let kind: ChangeKind
     public let entry: FileEntry
+    /// The value in the cluster. For a deletion, the plan has read it only on request.
+    public var oldValue: [UInt8]?
 
     /// The operation for a transaction. The value is text or base64, whichever is shorter.
     var operation: [UInt8] {
@@ -46,7 +48,7 @@ public struct ImportPlan {
 
     private static let keyBytesMax = 1_024
     /// An export can have such keys, which only etcd's clients can write.
-    private static let exportedKeyBytesMax = 4_096
+    static let exportedKeyBytesMax = 4_096
 
     /// Refuses keys that are invalid or given twice. `file` names the source in the error.
     public static func check(_ entries: [FileEntry], from file: String) throws(EntryError) {
@@ -70,9 +72,14 @@ public struct ImportPlan {
     /// - Parameters:
     ///   - entries: with their final keys, which have passed ``check(_:from:)``.
     ///   - prefix: other keys with this prefix are deleted; nil deletes none.
+    ///   - spared: keys that are not deleted. With a slash at its end, one stands for a folder.
+    ///   - readsPruned: whether to read the values of the keys to delete.
     ///   - store: the cluster.
     /// - Throws: if the cluster cannot be read, or the import is refused.
-    public init(_ entries: [FileEntry], pruning prefix: [UInt8]?, in store: inout EntryStore) throws {
+    public init(
+        _ entries: [FileEntry], pruning prefix: [UInt8]?, sparing spared: [[UInt8]] = [],
+        readsPruned: Bool = false, in store: inout EntryStore
+    ) throws {
         leasedKeys = entries.filter { $0.lease != nil }.map(\.key)
         let wanted = entries.filter { $0.lease == nil }.sorted { $0.key.lexicographicallyPrecedes($1.key) }
         let found = try store.entries(of: wanted.map(\.key)[...])
@@ -85,10 +92,14 @@ public struct ImportPlan {
                 in: "the source", line: long.line)
         }
         guard let prefix else { return }
-        let keys = Set(entries.map(\.key))
-        for entry in try store.entries(below: prefix, hasValues: false) where !keys.contains(entry.key) {
+        let keys = Set(entries.map(\.key) + spared)
+        let folders = spared.filter { $0.last == UInt8(ascii: "/") }
+        for entry in try store.entries(below: prefix, hasValues: readsPruned) where !keys.contains(entry.key)
+        {
+            if folders.contains(where: { entry.key.starts(with: $0) }) { continue }
             if entry.lease == nil {
-                changes.append(EntryChange(kind: .delete, entry: entry))
+                changes.append(
+                    EntryChange(kind: .delete, entry: entry, oldValue: readsPruned ? entry.value : nil))
             } else {
                 leasedKeys.append(entry.key)
             }
@@ -111,7 +122,7 @@ public struct ImportPlan {
                 "\(quotedKey(old.key)) belongs to lease \(lease), and the import would make it permanent. "
                     + "Delete that key, or remove it from the source.")
         } else {
-            changes.append(EntryChange(kind: .change, entry: new))
+            changes.append(EntryChange(kind: .change, entry: new, oldValue: old.value))
         }
     }
 }

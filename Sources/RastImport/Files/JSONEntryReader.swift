@@ -63,15 +63,22 @@ struct JSONEntryReader {
         line(at: document.start + value.range.lowerBound)
     }
 
-    /// Whether the text is a list of rast or etcd.
-    var isDump: Bool {
-        switch documents.first.flatMap({ KeyDump($0.value) }) {
-        case .page, .etcd: true
-        case .other, nil: false
+    /// `named`: the format that the user has named.
+    func contents(as named: TextFormat?) throws(EntryError) -> SourceContents {
+        let format = if let named { named } else { try format() }
+        guard format == .jsonObject else {
+            return SourceContents(try entries(as: format, isNamed: named != nil), hasWholeKeys: true)
         }
+        guard let document = documents.first else { return SourceContents([]) }
+        let root = SettingsNode(document.value) { line(at: document.start + $0) }
+        guard documents.count == 1, case .object(let settings) = root else {
+            let wrong = documents.dropFirst().first ?? document
+            throw source.error("one JSON object was expected", line: line(of: wrong.value, in: wrong))
+        }
+        return SourceContents(try SettingsNode.entries(of: settings, in: source, refusesNull: true))
     }
 
-    func format() throws(EntryError) -> TextFormat {
+    private func format() throws(EntryError) -> TextFormat {
         if let first = documents.first, let dump = KeyDump(first.value) {
             switch dump {
             case .page: return .jsonLines
@@ -103,18 +110,9 @@ struct JSONEntryReader {
             "this may be one entry or an object of settings: add --format jsonl or --format json", line: line)
     }
 
-    /// `isNamed`: whether the user has named the format.
-    func entries(as format: TextFormat, isNamed: Bool) throws(EntryError) -> [FileEntry] {
+    private func entries(as format: TextFormat, isNamed: Bool) throws(EntryError) -> [FileEntry] {
         var entries: [FileEntry] = []
-        for (index, document) in documents.enumerated() {
-            if format == .jsonObject {
-                guard index == 0, case .object = document.value.variant else {
-                    throw source.error(
-                        "one JSON object was expected", line: line(of: document.value, in: document))
-                }
-                try flatten(document.value, below: [], in: document, into: &entries)
-                continue
-            }
+        for document in documents {
             var line = line(of: document.value, in: document)
             do throws(EntryError) {
                 for value in try Self.elements(of: document.value, as: format, isNamed: isNamed) {
@@ -142,51 +140,9 @@ struct JSONEntryReader {
         if format == .jsonLines, case .page = KeyDump(value) { return try KeyDump.entries(ofPage: value) }
         return value.elements ?? [value]
     }
-
-    private func flatten(
-        _ object: JSONValue, below path: [UInt8], in document: Document, into entries: inout [FileEntry]
-    ) throws(EntryError) {
-        guard case .object(let members) = object.variant else { return }
-        var lines: [[UInt8]: Int] = [:]
-        for member in members {
-            let (key, line) = (path + member.name.utf8, line(of: member.value, in: document))
-            if member.name.isEmpty { throw source.error("a name is empty", line: line) }
-            if let first = lines.updateValue(line, forKey: key) {
-                throw source.error("\(quotedKey(key)) is given twice, first in line \(first)", line: line)
-            }
-            var entry = FileEntry(key: key, value: [], line: line)
-            switch member.value.variant {
-            case .object(let inner) where !inner.isEmpty:
-                try flatten(member.value, below: key + "/".utf8, in: document, into: &entries)
-                continue
-            case .null:
-                throw source.error("\(quotedKey(key)) is null: remove it, or write \"\"", line: line)
-            case .string(let bytes): entry.value = bytes
-            case .number, .boolean: entry.value = member.value.compactText
-            case .array, .object:
-                (entry.value, entry.contentType) = (member.value.compactText, "application/json")
-                entry.isTypeInferred = true
-            }
-            entries.append(entry)
-        }
-    }
 }
 
 extension JSONValue {
-    /// The value without whitespace, so that the layout of a file changes no key.
-    fileprivate var compactText: [UInt8] {
-        switch variant {
-        case .null: return Array("null".utf8)
-        case .boolean(let isTrue): return Array("\(isTrue)".utf8)
-        case .number(let digits): return Array(digits.utf8)
-        case .string(let bytes): return textString(bytes)
-        case .array(let elements): return jsonArray(elements.map(\.compactText))
-        case .object(let members):
-            let pairs = members.map { jsonString($0.name) + ":".utf8 + $0.value.compactText }
-            return Array("{".utf8) + pairs.joined(separator: ",".utf8) + "}".utf8
-        }
-    }
-
     /// Requires an object without repeated names.
     ///
     /// - Parameter allowed: nil allows all names.

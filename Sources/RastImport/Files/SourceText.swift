@@ -1,9 +1,10 @@
-// Decodes a text file as people save it, and finds its format (files.md).
+// Decodes a text file as people save it, and passes it to the reader of its format (files.md).
+internal import RastBlockingClient
 internal import RastJSON
 
 /// The formats of texts that `rast import` reads.
-public enum TextFormat: Sendable {
-    case jsonLines, env, jsonObject, consul, etcd
+public enum TextFormat: CaseIterable, Sendable {
+    case jsonLines, env, jsonObject, yaml, properties, consul, etcd
 }
 
 /// The result of reading a source.
@@ -14,6 +15,10 @@ public struct SourceContents {
     public let hasWholeKeys: Bool
     /// Whether a saved list was read as settings, because the user has named that format.
     public var isDumpAsSettings = false
+    /// Sentences about parts that may be meant otherwise.
+    public var warnings: [String] = []
+    /// The names that the source has, but that are neither written nor pruned.
+    public var skipped: [[UInt8]] = []
 
     public init(_ entries: [FileEntry], hasWholeKeys: Bool = false) {
         self.entries = entries
@@ -21,10 +26,13 @@ public struct SourceContents {
     }
 }
 
-/// A text in UTF-8 without a byte order mark, whose lines end with LF.
+/// A text without a byte order mark, whose lines end with LF or CR LF.
 public struct SourceText {
     let name: String
     let bytes: [UInt8]
+
+    /// The bytes that the variables or aliases of one file may stand for.
+    static let expansionBytesMax = 16 << 20
 
     /// - Parameters:
     ///   - file: UTF-8, or UTF-16 with a byte order mark.
@@ -35,20 +43,13 @@ public struct SourceText {
         guard let text = Notation.text(ofFile: file) else {
             throw EntryError("this is not valid UTF-16: save the file as UTF-8", in: name, line: 0)
         }
-        let hasLineFeeds = text.contains(0x0A)
-        var lines: [UInt8] = []
-        lines.reserveCapacity(text.count)
-        for byte in text {
-            if byte == 0x0A, lines.last == 0x0D { lines.removeLast() }
-            lines.append(byte == 0x0D && !hasLineFeeds ? 0x0A : byte)
-        }
-        bytes = lines
-        guard lines.contains(0) || !isUTF8(lines.span) else { return }
-        let index = lines.split(separator: 0x0A, omittingEmptySubsequences: false).firstIndex {
-            let line = Array($0)
-            return line.contains(0) || !isUTF8(line.span)
-        }
-        throw error("this is not text in UTF-8: save the file as UTF-8", line: (index ?? 0) + 1)
+        bytes = text.contains(0x0A) ? text : text.map { $0 == 0x0D ? 0x0A : $0 }
+    }
+
+    /// Like Java's resource bundles, it falls back to ISO 8859-1. Only `.properties` may use that encoding.
+    var text: String {
+        String(validating: bytes, as: UTF8.self)
+            ?? String(String.UnicodeScalarView(bytes.map(Unicode.Scalar.init)))
     }
 
     /// Parses the text.
@@ -57,17 +58,29 @@ public struct SourceText {
     /// - Returns: the entries.
     /// - Throws: the first error, with its line.
     public func contents(as format: TextFormat?) throws(EntryError) -> SourceContents {
-        let first = bytes.first { $0 > 0x20 }
-        let isJSON =
-            first == UInt8(ascii: "{") || first == UInt8(ascii: "[")
-            || [".json", ".jsonl", ".ndjson"].contains(where: name.lowercased().hasSuffix)
-        if format == .env || format == nil && !isJSON { return SourceContents(try EnvFile.entries(of: self)) }
-        let reader = try JSONEntryReader(self)
-        let found = if let format { format } else { try reader.format() }
-        var contents = SourceContents(
-            try reader.entries(as: found, isNamed: format != nil), hasWholeKeys: found != .jsonObject)
-        contents.isDumpAsSettings = found == .jsonObject && reader.isDump
+        guard let format else { return try FormatGuess(self).contents() }
+        try checkEncoding(allowsLatin1: format == .properties)
+        var contents =
+            switch format {
+            case .env: try EnvFile.contents(of: self)
+            case .yaml: try YAMLReader.contents(of: self)
+            case .properties: try PropertiesFile.contents(of: self)
+            case .jsonLines, .jsonObject, .consul, .etcd: try JSONEntryReader(self).contents(as: format)
+            }
+        if !contents.hasWholeKeys, let dump = JSONValue(bytes).flatMap({ KeyDump($0) }) {
+            if case .other = dump { return contents }
+            contents.isDumpAsSettings = true
+        }
         return contents
+    }
+
+    func checkEncoding(allowsLatin1: Bool = false) throws(EntryError) {
+        func isText(_ bytes: [UInt8]) -> Bool { !bytes.contains(0) && (allowsLatin1 || isUTF8(bytes.span)) }
+        if isText(bytes) { return }
+        let index = bytes.split(separator: 0x0A, omittingEmptySubsequences: false).firstIndex {
+            !isText(Array($0))
+        }
+        throw error("this is not text in UTF-8: save the file as UTF-8", line: (index ?? 0) + 1)
     }
 
     func error(_ problem: String, line: Int) -> EntryError { EntryError(problem, in: name, line: line) }

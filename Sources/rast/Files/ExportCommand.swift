@@ -1,4 +1,4 @@
-// `rast export`: writes the keys with a prefix as JSON lines, variables or files.
+// `rast export`: writes the keys with a prefix as JSON lines, variables, nested settings or files.
 internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastImport
@@ -7,26 +7,36 @@ internal import RastServer
 struct ExportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "export",
-        abstract: "Write keys as JSON lines, as variables, or as files.",
+        abstract: "Write keys as JSON lines, variables, JSON, YAML or files.",
         discussion: """
             All keys are of one revision. Nothing is written unless all of them were read and have valid \
             names. JSON lines have whole keys, content types and TTLs, and `rast import` stores them again. \
-            Variables and files are named by the keys without PREFIX. For a cluster, use `rast backup`.
+            The other forms name the keys without PREFIX. For a cluster, use `rast backup`.
 
             EXAMPLES:
               rast export app/ > app.jsonl
               rast export app/env/ --format env > .env
+              rast export app/ --format yaml > app.yaml
               rast export app/ --to config
 
             EXIT STATUS: 0 done, 1 refused or not written, 2 usage, 3 no leader, unreachable or interrupted.
             """)
 
-    enum ExportFormat: String, ExpressibleByArgument, CaseIterable { case jsonl, env }
+    enum ExportFormat: String, ExpressibleByArgument, CaseIterable { case jsonl, env, json, yaml }
 
     @Argument(help: .value("prefix", "Only keys with this prefix."))
     var prefix: String?
-    @Option(help: "jsonl (the default): an object for each key; env: NAME='value', safe for a shell.")
+    @Option(
+        name: [.long, .customLong("output")],
+        help: "jsonl (the default): an object for each key; env: NAME='value'; json, yaml: one nested object."
+    )
     var format: ExportFormat?
+    @Flag(help: "With env: name the key db/host or db-host DB_HOST.")
+    var upper = false
+    @Option(help: .value("name", "With env: write this variable, although it can control which code runs."))
+    var allow: [String] = []
+    @Flag(help: "With env, json or yaml: succeed also if no key has the prefix.")
+    var allowEmpty = false
     @Option(help: .value("dir", "Write a file for each key. Other files stay."), completion: .directory)
     var to: String?
     @OptionGroup(title: "Cluster") var options: ClientOptions
@@ -34,24 +44,51 @@ struct ExportCommand: ParsableCommand {
     func run() throws {
         try refuse("--format", with: "--to", if: format != nil && to != nil)
         if to == "" { throw UsageError("--to expects the name of a folder.") }
+        if upper || !allow.isEmpty, format != .env {
+            throw UsageError("--upper and --allow go with --format env.")
+        }
         let prefix = try argumentBytes(prefix ?? "", "PREFIX")
         var store = EntryStore(try options.client())
         let entries = try store.entries(below: prefix)
-        if entries.isEmpty { printError("no key begins with \(quoted(prefix)).") }
+        if entries.isEmpty, !allowEmpty {
+            let problem = "no key begins with \(quoted(prefix))."
+            // A program would start without its settings.
+            guard format ?? .jsonl == .jsonl else {
+                throw EntryError("\(problem) --allow-empty accepts that.")
+            }
+            printError(problem)
+        }
+        if to != nil || format ?? .jsonl != .jsonl, let first = entries.first?.key {
+            let name = quoted(Array(first.dropFirst(prefix.count)))
+            warnOfMissingSlash(after: prefix, "the key \(quoted(first)) gets the name \(name)")
+        }
         if let to {
             let files = entries.filter { !$0.isFolderMarker }
             try KeyFolder(path: to).write(files, without: prefix)
-            try writeLine("\(to): \(keyCount(files.count))")
-        } else if format == .env {
-            let lines = try entries.filter { !$0.isFolderMarker }.map {
-                try EnvFile.assignment(of: $0, to: Array($0.key.dropFirst(prefix.count)))
+            return try writeLine("\(to): \(keyCount(files.count))")
+        }
+        switch format ?? .jsonl {
+        case .env: try writeVariables(entries.filter { !$0.isFolderMarker }, without: prefix)
+        case .yaml: try writeOutput(try SettingsDocument(entries, without: prefix).yaml())
+        case .json:
+            let text = try SettingsDocument(entries, without: prefix).json()
+            if (try? SourceText(text, name: "").contents(as: nil))?.hasWholeKeys != false {
+                printError("these names look like those of a saved response: import them with --format json.")
             }
-            try writeOutput(Array(lines.joined()))
-        } else {
+            try writeOutput(text)
+        case .jsonl:
             for start in stride(from: 0, to: entries.count, by: 256) {
                 try writeOutput(entries[start...].prefix(256).flatMap(\.exported))
             }
         }
+    }
+
+    private func writeVariables(_ entries: [FileEntry], without prefix: [UInt8]) throws {
+        var writer = EnvWriter(allowing: allow)
+        let names = try VariableNames.names(of: entries.map(\.key), without: prefix, upper: upper)
+        for (entry, name) in zip(entries, names) { try writer.add(entry, as: name) }
+        writer.warnings.forEach(printError)
+        try writeOutput(writer.text)
     }
 }
 

@@ -11,13 +11,15 @@ internal import RastSnapshot
 /// The options and the work of an import from files.
 struct FileImport: ParsableArguments {
     enum SourceFormat: String, ExpressibleByArgument, CaseIterable {
-        case jsonl, env, json, consul, etcd, backup
+        case jsonl, env, json, yaml, properties, consul, etcd, backup
 
         var text: TextFormat? {
             switch self {
             case .jsonl: .jsonLines
             case .env: .env
             case .json: .jsonObject
+            case .yaml: .yaml
+            case .properties: .properties
             case .consul: .consul
             case .etcd: .etcd
             case .backup: nil
@@ -33,16 +35,30 @@ struct FileImport: ParsableArguments {
     var prune = false
     @Flag(help: "Print the changes, and write nothing.")
     var dryRun = false
+    @Flag(help: "With --dry-run: print a unified diff of the values.")
+    var diff = false
+    @Flag(help: "With --dry-run: exit with 1 if there are changes.")
+    var exitCode = false
     @Option(help: "The format of SOURCE, if its content is ambiguous.")
     var format: SourceFormat?
+    @Option(help: .value("yes|no", "Whether to take a folder's hidden files, and the backups of editors."))
+    var hidden: String?
+    @Option(help: "text: a summary; json: an object with the keys of each kind of change.")
+    var output = OutputFormat.text
 
-    var isGiven: Bool { prefix != nil || select != nil || prune || dryRun || format != nil }
+    var isGiven: Bool {
+        prefix != nil || select != nil || prune || dryRun || diff || exitCode || format != nil
+            || hidden != nil
+            || output != .text
+    }
 
     func run(_ source: String, into options: ClientOptions) throws {
         if source.isEmpty { throw UsageError("SOURCE expects a file, a folder, or - for standard input.") }
         if source.contains("://"), access(source, F_OK) != 0 {
             throw UsageError("SOURCE is no URL: name etcd with --from-etcd, and rast with --endpoints.")
         }
+        if diff || exitCode, !dryRun { throw UsageError("--diff and --exit-code go with --dry-run.") }
+        try refuse("--diff", with: "--output json", if: diff && output == .json)
         let selected = try argumentBytes(select ?? "", "--select")
         let target = try prefix.map { try argumentBytes($0, "--prefix") } ?? selected
         if prune { try checkPruning(below: target) }
@@ -53,17 +69,35 @@ struct FileImport: ParsableArguments {
             var contents = try read(source, named: name, below: selected)
             contents.entries.removeAll { !$0.key.starts(with: selected) }
             try checkSelection(contents, of: name, target: target)
-            var entries = contents.entries
-            for index in entries.indices {
-                entries[index].key.replaceSubrange(..<selected.count, with: target)
+            contents.warnings.prefix(Self.warningsMax).forEach(printError)
+            if contents.warnings.count > Self.warningsMax {
+                printError("there are \(contents.warnings.count - Self.warningsMax) more warnings.")
             }
+            func moved(_ name: [UInt8]) -> [UInt8] { target + name.dropFirst(selected.count) }
+            var entries = contents.entries
+            for index in entries.indices { entries[index].key = moved(entries[index].key) }
             try ImportPlan.check(entries, from: name)
-            plan = try ImportPlan(entries, pruning: prune ? target : nil, in: &store)
+            if let first = entries.first?.key, target != selected,
+                first.dropFirst(target.count).first.map({ !"/._-:".utf8.contains($0) }) == true
+            {
+                warnOfMissingSlash(after: target, "the first key is \(quoted(first))")
+            }
+            // A skipped folder may be around the selected names.
+            let spared = contents.skipped.filter { $0.starts(with: selected) || selected.starts(with: $0) }
+                .map(moved)
+            plan = try ImportPlan(
+                entries, pruning: prune ? target : nil, sparing: spared, readsPruned: diff, in: &store)
         } catch let error as EntryError {
             throw EntryError("\(error) Nothing was changed.")
         }
+        if !dryRun, plan.changes.contains(where: { $0.kind == .delete }) {
+            options.nameCluster(before: "pruning")
+        }
         try carryOut(plan, in: &store)
+        if exitCode, !plan.changes.isEmpty { throw ExitCode(1) }
     }
+
+    private static let warningsMax = 20
 
     /// A script can have an unset variable, and `app` also begins the keys of `apple/`.
     private func checkPruning(below target: [UInt8]) throws(UsageError) {
@@ -90,7 +124,7 @@ struct FileImport: ParsableArguments {
         }
         if contents.isDumpAsSettings {
             try suspect(
-                "\(name) is a saved list, and --format json takes it for settings. Leave --format out.")
+                "\(name) is a saved list, and --format takes it for settings. Leave --format out.")
         }
         if contents.hasWholeKeys, select == nil, !target.isEmpty,
             entries.contains(where: { $0.key.starts(with: target) })
@@ -112,8 +146,10 @@ struct FileImport: ParsableArguments {
         var status = stat()
         if source != "-", stat(source, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
             if format != nil { throw UsageError("--format goes with a file, and \(source) is a folder.") }
-            return SourceContents(try KeyFolder(path: source).entries())
+            return try KeyFolder(path: source).contents(
+                hidden: try hidden.map { try isOn($0, for: "--hidden") })
         }
+        if hidden != nil { throw UsageError("--hidden goes with a folder, and \(name) is none.") }
         let bytes = try fileContents(source)
         if format == .backup || format == nil && bytes.starts(with: [0x1F, 0x8B]) {
             let entries = try Self.entries(ofBackup: bytes, named: name, below: selected)
@@ -151,24 +187,51 @@ struct FileImport: ParsableArguments {
 
     private func carryOut(_ plan: ImportPlan, in store: inout EntryStore) throws {
         if !plan.leasedKeys.isEmpty {
-            let names = plan.leasedKeys.prefix(10).map(quoted) + (plan.leasedKeys.count > 10 ? ["…"] : [])
             printError(
-                "left alone \(keyCount(plan.leasedKeys.count)) with a lease: \(names.joined(separator: ", "))"
-            )
+                "left alone \(keyCount(plan.leasedKeys.count)) with a lease: \(keyNames(plan.leasedKeys))")
         }
-        func count(_ kind: EntryChange.ChangeKind) -> Int { plan.changes.count { $0.kind == kind } }
-        let summary =
-            "\(count(.add)) added, \(count(.change)) changed, \(count(.delete)) deleted, "
-            + "\(plan.unchangedCount) unchanged"
-        if dryRun {
-            for change in plan.changes {
-                try writeLine("\(change.kind.rawValue)\t\(printable(change.entry.key))")
+        let revision = dryRun || plan.changes.isEmpty ? nil : try write(plan.changes, to: &store)
+        func keys(_ kind: EntryChange.ChangeKind) -> [[UInt8]] {
+            plan.changes.filter { $0.kind == kind }.map(\.entry.key)
+        }
+        if output == .json {
+            let report = JSONWriter.line { json in
+                func add(_ name: StaticString, _ keys: [[UInt8]]) {
+                    json.array(name, keys) { $0.field(nil, String(decoding: $1, as: UTF8.self)) }
+                }
+                add("added", keys(.add))
+                add("changed", keys(.change))
+                add("deleted", keys(.delete))
+                add("leased", plan.leasedKeys)
+                json.field("unchanged", plan.unchangedCount)
+                json.field("dryRun", dryRun)
+                json.field("revision", revision)
             }
-            try writeLine("Dry run: \(summary)")
-        } else if plan.changes.isEmpty {
-            try writeLine(summary)
-        } else {
-            try writeLine("\(summary), at revision \(try write(plan.changes, to: &store))")
+            return try writeOutput(report)
+        }
+        let summary =
+            "\(keys(.add).count) added, \(keys(.change).count) changed, \(keys(.delete).count) deleted, "
+            + "\(plan.unchangedCount) unchanged"
+        guard dryRun else { return try writeLine(summary + (revision.map { ", at revision \($0)" } ?? "")) }
+        if diff {
+            try writeDiff(of: plan.changes)
+            return printError("dry run: \(summary)")
+        }
+        for change in plan.changes {
+            try writeLine("\(change.kind.rawValue)\t\(printable(change.entry.key))")
+        }
+        try writeLine("Dry run: \(summary)")
+    }
+
+    private func writeDiff(of changes: [EntryChange]) throws {
+        let diff = UnifiedDiff(oldLabel: "cluster", newLabel: "source")
+        for change in changes.sorted(by: { $0.entry.key.lexicographicallyPrecedes($1.entry.key) }) {
+            let (key, value) = (change.entry.key, change.kind == .delete ? nil : change.entry.value)
+            if value == change.oldValue {
+                try writeLine("Only the content type or the TTL of \(quoted(key)) differs")
+            } else {
+                try writeOutput(Array(diff.text(of: key, from: change.oldValue, to: value).utf8))
+            }
         }
     }
 

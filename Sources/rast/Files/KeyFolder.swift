@@ -37,9 +37,46 @@ struct KeyFolder {
     // MARK: Reading
 
     /// All files, named by their paths in the folder.
-    func entries() throws(EntryError) -> [FileEntry] {
-        let root = try resolved([])
-        return try entries(below: [], ancestors: [root])
+    ///
+    /// - Parameter hidden: whether to take hidden files and the backups of editors. Nil takes the hidden
+    ///   files that may be settings, with a warning.
+    /// - Returns: the entries, and the names that were left out.
+    /// - Throws: if a file cannot be read.
+    func contents(hidden: Bool?) throws(EntryError) -> SourceContents {
+        var contents = SourceContents([])
+        try read(below: [], ancestors: [try resolved([])], hidden: hidden, into: &contents)
+        func warn(_ names: [[UInt8]], _ text: String) {
+            if !names.isEmpty { contents.warnings.append("\(text): \(keyNames(names))") }
+        }
+        if hidden == nil {
+            warn(contents.skipped, "left out the files of editors and CI, which --hidden yes takes")
+            let taken = contents.entries.map(\.key).filter {
+                $0.split(separator: Self.slash).contains(where: Self.isHidden)
+            }
+            warn(taken, "hidden files are taken too, unless you add --hidden no")
+        }
+        warn(
+            contents.entries.filter(Self.isVariableWithLineFeed).map(\.key),
+            "these values end with a line feed, which a variable would have too. printf writes none")
+        return contents
+    }
+
+    private static func isHidden(_ name: ArraySlice<UInt8>) -> Bool { name.first == UInt8(ascii: ".") }
+
+    /// The backups, swap files and locks of editors, and the settings of a checkout's tools.
+    private static func isLeftover(_ name: ArraySlice<UInt8>) -> Bool {
+        let text = String(decoding: name, as: UTF8.self)
+        return text.hasSuffix("~") || text.hasPrefix(".#") || text.hasPrefix("#") && text.hasSuffix("#")
+            || isHidden(name) && [".swp", ".swo", ".swn"].contains(where: text.hasSuffix)
+            || [".github", ".gitlab-ci.yml", ".gitmodules", ".editorconfig", ".idea", ".vscode"].contains(
+                text)
+    }
+
+    /// The result of `echo secret > PASSWORD`.
+    private static func isVariableWithLineFeed(_ entry: FileEntry) -> Bool {
+        let name = entry.key.split(separator: slash).last ?? []
+        return name.allSatisfy { $0 &- 0x41 < 26 || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "_") }
+            && entry.value.firstIndex(of: 0x0A) == entry.value.count - 1
     }
 
     /// The absolute path without symbolic links, with a slash at its end.
@@ -70,9 +107,16 @@ struct KeyFolder {
         return names.filter { !Self.isReserved($0) }.sorted { $0.lexicographicallyPrecedes($1) }
     }
 
-    private func entries(below folder: [UInt8], ancestors: [[UInt8]]) throws(EntryError) -> [FileEntry] {
-        var found: [FileEntry] = []
+    private func read(
+        below folder: [UInt8], ancestors: [[UInt8]], hidden: Bool?, into contents: inout SourceContents
+    ) throws(EntryError) {
         for name in try names(in: folder).map({ folder + $0 }) {
+            let last = name.dropFirst(folder.count)
+            if hidden != true && Self.isLeftover(last) || hidden == false && Self.isHidden(last) {
+                let isFolder = access(Self.terminated(location(of: name) + [Self.slash]), F_OK) == 0
+                contents.skipped.append(isFolder ? name + [Self.slash] : name)
+                continue
+            }
             let real = try resolved(name)
             // A link in a repository must not publish the files of the machine that imports it.
             guard real.starts(with: ancestors[0]), !ancestors.contains(real),
@@ -83,7 +127,9 @@ struct KeyFolder {
             let file = Self.terminated(location(of: name))
             guard stat(file, &status) == 0 else { throw failure(name, code: errno) }
             if status.st_mode & S_IFMT == S_IFDIR {
-                found += try entries(below: name + [Self.slash], ancestors: ancestors + [real])
+                try read(
+                    below: name + [Self.slash], ancestors: ancestors + [real], hidden: hidden, into: &contents
+                )
                 continue
             }
             guard status.st_mode & S_IFMT == S_IFREG else { throw failure(name, "this is no file or folder") }
@@ -98,9 +144,8 @@ struct KeyFolder {
             }
             let type = MediaType(ofFile: String(decoding: name, as: UTF8.self), content: entry.value)
             (entry.contentType, entry.isTypeInferred) = (type?.description, true)
-            found.append(entry)
+            contents.entries.append(entry)
         }
-        return found
     }
 
     // MARK: Writing

@@ -11,11 +11,10 @@ struct ImportCommand: ParsableCommand {
         commandName: "import",
         abstract: "Store the keys of a file, a folder or a backup, or copy a running etcd.",
         discussion: """
-            SOURCE is the output of `rast export`, a saved list of rast, etcd or Consul, a folder, a .env \
-            file, a JSON object, or a backup. \
-            All of it is checked before the first write. Unchanged keys are not \
-            written. Up to 1,000 changes with 4 MiB are atomic. A larger import can be repeated after an \
-            interruption. Keys with a lease are left alone.
+            SOURCE is a folder, a backup, the output of `rast export`, a saved list of rast, etcd or Consul, \
+            or a file in YAML, JSON, .env or Java's .properties. All of it is checked before the first \
+            write. Unchanged keys are not written. Up to 1,000 changes with 4 MiB are atomic. A larger \
+            import can be repeated after an interruption. Keys with a lease are left alone.
 
             With --from-etcd, it only reads from etcd. It can be stopped at any time, and the same command \
             resumes. To switch over, stop etcd's clients, run it with --finish, and start the clients with \
@@ -23,12 +22,14 @@ struct ImportCommand: ParsableCommand {
 
             EXAMPLES:
               rast import .env --prefix app/env/
-              rast import config --prefix app/ --prune --dry-run
+              rast import values.yaml --prefix app/
+              rast import config --prefix app/ --prune --dry-run --diff
               rast import backup.gz --select app/
               rast import --from-etcd http://10.0.0.9:2379
               rast import --from-etcd http://10.0.0.9:2379 --finish
 
-            EXIT STATUS: 0 done, 1 invalid source or refused, 2 usage, 3 no leader or unreachable.
+            EXIT STATUS: 0 done, 1 invalid source, refused, or changes with --exit-code, 2 usage, \
+            3 no leader or unreachable.
             """)
 
     @Argument(help: .value("source", "A file, a folder, or - for standard input."), completion: .file())
@@ -51,7 +52,7 @@ struct ImportCommand: ParsableCommand {
         }
         guard !files.isGiven else {
             throw UsageError(
-                "--prefix, --select, --prune, --dry-run and --format need SOURCE, not --from-etcd.")
+                "--prefix, --prune, --dry-run and the other options for files need SOURCE, not --from-etcd.")
         }
         try copyEtcd(at: urls)
     }
@@ -117,7 +118,10 @@ struct ImportSourceOptions: ParsableArguments {
         do {
             let credentials = try Credentials(ca: etcdCacert, certificate: etcdCert, key: etcdKey)
             return ImportCluster(
-                try Endpoint.list(urls, credentials: credentials), login: try login(),
+                try Endpoint.list(
+                    withSchemes(
+                        urls, isSecure: etcdCacert != nil || etcdCert != nil, hasToken: etcdUser != nil,
+                        port: 2379), credentials: credentials), login: try login(),
                 timeoutNanoseconds: timeoutNanoseconds)
         } catch let error as CredentialsError {
             throw UsageError("\(error).")

@@ -17,6 +17,7 @@ static const unsigned char dashboard[] = {
 #embed "dashboard/samples.js" suffix(, )
 #embed "dashboard/plots.js" suffix(, )
 #embed "dashboard/value.js" suffix(, )
+#embed "dashboard/secrets.js" suffix(, )
 #embed "dashboard/routes.js" suffix(, )
 #embed "dashboard/list.js" suffix(, )
 #embed "dashboard/search.js" suffix(, )
@@ -41,8 +42,8 @@ static const unsigned char openapi[] = {
 // `Tests/Acceptance/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-XmbnrOatug0e2JbcUxGhznVbkAxvAXW+AVc9UmdtLu0='; "
-    "style-src 'sha256-CB9r+fQaLWlYxoUkw8vySS3cuT4iAVvnMkP3W8i+W88='; "
+    "script-src 'sha256-UxIpye1vQDDcvi1JyLSzf0NYgyunhTUNSJspJJwRx4Y='; "
+    "style-src 'sha256-rgWa7ITwzYDjszbx2BY5FXrLqg55w+EHU2fLqDwPlfo='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 const unsigned char *rast_asset_dashboard(size_t *count) {

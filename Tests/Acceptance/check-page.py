@@ -16,6 +16,7 @@ import page_access
 import page_history
 import page_keys
 import page_members
+import page_secrets
 import page_tokens
 from cluster import Process, serve_command, wait_until
 from page_setup import Visitor, ask, check, go, open_key
@@ -26,7 +27,7 @@ options.add_argument("--rast", type=pathlib.Path, default=root / ".build/release
 options.add_argument("--pictures", type=pathlib.Path)
 options.add_argument("--files", action="store_true")
 options.add_argument("--port", type=int, default=18431)
-options.add_argument("--only", choices=["cluster", "access", "members", "tokens", "history"])
+options.add_argument("--only", choices=["cluster", "access", "members", "tokens", "history", "secrets"])
 options = options.parse_args(sys.argv[2:])
 
 urls = {node: f"http://127.0.0.1:{options.port + node - 1}" for node in (1, 2, 3)}
@@ -199,7 +200,7 @@ def with_dev_cluster(visitor, rast, folder):
 
 PARTS = {
     "cluster": with_dev_cluster, "access": page_access.run, "members": page_members.run,
-    "tokens": page_tokens.run, "history": page_history.run}
+    "tokens": page_tokens.run, "history": page_history.run, "secrets": page_secrets.run}
 with data, sync_playwright() as play:
     browser = play.chromium.launch(
         executable_path=shutil.which("chromium"),

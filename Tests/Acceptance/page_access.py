@@ -33,7 +33,7 @@ def sign_in(page, token):
 
 
 def signing_in(visitor, cluster, node):
-    """The token stays in memory, and the browser gets no reason for its own dialog."""
+    """The token stays in the tab, and the browser gets no reason for its own dialog."""
     token, responses = cluster.secrets.admin, []
     page = visitor.visit(node, address="#/kv/app/colour", is_open=False)
     page.on("response", lambda response: responses.append(response))
@@ -49,17 +49,22 @@ def signing_in(visitor, cluster, node):
     expect(page.locator("#health")).to_have_text("Healthy")
     expect(page.locator("#live")).to_have_text("live")
     expect(page.locator("#raw")).to_be_hidden()
-    traces = [page.context.storage_state(), page.evaluate("({ ...sessionStorage })"), page.content(), page.url,
-              page.input_value("#token"), [each.url for each in responses]]
-    check(token not in json.dumps(traces), "the token has left the page's memory")
+    traces = [page.context.storage_state(), page.content(), page.url, page.input_value("#token"),
+              [each.url for each in responses]]
+    check(token not in json.dumps(traces), "the token has left the tab")
+    other = page.context.new_page()
+    other.goto(page.url)
+    expect(other.locator("#sign-in")).to_be_visible()
+    other.close()
     page.reload()
-    sign_in(page, token)
+    expect(page.locator("#value")).to_have_value("red")
     page.fill("#value", "unsaved")
     page.click("#sign-out")
     with page.expect_event("load"):
         page.click("#ask-yes")
     expect(page.locator("#sign-in")).to_be_visible()
     check("app/colour" not in page.content() + page.url, "a key is left after signing out")
+    check(page.evaluate("sessionStorage.length") == 0, "the token is left after signing out")
     page.context.close()
 
 

@@ -28,7 +28,7 @@ struct PageTests {
     func complete() {
         #expect(text.hasPrefix("<!doctype html>"))
         #expect(text.hasSuffix("</html>\n"))
-        #expect(page.count < 168 * 1_024)
+        #expect(page.count < 184 * 1_024)
         let openapi = String(decoding: Self.bytes(of: rast_asset_openapi), as: UTF8.self)
         #expect(openapi.hasPrefix("openapi: 3.1."))
         #expect(openapi.contains("\n  /kv/{key}:\n"))
@@ -63,9 +63,9 @@ struct PageTests {
         #expect(!text.contains(" style="))
     }
 
-    @Test("uses no storage of the browser, so a token ends with the page")
+    @Test("uses no lasting storage of the browser, so a token ends with the tab")
     func storesNothing() {
-        for storage in ["localStorage", "sessionStorage", "indexedDB", ".cookie", "cookieStore"] {
+        for storage in ["localStorage", "indexedDB", ".cookie", "cookieStore"] {
             #expect(!text.contains(storage), "\(storage)")
         }
     }

@@ -1,6 +1,16 @@
 // Signs in and out, and knows the rights of the token. The node enforces them; the page only avoids refused requests.
-/** The token exists only in this variable: never in storage, a cookie or an address. */
+/** A proxy can serve several clusters below one origin. */
+const tokenItem = `rast token ${location.pathname}`;
+/** The token is also in the storage of this tab, but never in a cookie or an address. */
 let token = null;
+// Browsers that block cookies block this storage too. Then the sign-in lasts until a reload.
+try { token = sessionStorage.getItem(tokenItem); } catch { /* see above */ }
+function setToken(secret) {
+  token = secret;
+  try {
+    if (secret) sessionStorage.setItem(tokenItem, secret); else sessionStorage.removeItem(tokenItem);
+  } catch { /* see above */ }
+}
 /** The response of `GET /token`; null until it is known. */
 let access = null, accessAt = 0;
 /** While a token is required and missing, the page shows only the form, and sends no requests. */
@@ -72,7 +82,8 @@ function requireSignIn() {
   if (isSignedOut) return;
   const hasExpired = Date.parse(access?.expires) <= Date.now();
   const why = !token ? '' : hasExpired ? 'Your token has expired.' : 'Your token is no longer accepted.';
-  token = access = null;
+  setToken(null);
+  access = null;
   isSignedOut = true;
   clearViews();
   arrive();
@@ -91,13 +102,13 @@ async function signIn() {
     showRefusal(answer.status === 401 ? 'This token is unknown or has expired.' : explain(answer));
     return;
   }
-  token = typed;
+  setToken(typed);
   isSignedOut = false;
   setAccess(accessOf(answer));
 }
 /** Signs the same user in with the cluster's first token. Another request may have been refused already. */
 async function continueWith(secret, name) {
-  token = secret;
+  setToken(secret);
   lastName = name;
   isSignedOut = false;
   accessAt = 0;
@@ -106,7 +117,7 @@ async function continueWith(secret, name) {
 async function signOut() {
   keepDraft();
   if (drafts.size && !await confirmed('Sign out, and discard your unsaved changes?', 'Sign out', true)) return;
-  token = null;
+  setToken(null);
   requireSignIn();
   drafts.clear();
   // A new page has neither the data nor the address of this one.

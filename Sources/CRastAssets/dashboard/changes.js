@@ -61,7 +61,7 @@ async function save(revision) {
   if (isNew) showCreated(key);
   showView(!$('json').hidden);
   showAbout();
-  notify('good', `Saved at revision ${number(stored.revision)}.`);
+  notify('good', `Saved at revision ${stored.revision}.`);
   follow();
   keepVersions();
   if (!listed.search) list(true);
@@ -83,7 +83,7 @@ async function saveUnseen(key, bytes, contentType) {
   if (answer.status !== 200) { showError(answer); return; }
   drafts.delete('');
   createKey();
-  notify('good', `Saved “${key}” at revision ${number(answer.body.revision)}.`);
+  notify('good', `Saved “${key}” at revision ${answer.body.revision}.`);
 }
 /** Gives the page the address of a key that was created. */
 function showCreated(key) {
@@ -122,7 +122,7 @@ function showUpdate(entry) {
   if (isText) showView(false);
   box.setSelectionRange(selectionStart, selectionEnd);
   box.scrollTop = scrollTop;
-  notify('', `Updated to revision ${number(entry.revision)} at ${new Date().toLocaleTimeString()}.`);
+  notify('', `Updated to revision ${entry.revision} at ${new Date().toLocaleTimeString()}.`);
 }
 /** Shows the present value beside the user's. Nothing is overwritten until the user decides. */
 function showConflict(entry) {
@@ -130,15 +130,15 @@ function showConflict(entry) {
   open.seen = entry.seen;
   const { isBase64, shown } = shape(bytesOf(entry)), isNew = !open.revision;
   const head = isNew ? 'This key exists already' : 'This key has changed';
-  const seen = isNew ? '' : `, and you started from ${number(open.revision)}`;
-  const text = `: it is at revision ${number(entry.revision)}${seen}. Nothing was overwritten.`;
+  const seen = isNew ? '' : `, and you started from ${open.revision}`;
+  const text = `: it is at revision ${entry.revision}${seen}. Nothing was overwritten.`;
   const value = (isBase64 ? dump(bytesOf(entry)) : shown.slice(0, 20000)) || '(empty)';
   const take = () => {
     drafts.delete(open.key ?? '');
     if (open.key === null) { open = null; go(addressOf(entry.key)); } else { edit(entry); follow(); }
   };
   notify('bad', make('strong', null, head), text,
-    make('pre', { tabindex: '0', 'aria-label': 'The present value' }, value),
+    masked(entry.key, [shown], make('pre', { tabindex: '0', 'aria-label': 'The present value' }, value)),
     make('div', { class: 'row' }, button('Take the present value', '', take),
       button('Overwrite it with mine', 'danger', () => busy(() => save(entry.revision)))));
 }

@@ -49,5 +49,6 @@ function diffView(...entries) {
     const [old, now] = entries.map(entry => entry.contentType);
     if (old !== now) rows.push(`Content type: ${old} → ${now}`);
   }
-  return make('pre', { class: 'diff', tabindex: '0', 'aria-label': 'Differences' }, ...rows);
+  const view = make('pre', { class: 'diff', tabindex: '0', 'aria-label': 'Differences' }, ...rows);
+  return masked(entries.find(entry => entry?.key)?.key ?? open?.key ?? '', texts, view);
 }

@@ -79,6 +79,7 @@ function edit(entry) {
   showValue(shape(open.bytes));
   $('type').value = typeOf(entry);
   showView(true);
+  showMask();
   showAbout();
   markItems();
 }
@@ -86,7 +87,7 @@ function closeEditor() {
   unfollow();
   clearVersions();
   reading++;
-  open = null;
+  open = uncoveredKey = null;
   $('editor').hidden = true;
   $('title').textContent = '';
   $('outcome').replaceChildren();
@@ -108,7 +109,7 @@ function showAbout() {
   if (exists) $('raw').href = `${pathOf(key)}?consistency=local`;
   const facts = [];
   if (exists) {
-    facts.push(['revision', number(revision)], ['version', number(version)], ['created at', number(createdRevision)]);
+    facts.push(['revision', revision], ['version', number(version)], ['created at', createdRevision]);
     facts.push(['size', size(open.bytes.length)]);
   }
   const left = secondsLeft(open);

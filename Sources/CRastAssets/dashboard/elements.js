@@ -23,7 +23,10 @@ function setChildren(element, children) {
     if (element.children[place] !== child) element.insertBefore(child, element.children[place] || null);
   });
 }
+/** A message of the node, which has commands in backticks. */
+const withCode = text => text.split(/`([^`]+)`/).map((part, place) => place % 2 ? make('code', null, part) : part);
 
+/** Not for revisions: they have no commas, so that commands take them as they are shown. */
 const number = n => n.toLocaleString('en', { maximumFractionDigits: n < 10 ? 2 : n < 100 ? 1 : 0 });
 const count = (n, one, many = one + 's') => `${number(n)} ${n === 1 ? one : many}`;
 function size(n) {

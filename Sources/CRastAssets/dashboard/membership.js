@@ -12,7 +12,7 @@ function showMembership() {
   if (text !== shownWarnings) {
     shownWarnings = text;
     $('warnings').replaceChildren(...warnings.map(({ message, command }) =>
-      make('li', { class: 'notice' }, message, ...commandBox(command))));
+      make('li', { class: 'notice' }, ...withCode(message), ...commandBox(command))));
   }
   $('add-member').hidden = !canChangeMembers();
   if ($('member-dialog').open) showEffect();

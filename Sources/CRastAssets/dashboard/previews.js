@@ -43,5 +43,10 @@ async function previewOf({ key, isFolder }) {
   const { status, text } = await readKeys({}, pathOf(key), { isRaw: true });
   if (status !== 200) return null;
   if (/[\0-\x08\x0e-\x1f\uFFFD]/.test(text)) return `binary, ${size(length)}`;
-  return make('span', { class: 'is-value' }, text.replace(/\s+/g, ' ').slice(0, 100));
+  const value = make('span', { class: 'is-value' }, text.replace(/\s+/g, ' ').slice(0, 300));
+  if (!text || (!isSecretName(key) && !hasSecret(text))) return value;
+  // A link cannot contain a button. With a keyboard, the editor shows the value.
+  const mask = make('span', { class: 'is-mask', title: 'Click to show the value' }, maskText);
+  mask.addEventListener('click', event => { event.preventDefault(); mask.replaceWith(value); });
+  return mask;
 }

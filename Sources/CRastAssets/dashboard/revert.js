@@ -43,7 +43,7 @@ async function sendRevert(scope, to, dryRun) {
 async function askToRevert(scope, to) {
   const keysOf = plan => JSON.stringify([plan.restored, plan.deleted, plan.restoredKeys, plan.deletedKeys]);
   const ask = (plan, text) => confirmed(
-    `${text}Revert ${scopeText(scope)} to revision ${number(to)}? This undoes all later changes there.`,
+    `${text}Revert ${scopeText(scope)} to revision ${to}? This undoes all later changes there.`,
     'Revert', plan.deleted > 0, namedKeys('to restore', plan.restoredKeys, plan.restored),
     namedKeys('to delete', plan.deletedKeys, plan.deleted), skippedKeys(plan));
   const plan = await sendRevert(scope, to, true);
@@ -65,7 +65,7 @@ async function revert(scope, to) {
   const { restored, deleted, revision } = body;
   if (restored || deleted) {
     const text = `${number(restored)} restored, ${number(deleted)} deleted`;
-    conclude('good', `Reverted ${scopeText(scope)} to revision ${number(to)}: ${text}. `,
+    conclude('good', `Reverted ${scopeText(scope)} to revision ${to}: ${text}. `,
       undoButton(scope, revision), skippedKeys(body));
   } else { conclude('', 'Nothing was changed.', skippedKeys(body)); }
   showWritten();
@@ -100,7 +100,7 @@ async function showChanges() {
 }
 function changeRow(prefix, change) {
   const { revision, put = 0, deleted = 0, keys } = change, more = put + deleted - keys.length;
-  const parts = [`revision ${number(revision)}`];
+  const parts = [`revision ${revision}`];
   if (put) parts.push(`${number(put)} written`);
   if (deleted) parts.push(`${number(deleted)} deleted`);
   const links = keys.map(key => make('a', { href: addressOf(key) }, key.slice(prefix.length) || key));

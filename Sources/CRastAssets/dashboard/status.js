@@ -158,7 +158,7 @@ function showBanner() {
   $('banner').className = `is-${now.kind}`;
   setText($('health'), now.head);
   const others = now.isLost ? (status?.members || []).filter(isAlternative) : [];
-  $('health-text').replaceChildren(now.text, ...(others.length ? [' Continue at '] : []),
+  $('health-text').replaceChildren(...withCode(now.text), ...(others.length ? [' Continue at '] : []),
     ...others.flatMap((member, place) => [place ? ' or ' : '', pageOf(member)]));
 }
 /** Whether the user can go on at this member's page. */
@@ -180,7 +180,9 @@ function show() {
   showLive(isLive);
   if (!status || !access) return;
   const { node } = status;
-  document.title = `${lostAt ? '✕ ' : ''}${route.key ?? `node ${node.id} · ${node.role}`} · rast`;
+  const place = [status.cluster.name, route.key ?? `node ${node.id} · ${node.role}`, 'rast'].filter(Boolean);
+  document.title = `${lostAt ? '✕ ' : ''}${place.join(' · ')}`;
+  showClusterName(status.cluster.name || '');
   setText($('node'), `node ${node.id}`);
   $('role').hidden = false;
   setText($('role'), lostAt ? 'no answer' : node.role);
@@ -195,6 +197,13 @@ function show() {
   showMembership();
   showPlots();
 }
+/** Each name has its own colour, so that the tabs of two clusters do not look alike. */
+function showClusterName(name) {
+  if ($('cluster-name').textContent === name) return;
+  for (const id of ['cluster-name', 'ask-cluster']) setText($(id), name);
+  const hue = [...name].reduce((sum, letter) => (sum * 31 + letter.codePointAt(0)) % 359, 0);
+  document.body.style.setProperty('--cluster', name ? `hsl(${hue} 80% 27%)` : '');
+}
 /** Nodes of version 0.1 report no format. */
 function formatText({ active = 1, supported = 1, heldBackBy = [] } = {}) {
   const why = heldBackBy.length ? `, held back by ${nodes(heldBackBy.map(member => member.id))}` : '';
@@ -204,7 +213,7 @@ function showFacts() {
   const { node, cluster, store, disk } = status;
   setText($('address'), `${node.url}${cluster.id ? ' · cluster ' + cluster.id : ''}`);
   const facts = [
-    ['Term', number(cluster.term)], ['Revision', number(store.revision)], ['Keys', number(store.keys)],
+    ['Term', number(cluster.term)], ['Revision', String(store.revision)], ['Keys', number(store.keys)],
     ['Store', size(store.bytes)], ['Memory', `${size(store.memoryBytes)} of ${size(store.maxBytes)}`],
     ['Leases', number(store.leases)], ['Watchers', number(store.watchers)], ['Log', size(disk.logBytes)],
     ['Snapshot', size(disk.snapshotBytes)], ['Disk free', size(disk.freeBytes)], ['Up', duration(node.uptimeSeconds)],

@@ -126,7 +126,7 @@ function showSecret(name, secret, isFirst) {
       || document.execCommand('copy');
     setText(result, isCopied ? 'Copied.' : 'The browser refuses: copy the selected text.');
   });
-  const first = isFirst ? ' You are signed in with it, and need it again after a reload.' : '';
+  const first = isFirst ? ' You are signed in with it, and need it again in another tab.' : '';
   const text = `Created token “${name}”. Store its secret now: it is shown only once.${first}`;
   pinNotice('good', text, [box], [copy, result]);
 }

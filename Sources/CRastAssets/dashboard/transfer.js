@@ -9,7 +9,7 @@ async function exportFolder() {
   if (answer.status !== 200) { conclude('bad', explain(answer)); return; }
   download(answer.text, `${prefix.split('/').filter(Boolean).join('-') || 'rast'}.jsonl`);
   const keys = count(answer.text.split('\n').length - 1, 'key');
-  announce('good', `Exported ${keys} of revision ${number(Number(answer.headers.get('Rast-Revision')))}.`);
+  announce('good', `Exported ${keys} of revision ${answer.headers.get('Rast-Revision')}.`);
 }
 
 /** Parses a line of an export. Throws the reason why it cannot be imported. */
@@ -18,7 +18,7 @@ function parseEntry(line, folder) {
   try { entry = JSON.parse(line); } catch { /* refused below */ }
   const { key, value, encoding = 'utf-8', contentType = 'application/octet-stream' } = entry || {};
   if ([key, value, contentType].some(each => typeof each !== 'string')) {
-    throw Error('this is no JSON object with a key and a value. “rast import” reads other formats');
+    throw Error('this is no JSON object with a key and a value');
   }
   if (entry.keyBase64) throw Error('the key is not UTF-8. Use “rast import”');
   if (!key || toBytes(key).length > 1024) throw Error('a key has 1 to 1,024 bytes');
@@ -35,13 +35,31 @@ function parseEntry(line, folder) {
   }
   return { key, bytes, put, isLeased };
 }
+/** Whether the first line is that of an export. A later line that is not has an error of its own. */
+function isExport(text) {
+  try { return typeof JSON.parse(text.trimStart().split('\n', 1)[0]).key === 'string'; } catch { return !text.trim(); }
+}
+/** The command that imports a file in another format into a folder. `start` is the beginning of its text. */
+function importCommand(name, start, folder) {
+  const word = text => /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  const file = word(name.startsWith('-') ? `./${name}` : name), extension = name.split('.').pop().toLowerCase();
+  // Backups and saved lists have whole keys.
+  const hasWholeKeys = extension === 'gz' || /^\s*[[{][^]*"(kvs|entries|[Ff]lags)" ?: ?(\[\s*\{|\d)/.test(start);
+  // Commands cannot use a proxy's folder.
+  const options = (folder ? ` --${hasWholeKeys ? 'select' : 'prefix'} ${word(folder)}` : '')
+    + (location.pathname === '/' ? ` --endpoints ${location.origin}` : '');
+  if (extension === 'ini') return `jc --ini < ${file} | rast import -${options}`;
+  if (['toml', 'xml'].includes(extension)) return `yq -p ${extension} -o json ${file} | rast import -${options}`;
+  return `rast import ${file}${options}`;
+}
 async function parseExport(file, folder) {
   if (file.size > importBytesMax) throw Error(`it has more than ${size(importBytesMax)}. Use “rast import”`);
   const bytes = new Uint8Array(await file.arrayBuffer()), entries = new Map();
   let text;
   // Windows PowerShell redirects output as UTF-16.
   const decoder = new TextDecoder(bytes[0] === 255 ? 'utf-16' : 'utf-8', { fatal: true });
-  try { text = decoder.decode(bytes); } catch { throw Error('it is not UTF-8'); }
+  try { text = decoder.decode(bytes); } catch { text = null; }
+  if (text === null || !isExport(text)) throw Object.assign(Error(), { start: text?.slice(0, 500) ?? '' });
   text.split('\n').forEach((line, place) => {
     if (!line.trim()) return;
     try {
@@ -89,7 +107,10 @@ async function importFile(file) {
   const prefix = listed.folder;
   let all;
   try { all = await parseExport(file, prefix); } catch (error) {
-    conclude('bad', `Nothing of “${file.name}” was imported: ${error.message}.`);
+    const head = `Nothing of “${file.name}” was imported:`;
+    if (error.start === undefined) { conclude('bad', `${head} ${error.message}.`); return; }
+    const text = 'this page reads only the JSON lines of an export. The command line reads other formats:';
+    conclude('', `${head} ${text}`, ...commandBox(importCommand(file.name, error.start, prefix)));
     return;
   }
   const entries = all.filter(entry => !entry.isLeased), failure = await compareStored(entries);

@@ -39,12 +39,12 @@ async function keepVersions() {
   setChildren($('version-list'), [...own.rows.values()]);
 }
 function versionRow(key, version, earlier) {
-  const isPut = version.event === 'put', name = `revision ${number(version.revision)}`;
+  const isPut = version.event === 'put', name = `revision ${version.revision}`;
   const what = isPut ? size(bytesOf(version).length) : `${version.event}d`;
   const details = make('details', null, make('summary', null, timeOf(version), ' ',
     make('span', { class: 'quiet' }, `${name} · ${what}`), ' ', make('span', { class: 'pill' }, 'current')));
   details.addEventListener('toggle', () => {
-    const text = earlier ? `Changes since revision ${number(earlier.revision)}:` : 'The oldest kept version:';
+    const text = earlier ? `Changes since revision ${earlier.revision}:` : 'The oldest kept version:';
     details.append(make('p', { class: 'quiet' }, text), diffView(earlier, version));
   }, { once: true });
   const restore = button('Restore…', 'small', () => restoreVersion(key, version));
@@ -52,7 +52,7 @@ function versionRow(key, version, earlier) {
   return make('li', null, details, isPut && may('write', key) ? restore : '');
 }
 async function restoreVersion(key, version) {
-  const entry = open, { revision } = entry, name = `revision ${number(version.revision)}`;
+  const entry = open, { revision } = entry, name = `revision ${version.revision}`;
   const present = revision ? { ...entry, value: toBase64(entry.bytes), encoding: 'base64' } : null;
   const text = `Restore ${name} of “${key}”? Its value changes like this:`;
   if (!await confirmed(text, 'Restore', false, diffView(present, version))) return;

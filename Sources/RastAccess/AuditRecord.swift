@@ -22,6 +22,8 @@ public struct AuditRecord: Sendable {
     public var member: UInt64?
     public var memberURL: [UInt8]?
     public var changedToken: [UInt8]?
+    /// The store's revision after a write. Only a line with the result `ok` has it.
+    public var revision: UInt64?
     /// The caller lacks a right, whatever the status says.
     public var isDenied = false
 
@@ -47,6 +49,7 @@ public struct AuditRecord: Sendable {
             $0.field("token", untrusted: tokenName.map { Array($0.utf8) })
             $0.field("certificate", untrusted: certificateName.map { Array($0.utf8) })
             $0.field("address", address)
+            if result == "ok" { $0.field("revision", revision) }
             $0.field("method", untrusted: method)
             $0.field("path", untrusted: path)
             subject?.write(to: &$0)

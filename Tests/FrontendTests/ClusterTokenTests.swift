@@ -199,6 +199,8 @@ struct ClusterTokenTests {
             ("POST /v3/lease/revoke", #"{"ID":7}"#, app, #""lease":"7""#),
             ("POST /leases", #"{"ttl":9,"id":"8"}"#, app, #""lease":"8""#),
             ("DELETE /leases/8", "", app, #""lease":"8""#),
+            ("PUT /kv/z", "1", admin, #""revision":2,"method":"PUT""#),
+            ("POST /v3/kv/put", #"{"key":"eg=="}"#, admin, #""revision":3,"method":"POST""#),
             (
                 "POST /cluster/members", #"{"id":4,"url":"http://d:1"}"#, admin,
                 #""member":4,"memberUrl":"http://d:1""#

@@ -31,6 +31,7 @@ extension CallTable {
         (record.tokenName, record.certificateName) = (caller.token?.name, caller.certificateName)
         (record.subject, record.operations) = (caller.permission, details.operations)
         (record.lease, record.isDenied) = (details.lease, details.isDenied)
+        record.revision = details.revision?.rawValue
         if record.subject == nil, route == .key {
             // The request was refused before its key was decoded.
             var key: [UInt8] = []

@@ -44,6 +44,7 @@ public final class Caller {
         /// The rights for a transaction's body.
         var operations: [Permission] = []
         var lease: String?
+        var revision: Revision?
         var isDenied = false
     }
 

@@ -111,7 +111,8 @@ extension Frontend {
             calls.fail(id, failure)
         case .accepted: if calls.keepsAccess(id) { calls.inviteBody(id) }
         case .written(.tokenRefused(.unauthorized), _): calls.refusedByTokens(id)
-        case .written(let reply, _):
+        case .written(let reply, let revision):
+            calls[id].caller?.unaudited?.revision = revision
             if case .granted(let lease, _) = reply {
                 calls[id].caller?.audit { $0.lease = "\(Int64(bitPattern: lease))" }
             }

@@ -109,6 +109,9 @@ paths:
                     versions:
                       - { event: delete, revision: 3, time: '2027-01-04T09:31:12Z' }
                       - { event: put, time: '2027-01-04T09:30:05Z', key: app/a, value: '1', encoding: utf-8, contentType: text/plain, revision: 2, createdRevision: 2, version: 1 }
+                    earliest:
+                      revert: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no states from before it was created, restored or upgraded.' }
+                      read: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no states from before it was created, restored or upgraded.' }
             '*/*':
               schema: { type: string, format: binary }
               examples:
@@ -370,6 +373,9 @@ paths:
                   value:
                     changes:
                       - { revision: 3, time: '2027-01-04T09:31:12Z', put: 0, deleted: 1, keys: [app/a] }
+                    earliest:
+                      revert: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no states from before it was created, restored or upgraded.' }
+                      read: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no states from before it was created, restored or upgraded.' }
                       - { revision: 2, time: '2027-01-04T09:30:05Z', put: 1, deleted: 0, keys: [app/a] }
             application/x-ndjson:
               schema: { type: string }
@@ -524,8 +530,9 @@ paths:
       operationId: revert
       summary: Give a key or a prefix its past state
       description: |
-        Changed and deleted keys get their past values, and newer keys are deleted, at one new revision. Keys that have
-        a TTL or lease, or had one then, are left alone. Nothing changes after an error: `410` `compacted` if the past
+        Changed and deleted keys get their past values, and newer keys are deleted, at one new revision. Terraform's
+        locks, and keys that have a TTL or lease or had one then, are left alone.
+        Nothing changes after an error: `410` `compacted` if the past
         state is not known exactly, `400` `future_revision` for a future revision or time, `409` `format_not_active`
         before format 4, `422` `too_many_keys` above 100,000 changes, and `507` if the store is full.
       parameters:
@@ -2035,7 +2042,7 @@ components:
         keyBase64: { type: string, description: 'The exact key, if a client of etcd has written one that is not UTF-8.' }
         previous: { $ref: '#/components/schemas/Entry' }
         oldest: { description: '`lagging`: the oldest valid `since`.', $ref: '#/components/schemas/Revision' }
-    Time: { type: string, format: date-time, description: 'A second of the leader''s clock (RFC 3339).' }
+    Time: { type: string, format: date-time, description: 'A second of the leader''s clock (RFC 3339). In a request, it may have a fraction.' }
     Moment:
       description: A state of the store.
       oneOf: [{ $ref: '#/components/schemas/Revision' }, { $ref: '#/components/schemas/Time' }]
@@ -2056,6 +2063,34 @@ components:
               event: { type: string, enum: [put, delete, expire] }
               revision: { $ref: '#/components/schemas/Revision' }
               time: { $ref: '#/components/schemas/Time' }
+              by: { $ref: '#/components/schemas/Writer' }
+        earliest: { $ref: '#/components/schemas/Earliest' }
+        repeatedTimes: { $ref: '#/components/schemas/RepeatedTimes' }
+    Writer: { type: string, description: 'The name of the token that made the change. Absent without a token, and before format 5.' }
+    Earliest:
+      type: object
+      description: From these states on, every revert and every read of the keys works. Single earlier states may work too.
+      required: [revert, read]
+      properties:
+        revert: { $ref: '#/components/schemas/EarliestState' }
+        read: { $ref: '#/components/schemas/EarliestState' }
+    EarliestState:
+      type: object
+      required: [revision, cause, detail]
+      properties:
+        revision: { $ref: '#/components/schemas/Revision' }
+        time: { $ref: '#/components/schemas/Time' }
+        cause: { type: string, enum: [start, changes, dropped, import, expiring], description: Why the state before it is not known. }
+        detail: { type: string, description: The same for people. }
+    RepeatedTimes:
+      type: array
+      description: The periods that a leader's clock went back over. Their times name no state.
+      items:
+        type: object
+        required: [from, to]
+        properties:
+          from: { $ref: '#/components/schemas/Time' }
+          to: { $ref: '#/components/schemas/Time' }
     Changes:
       type: object
       required: [changes]
@@ -2071,13 +2106,15 @@ components:
             properties:
               revision: { $ref: '#/components/schemas/Revision' }
               time: { $ref: '#/components/schemas/Time' }
+              by: { $ref: '#/components/schemas/Writer' }
               put: { $ref: '#/components/schemas/Count' }
               deleted: { $ref: '#/components/schemas/Count' }
               keys: { type: array, maxItems: 10, items: { type: string } }
+        earliest: { $ref: '#/components/schemas/Earliest' }
+        repeatedTimes: { $ref: '#/components/schemas/RepeatedTimes' }
     Revert:
       type: object
-      description: It has either `key` or `prefix`.
-      required: [to]
+      description: It has either `key` or `prefix`, and either `to` or `afterDelete`.
       additionalProperties: false
       properties:
         key: { type: string, minLength: 1, maxLength: 4096 }
@@ -2085,6 +2122,7 @@ components:
         all: { type: boolean, default: false, description: Allows an empty prefix. }
         to: { $ref: '#/components/schemas/Moment' }
         dryRun: { type: boolean, default: false, description: 'Names the keys that would change, and changes nothing.' }
+        afterDelete: { type: boolean, default: false, description: 'With `dryRun`: plans the revert that would undo a deletion of the keys.' }
     Import:
       type: object
       required: [after]
@@ -2498,7 +2536,7 @@ components:
             type: object
             required: [code, message]
             properties:
-              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, writes_stalled, behind, not_admitted, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed] }
+              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, writes_stalled, behind, not_admitted, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_shortened, versions_dropped] }
               member: { type: integer, format: int64 }
               message: { type: string }
               command: { type: string, description: The command that helps. }

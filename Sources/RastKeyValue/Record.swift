@@ -20,7 +20,9 @@ public struct Record: @unchecked Sendable {
     /// The number of writes since the key was created. The first one counts.
     @inlinable public var version: UInt64 { header.version }
     /// The leader's time of the last write, in seconds since 1970; 0 if it is not known (rule 40).
-    @inlinable public var time: UInt32 { header.time }
+    public var time: UInt32 { header.stamp.seconds }
+    /// The exact time of the last write, and its writer.
+    @inlinable public var stamp: WriteStamp { header.stamp }
     /// When the key expires.
     @inlinable public var expiry: KeyExpiry { header.expiry }
     /// The lease to which the key is attached; 0 for none.
@@ -45,12 +47,12 @@ public struct Record: @unchecked Sendable {
     public init(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
         revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none,
-        time: UInt32 = 0
+        stamp: WriteStamp = .unknown
     ) {
         precondition(key.count <= Command.keyBytesMax + 8, "a key is too long")
         let header = RecordHeader(
             createdRevision: createdRevision, revision: revision, version: version, expiry: expiry,
-            time: time, valueCount: UInt32(value.count), keyCount: UInt16(key.count),
+            stamp: stamp, valueCount: UInt32(value.count), keyCount: UInt16(key.count),
             contentTypeCount: UInt8(contentType.count))
         let byteCount = key.count + contentType.count + value.count
         let buffer = RecordStorage.create(minimumCapacity: byteCount) { _ in header }
@@ -128,7 +130,7 @@ public struct Record: @unchecked Sendable {
     @usableFromInline let revision: Revision
     @usableFromInline let version: UInt64
     @usableFromInline let expiry: KeyExpiry
-    @usableFromInline let time: UInt32
+    @usableFromInline let stamp: WriteStamp
     @usableFromInline let valueCount: UInt32
     @usableFromInline let keyCount: UInt16
     @usableFromInline let contentTypeCount: UInt8

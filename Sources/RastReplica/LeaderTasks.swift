@@ -15,9 +15,10 @@ struct LeaderTasks: Sendable {
     /// Deadlines of leases, once the leader has applied its first entry.
     var leaseClock: LeaseClock?
     var leaseEnds = ProposedLeaseEnds()
-    var hasProposedSettings = false
-    /// The epoch of the last ``LeaderClock`` that it has proposed.
-    var epoch: UInt64?
+    /// The last entry with limits of the history that it has proposed.
+    var limitsEntry = LogIndex.zero
+    /// The last clock that it has proposed since the members have changed. They may have a new format.
+    var clock: LeaderClock?
 
     /// The next lines for a peer among the blocks that were read for it.
     func loadedLines(

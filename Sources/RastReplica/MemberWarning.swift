@@ -33,7 +33,7 @@ extension Replica {
             + stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }.map {
                 let text = "Voter \($0) answers, but takes no entries. Check its log, disk and network."
                 return MemberWarning("member_stuck", $0, text)
-            }
+            } + past.warnings
     }
 }
 

@@ -80,7 +80,7 @@ extension Replica {
     /// time than they name, and so get a later time of day than its wall clock has (rule 40).
     var latestStamp: ClusterTime {
         var (latest, index) = (store.clusterTime, applied.next)
-        while cache.withCommand(at: index, { latest = max(latest, ClusterTime(stampOf: $0)) }) {
+        while cache.withCommand(at: index, { latest = max(latest, Command.stamp(of: $0)) }) {
             index = index.next
         }
         return latest
@@ -103,20 +103,6 @@ extension Replica {
         }
         guard let ticket else { return }
         effects.append(.replied(ticket, reply, revision: store.revision))
-    }
-}
-
-extension ClusterTime {
-    /// The stamp of a command, also within an author or a leader's clock; zero if it has none.
-    fileprivate init(stampOf command: Span<UInt8>) {
-        // A string cannot contain this text, because its quotes would be escaped.
-        let opening = "{\"at\":".utf8
-        let start = command.indices.dropLast(opening.count).first { start in
-            zip(start..., opening).allSatisfy { command[$0] == $1 }
-        }
-        let digits = (start.map { $0 + opening.count..<command.count } ?? 0..<0).prefix(16)
-            .prefix { command[$0] &- UInt8(ascii: "0") < 10 }
-        self.init(milliseconds: digits.reduce(0) { 10 * $0 + UInt64(command[$1] - UInt8(ascii: "0")) })
     }
 }
 

@@ -171,10 +171,10 @@ extension Replica {
         let time = clusterTime
         let before = cache.bytes
         var clock = wallClock.map {
-            LeaderClock(wallClockMilliseconds: $0, at: time, versionBytesMax: settings.versionBytesMax)
+            LeaderClock(wallClockMilliseconds: $0, at: time, versionBytesMax: past.versionBytes)
         }
-        if clock?.isClose(to: leading.epoch) != false || logFormat < .versions { clock = nil }
-        if let clock { leading.epoch = clock.epoch }
+        if clock?.isClose(to: leading.clock) != false || logFormat < .versions { clock = nil }
+        if let clock { leading.clock = clock }
         cache.append(index: place.index, term: place.term) {
             clock?.appendOpening(to: &$0)
             $0.append(commandBy: author) { append(time, &$0) }

@@ -156,6 +156,7 @@ extension Replica {
         {
             response.protection = protection.announced
         }
+        if isSameCluster, min(format, request.reads) >= .folderVersions { response.past = ownPastReport }
         effects.append(.answer(exchange, response.encoded))
 
         // The sender may have joined while this node was down.

@@ -46,7 +46,7 @@ extension Replica {
         public var storeBytesMax = Int.max
         /// The memory for stored replies that does not count toward that limit (rule 34).
         public var replyBytes = defaultReplyBytes
-        /// The memory for the last versions of keys while this node leads (rule 40).
+        /// The memory for the last versions of keys. From format 5 on, a majority's applies (rule 40).
         public var versionBytesMax = Versions.defaultBytesMax
         /// The number of leases of earlier leaders whose deadlines a new leader sets in one iteration.
         public var leasesPerIteration = 4_000

@@ -87,6 +87,7 @@ extension Replica {
     /// The initial membership, as first entry of a new log, or a change of the membership.
     private mutating func appendMembership(_ configuration: ClusterConfiguration, in term: Term) {
         leading.admissions.noteChange(at: configuration.index, &effects)
+        leading.clock = nil
         let time = clusterClock.time(at: now).milliseconds
         cache.append(index: configuration.index, term: term) {
             MembershipCommand.append(configuration.membership, atMilliseconds: time, to: &$0)
@@ -219,6 +220,7 @@ extension Replica {
         health.reset(leads: role == .leader, at: now)
         if role == .leader {
             clusterClock.begin(at: now, from: latestStamp)
+            reviewPastLimits()
         } else {
             stepDownIfDiverged()
         }

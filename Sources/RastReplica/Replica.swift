@@ -52,6 +52,7 @@ public struct Replica: Sendable {
     public private(set) var isClosing = false
     public var disk = DiskCondition()
     var storeLimit: StoreLimit
+    public var past: PastLimits
     var upkeep = StoreUpkeep()
     var clusterClock: ClusterClock
     var now = Instant(nanoseconds: 0)
@@ -73,6 +74,7 @@ public struct Replica: Sendable {
         self.settings = settings
         store = recovered.replay.store
         storeLimit = StoreLimit(settings)
+        past = PastLimits(settings, store)
         clusterClock = ClusterClock(store.clusterTime)
         verifier = StateVerifier(checkpoints: recovered.replay.checkpoints)
         snapshot = recovered.snapshot
@@ -145,6 +147,7 @@ public struct Replica: Sendable {
             transferIfDiskStalls()
             proposeExpiry()
             reviewDiskSpace()
+            if self.now >= past.nextReview { reviewPastLimits() }
             maintainStoreLimit()
         } else if isStarted, isFounding {
             // The election timeout passes while the node listens for callers.
@@ -178,7 +181,7 @@ public struct Replica: Sendable {
         let reads = waiting.openGroup.take()
         if isRunning {
             if let reads { step(raft.leadership != nil ? .read(reads) : .requestReadIndex(reads)) }
-            proposeSettingsIfDue()
+            proposePastLimitsIfDue()
             if !leading.memberChanges.isEmpty { continueMemberChanges() }
             step(.iterationEnded)
             sendSnapshots()
@@ -194,18 +197,6 @@ public struct Replica: Sendable {
 
     /// The time by which an iteration must end, so that peers get their deferred appends.
     public var appendDeadline: Instant? { leading.appends.deadline }
-
-    /// Proposes this leader's limits of the store, if that has others: they are part of the state (rule 20).
-    ///
-    /// It does so once a term, when its first entry is applied. A later leader proposes its own.
-    private mutating func proposeSettingsIfDue() {
-        // The entry is refused during a leadership transfer. If that fails, the leader proposes again.
-        guard store.settings != settings.store, !leading.hasProposedSettings, mayProposeUpkeep,
-            raft.log.term(at: applied) == raft.term, !raft.lacksDiskSpace, let entry = proposeEntry()
-        else { return }
-        append(at: entry) { [limits = settings.store] in Command.append(limits, at: $0, to: &$1) }
-        leading.hasProposedSettings = true
-    }
 
     /// Moves the effects into `taken`, which must be empty. Its capacity is reused for later effects.
     public mutating func takeEffects(into taken: inout [Effect]) {

@@ -116,6 +116,8 @@ extension Service {
         if left - usage.keptBytes < diskReserve, usage.keptBytes > 0 { tasks.append(.removeKeptFiles) }
         journal.measured(free: left, reserve: diskReserve, nextSnapshot: UInt64(replica.nextSnapshotBytes))
         replica.diskHeadroom(journal.headroom)
+        let own = usage.draftBytes + usage.keptBytes + usage.logBytes + (replica.snapshot?.bytes ?? 0)
+        replica.diskCapacity(free + own - min(free + own, settings.diskReserveBytes))
     }
 
     /// Tells the replica, before it decides, whether the disk is full. A full leader transfers leadership.

@@ -22,7 +22,9 @@ extension Service {
             case .revoke(let lease, _, _): Lifetime.lease(lease).leases
             default: []
             }
-        replica.author = Author(token, attachingTo: leases)
+        var author = Author(token, attachingTo: leases)
+        if token.origin == .file, replica.logFormat >= .folderVersions { author.name = token.name }
+        replica.author = author
         perform(consume request)
         replica.author = nil
     }
@@ -80,15 +82,17 @@ extension Service {
     }
 
     private mutating func administer(_ command: AdminCommand, for ticket: Ticket, until deadline: Instant) {
-        guard case .revert(_, _, let key) = command else {
+        guard case .revert(let range, let point, let key) = command else {
             let growth: StoreGrowth? =
                 if case .importKeys(let keys) = command { StoreGrowth(keys) } else { nil }
             return replica.administer(
                 in: command.format, growth: growth, for: ticket, until: deadline, command.append)
         }
+        let named = replica.logFormat >= .folderVersions ? point : point.withoutFraction
         replica.administer(
             in: .versions, growth: StoreGrowth(revertIn: replica.store, idempotencyKey: key),
-            idempotencyKey: key, for: ticket, until: deadline, command.append)
+            idempotencyKey: key, for: ticket, until: deadline,
+            AdminCommand.revert(range, to: named, key).append)
     }
 
     private mutating func put(_ put: PutOperation, for ticket: Ticket, until deadline: Instant) {

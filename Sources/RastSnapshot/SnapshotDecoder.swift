@@ -215,6 +215,7 @@ extension SnapshotDecoder {
     /// Decodes the next row. Its kind follows from the numbers in the header.
     private mutating func decodeRow(_ bytes: Span<UInt8>) throws(WireError) {
         guard let head else { return }
+        if hasBlocks, try rows.nextWriter(bytes, into: &restoration) { return }
         if let count = head.tokens, UInt64(restoration.tokens?.count ?? 0) < count {
             try rows.nextToken(bytes, into: &restoration)
         } else if UInt64(restoration.leaseCount) < head.leases {

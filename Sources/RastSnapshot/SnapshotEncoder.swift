@@ -20,6 +20,7 @@ public struct SnapshotEncoder: Sendable {
     private enum EncodingPhase: Sendable {
         case head
         case tokens(from: Int)
+        case writers(from: Int)
         /// Continue with the leases after this id.
         case leases(after: UInt64)
         /// Continue with the keys in this range.
@@ -62,6 +63,7 @@ public struct SnapshotEncoder: Sendable {
             phase = .tokens(from: 0)
         }
         if case .tokens(let index) = phase { appendTokens(from: index, to: &chunk) }
+        if case .writers(let index) = phase { appendWriters(from: index, to: &chunk) }
         if case .leases(let id) = phase { appendLeases(after: id, to: &chunk) }
         if case .keys(let range) = phase { appendKeys(range, to: &chunk) }
         if case .answers(let index) = phase { appendAnswers(after: index, to: &chunk) }
@@ -86,7 +88,15 @@ public struct SnapshotEncoder: Sendable {
         while !chunk.isFull, let token = rest.popFirst() {
             chunk.append { $0 += "{\"token\":".utf8 + token.encoded(as: .stored) + "}\n".utf8 }
         }
-        phase = chunk.isFull ? .tokens(from: rest.startIndex) : .leases(after: 0)
+        phase = chunk.isFull ? .tokens(from: rest.startIndex) : .writers(from: 0)
+    }
+
+    private mutating func appendWriters(from index: Int, to chunk: inout ChunkBuilder) {
+        var rest = store.writers.names[index...]
+        while !chunk.isFull, let name = rest.popFirst() {
+            chunk.append { SnapshotRow.append(writer: name, number: rest.startIndex, to: &$0) }
+        }
+        phase = chunk.isFull ? .writers(from: rest.startIndex) : .leases(after: 0)
     }
 
     private mutating func appendLeases(after id: UInt64, to chunk: inout ChunkBuilder) {
@@ -142,16 +152,20 @@ public struct SnapshotEncoder: Sendable {
         phase = .end
         guard let summary = store.versions.summary else { return }
         if range == .all {
-            chunk.append { SnapshotRow.append(summary, to: &$0) }
+            chunk.append { SnapshotRow.append(summary, of: store.versions, to: &$0) }
             for mark in store.versions.vanishedMarks {
                 chunk.append { SnapshotRow.append("{\"vanished\":", mark, to: &$0) }
             }
+            for mark in store.versions.gapMarks {
+                chunk.append { SnapshotRow.append("{\"gap\":", mark, to: &$0) }
+            }
         }
         var (next, rest) = (count, EncodingPhase.end)
-        store.versions.forEachKey(in: range) { entries in
+        store.versions.forEachKey(in: range) { entries, rank in
             while next < entries.count, !chunk.isFull {
                 chunk.append { SnapshotRow.append("{\"versionOf\":", entries[next], to: &$0) }
                 next += 1
+                if next == entries.count, rank > 0 { chunk.append { $0 += "{\"rank\":\(rank)}\n".utf8 } }
             }
             if chunk.isFull { rest = .versions(KeyRange(start: entries[0].key), skipping: next) }
             next = 0

@@ -39,5 +39,6 @@ extension Restoration {
             previousFloor: head.history.previousAfter.map(Revision.init),
             lastCompaction: head.history.compacted.map(Revision.init), keepsRecords: keepsRecords)
         if head.tokens != nil { tokens = [] }
+        setFormat(head.configuration.membership.roster.format.rawValue)
     }
 }

@@ -24,7 +24,7 @@ extension SnapshotRow {
         }
         event.record.withKey { Command.append(bytes: $0, to: &out) }
         out.append(",\"revision\":", event.revision.rawValue)
-        if event.kind != .put, event.record.time != 0 { out.append(",\"time\":", UInt64(event.record.time)) }
+        if event.kind != .put { append(event.record.stamp, to: &out) }
         out.append(literal: "}\n")
     }
 }
@@ -43,7 +43,7 @@ extension SnapshotRowReader {
                 restoration.addPrevious(
                     key: key, value: value, contentType: type, revision: numbers.revision,
                     createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
-                    time: numbers.time)
+                    stamp: numbers.stamp)
             }
             guard isAdded else { throw WireError(offset: start, problem: .order) }
             return
@@ -64,17 +64,17 @@ extension SnapshotRowReader {
                 restoration.addPut(
                     key: key, value: value, contentType: type, revision: numbers.revision,
                     createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
-                    time: numbers.time)
+                    stamp: numbers.stamp)
             }
         } else {
             if kind != .put { try expect(",\"revision\":", bytes) }
             let revision = Revision(try number(bytes))
-            let time = kind == .put ? 0 : try time(bytes)
+            let stamp = kind == .put ? .unknown : try stamp(bytes)
             try expect("}\n", bytes)
             isAdded = withUnescaped(key, bytes) { key in
                 kind == .put
                     ? restoration.addPut(key: key, revision: revision)
-                    : restoration.addRemoval(kind, key: key, revision: revision, time: time)
+                    : restoration.addRemoval(kind, key: key, revision: revision, stamp: stamp)
             }
         }
         guard isAdded else { throw WireError(offset: start, problem: .order) }

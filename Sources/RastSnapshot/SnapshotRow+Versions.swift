@@ -10,13 +10,20 @@ extension SnapshotRow {
     /// {"vanished":"lock/","value":"","revision":9,"createdRevision":1,"version":0,"time":1800000000}
     /// {"versionOf":"a","value":"x","revision":7,"createdRevision":5,"version":2,"time":1800000000}
     /// ```
-    static func append(_ summary: Versions.Summary, to out: inout [UInt8]) {
-        let numbers = [
-            UInt64(summary.bytesMax), summary.epoch, UInt64(summary.timeFloor),
-            summary.start.revision.rawValue,
-            UInt64(summary.start.time), summary.floor.revision.rawValue, UInt64(summary.floor.time),
-        ]
-        out.append(literal: "{\"versions\":[")
+    /// From format 5 on, the first row is `past`. Its times are milliseconds, and the bounds of the repeated
+    /// times follow. The versions of a key may end with its rank:
+    /// ```
+    /// {"gap":"lock/a","value":"lock/z","revision":9,"createdRevision":2,"version":0,"time":1800000000}
+    /// {"rank":1}
+    /// ```
+    static func append(_ summary: Versions.Summary, of versions: Versions, to out: inout [UInt8]) {
+        let unit: UInt64 = versions.isPerFolder ? 1 : 1_000
+        var numbers = [UInt64(summary.bytesMax), summary.epoch, summary.timeFloor / unit]
+        for moment in [summary.start, summary.floor] {
+            numbers += [moment.revision.rawValue, moment.stamp.milliseconds / unit]
+        }
+        numbers += versions.repeatedTimes.flatMap { [$0.lowerBound, $0.upperBound] }
+        out.append(literal: versions.isPerFolder ? "{\"past\":[" : "{\"versions\":[")
         out.append(separated: numbers) { $1.append(decimal: $0) }
         out.append(literal: "]}\n")
     }
@@ -32,17 +39,15 @@ extension SnapshotRowReader {
         let start = offset
         let isAdded: Bool
         if accept("{\"versions\":[", bytes) {
-            var numbers: [UInt64] = []
-            for index in 0..<7 {
-                numbers.append(try number(bytes))
-                try expect(index < 6 ? "," : "]}\n", bytes)
-            }
-            let times = numbers.map { UInt32(clamping: $0) }
-            isAdded = restoration.add(
-                Versions.Summary(
-                    bytesMax: Int(numbers[0]), epoch: numbers[1], timeFloor: times[2],
-                    start: WriteMoment(Revision(numbers[3]), time: times[4]),
-                    floor: WriteMoment(Revision(numbers[5]), time: times[6])))
+            isAdded = try summary(bytes, isPerFolder: false, into: &restoration)
+        } else if accept("{\"past\":[", bytes) {
+            isAdded = try summary(bytes, isPerFolder: true, into: &restoration)
+        } else if accept("{\"rank\":", bytes) {
+            let rank = try number(bytes)
+            try expect("}\n", bytes)
+            isAdded = restoration.add(rank: rank)
+        } else if accept("{\"gap\":", bytes) {
+            isAdded = try record(bytes) { restoration.add(gap: $0) }
         } else if accept("{\"versionOf\":", bytes) {
             isAdded = try record(bytes) { restoration.add(version: $0) }
         } else if accept("{\"vanished\":", bytes) {
@@ -54,6 +59,31 @@ extension SnapshotRowReader {
         return true
     }
 
+    private mutating func summary(
+        _ bytes: Span<UInt8>, isPerFolder: Bool, into restoration: inout Restoration
+    ) throws(WireError) -> Bool {
+        var numbers: [UInt64] = []
+        for index in 0..<7 {
+            if index > 0 { try expect(",", bytes) }
+            numbers.append(try number(bytes))
+        }
+        var repeated: [Range<UInt64>] = []
+        while isPerFolder, accept(",", bytes) {
+            let start = try number(bytes)
+            try expect(",", bytes)
+            let end = try number(bytes)
+            guard start < end else { return false }
+            repeated.append(start..<end)
+        }
+        try expect("]}\n", bytes)
+        let times = numbers.map { WriteStamp(milliseconds: $0 * (isPerFolder ? 1 : 1_000)) }
+        let summary = Versions.Summary(
+            bytesMax: Int(numbers[0]), epoch: numbers[1], timeFloor: times[2].milliseconds,
+            start: WriteMoment(Revision(numbers[3]), times[4]),
+            floor: WriteMoment(Revision(numbers[5]), times[6]))
+        return restoration.add(summary, repeatedTimes: isPerFolder ? repeated : nil)
+    }
+
     private mutating func record(_ bytes: Span<UInt8>, _ add: (Record) -> Bool) throws(WireError) -> Bool {
         try rest(bytes, of: try key(bytes)) { key, value, type, numbers in
             key.count <= Command.keyBytesMax && type.count <= Command.contentTypeBytesMax
@@ -61,7 +91,7 @@ extension SnapshotRowReader {
                     Record(
                         key: key, value: value, contentType: type, revision: numbers.revision,
                         createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
-                        time: numbers.time))
+                        stamp: numbers.stamp))
         }
     }
 }

@@ -5,16 +5,17 @@ internal import RastKeyValue
 /// A row of a snapshot, which is one line in one of these exact forms:
 /// ```
 /// {"token":{"name":"ci","sha256":"…",…}}
+/// {"writer":1,"name":"ci"}
 /// {"lease":"9","ttl":30000}
 /// {"key":"a","value":"x","type":"text/plain","revision":7,"createdRevision":5,"version":2,"lease":"9"}
 /// {"answer":"K","index":12,"at":1234,"request":"32 hex","revision":9,"reply":{…}}
 /// ```
-/// The rows of tokens come first, then leases, keys and responses, each in order.
+/// The rows of tokens come first, then writers, leases, keys and responses, each in order.
 ///
 /// A key has `base64` instead of `value` if that is shorter, or if the value is not UTF-8. Without `type`,
 /// the content type is `application/octet-stream`. Instead of `lease`, a key may have `end`: the cluster time
 /// at which it expires. From format 3 on, a key that is not UTF-8 is `{"base64":"…"}`. While versions are
-/// kept, the row ends with `time`.
+/// kept, the row ends with `time`, and from format 5 on with `ms` and the writer's number `by`.
 enum SnapshotRow {
     /// Appends a row for a record. The row begins with `name`, and the key follows.
     static func append(_ name: StaticString, _ record: Record, hasTime: Bool = true, to out: inout [UInt8]) {
@@ -36,7 +37,23 @@ enum SnapshotRow {
         } else if let end = record.expiry.end {
             out.append(",\"end\":", end.milliseconds)
         }
-        if hasTime, record.time != 0 { out.append(",\"time\":", UInt64(record.time)) }
+        if hasTime { append(record.stamp, to: &out) }
+        out.append(literal: "}\n")
+    }
+
+    /// Appends the members of a stamp that are not 0. In format 4, that is only `time`.
+    @inline(__always)
+    static func append(_ stamp: WriteStamp, to out: inout [UInt8]) {
+        if stamp.seconds != 0 { out.append(",\"time\":", UInt64(stamp.seconds)) }
+        if stamp.milliseconds % 1_000 != 0 { out.append(",\"ms\":", stamp.milliseconds % 1_000) }
+        if stamp.writer != 0 { out.append(",\"by\":", stamp.writer) }
+    }
+
+    /// Appends the name of a writer, and a newline.
+    static func append(writer name: [UInt8], number: Int, to out: inout [UInt8]) {
+        out.append("{\"writer\":", UInt64(number))
+        out.append(literal: ",\"name\":")
+        out.append(jsonString: name.span)
         out.append(literal: "}\n")
     }
 

@@ -27,7 +27,7 @@ struct SnapshotRowReader {
             restoration.add(
                 key: key, value: value, contentType: type, revision: numbers.revision,
                 createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
-                time: numbers.time)
+                stamp: numbers.stamp)
         }
         guard isAdded else { throw WireError(offset: start, problem: .order) }
     }
@@ -64,7 +64,7 @@ struct SnapshotRowReader {
         let created: Revision
         let version: UInt64
         let expiry: KeyExpiry
-        let time: UInt32
+        let stamp: WriteStamp
     }
 
     /// Reads the rest of a row after its key, and passes key, value and content type to `add`.
@@ -81,7 +81,7 @@ struct SnapshotRowReader {
         let version = try number(",\"version\":", bytes)
         let numbers = RecordNumbers(
             revision: revision, created: created, version: version, expiry: try expiry(bytes),
-            time: try time(bytes))
+            stamp: try stamp(bytes))
         try expect("}\n", bytes)
         guard isBase64 || key.isEscaped || value.isEscaped || type?.isEscaped ?? false else {
             return add(
@@ -115,8 +115,28 @@ struct SnapshotRowReader {
     }
 
     @inline(__always)
-    mutating func time(_ bytes: Span<UInt8>) throws(WireError) -> UInt32 {
-        accept(",\"time\":", bytes) ? UInt32(clamping: try number(bytes)) : 0
+    mutating func stamp(_ bytes: Span<UInt8>) throws(WireError) -> WriteStamp {
+        let seconds = accept(",\"time\":", bytes) ? try number(bytes) : 0
+        let fraction = accept(",\"ms\":", bytes) ? try digits(bytes, max: 3) : 0
+        let writer = accept(",\"by\":", bytes) ? try number(bytes) : 0
+        return WriteStamp(milliseconds: seconds * 1_000 + fraction, writer: writer)
+    }
+
+    /// Reads the next row if it is the name of a writer, and returns whether it is. Throws as
+    /// ``nextKey(_:into:)``.
+    @inline(__always)
+    mutating func nextWriter(
+        _ bytes: Span<UInt8>, into restoration: inout Restoration
+    ) throws(WireError) -> Bool {
+        let start = offset
+        guard accept("{\"writer\":", bytes) else { return false }
+        let number = try number(bytes)
+        try expect(",\"name\":", bytes)
+        let name = try string(bytes).unescaped(in: bytes)
+        try expect("}\n", bytes)
+        let isAdded = restoration.add(writer: name.span, number: number)
+        guard isAdded else { throw WireError(offset: start, problem: .order) }
+        return true
     }
 
     private mutating func expiry(_ bytes: Span<UInt8>) throws(WireError) -> KeyExpiry {

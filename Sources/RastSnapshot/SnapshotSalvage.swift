@@ -67,6 +67,8 @@ public struct SnapshotSalvage {
             do throws(WireError) {
                 switch block[offset + 2] {
                 case UInt8(ascii: "t"): try rows.nextToken(block.span, into: &restoration)
+                case UInt8(ascii: "w"):
+                    guard try rows.nextWriter(block.span, into: &restoration) else { return }
                 case UInt8(ascii: "l"): try rows.nextLease(block.span, into: &restoration)
                 case UInt8(ascii: "k"): try rows.nextKey(block.span, into: &restoration)
                 case UInt8(ascii: "a"): try rows.nextAnswer(block.span, into: &restoration)

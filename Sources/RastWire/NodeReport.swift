@@ -2,6 +2,20 @@
 public import RaftCore
 internal import RastJSON
 
+/// A member's own limits for versions and history (rule 40).
+public struct PastReport: Hashable, Sendable {
+    public var versionBytes: Int
+    public var historyEvents: Int
+    public var historyBytes: Int
+    /// The most that its volume can hold of both, beside the keys.
+    public var diskBytes: Int
+
+    public init(versionBytes: Int, historyEvents: Int, historyBytes: Int, diskBytes: Int) {
+        (self.versionBytes, self.historyEvents) = (versionBytes, historyEvents)
+        (self.historyBytes, self.diskBytes) = (historyBytes, diskBytes)
+    }
+}
+
 /// Request and response of `/raft/announce`. Its form is the same in all formats, because it negotiates them.
 /// ```
 /// {"node":1,"boot":3,"cluster":"32 hex","reads":2,"allows":2,"url":"…","peerUrl":"…","configuration":17}
@@ -21,6 +35,8 @@ public struct NodeReport: Hashable, Sendable {
     public var members: Membership?
     /// In a response, once format 4 is active.
     public var protection: ProtectionReport?
+    /// In a response, once format 5 is active.
+    public var past: PastReport?
 
     public init(
         node: NodeID, incarnation: Incarnation, cluster: ClusterID?, reads: FormatVersion,
@@ -52,6 +68,14 @@ public struct NodeReport: Hashable, Sendable {
                 fileHash: try reader.plainText(",\"tokensFile\":\"", max: 64, in: bytes),
                 isFileRefused: try reader.boolean(",\"refused\":", in: bytes))
         }
+        if reader.accept(",\"past\":[", in: bytes) {
+            past = PastReport(
+                versionBytes: Int(try reader.number(from: 0, in: bytes)),
+                historyEvents: Int(try reader.number(",", in: bytes)),
+                historyBytes: Int(try reader.number(",", in: bytes)),
+                diskBytes: Int(try reader.number(",", in: bytes)))
+            try reader.expect("]", in: bytes)
+        }
         if reader.accept(",\"members\":", in: bytes) { members = try reader.membership(in: bytes) }
         try reader.endMessage(in: bytes)
     }
@@ -70,6 +94,10 @@ public struct NodeReport: Hashable, Sendable {
             out.append(",\"protection\":", protection.options.rawValue)
             out += ",\"tokensFile\":\"".utf8 + protection.fileHash
             out.append("\",\"refused\":", protection.isFileRefused)
+        }
+        if let past {
+            out += ",\"past\":[\(past.versionBytes),\(past.historyEvents),\(past.historyBytes),".utf8
+            out += "\(past.diskBytes)]".utf8
         }
         if let members {
             out.append(literal: ",\"members\":")

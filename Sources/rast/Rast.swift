@@ -46,6 +46,7 @@ struct Rast: ParsableCommand {
                     WatchCommand.self,
                     TxnCommand.self,
                     HistoryCommand.self,
+                    DiffCommand.self,
                     RevertCommand.self,
                 ]),
             CommandGroup(

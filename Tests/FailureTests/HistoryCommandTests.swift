@@ -74,8 +74,80 @@ extension Failures {
             try shell.run("rast revert a/lock --to 2", 1, "TTL or lease")
             try shell.run("for value in {1..12}; do rast put hot $value; done")
             try shell.run("rast revert hot --to 6", 1, "nothing was changed", "rast history hot")
-            try shell.run("rast get hot --at 6", 1, "at revision 6 exactly")
+            try shell.run(
+                "rast get hot --at 6", 1, "at revision 6 exactly", "The key hot has changed more often",
+                "works is revision 7,")
+            try shell.run("rast get hot --at 7")
             #expect(try shell.run("rast get hot; rast get a/b --at 3") == "122")
+        }
+
+        @Test("a diff is one that patch applies, names binary values, and has no control characters")
+        func diff() throws {
+            let shell = try session()
+            try shell.run(
+                #"""
+                seq 1 60 >old; sed -e '3d;20s/$/\tx\\/;22a new' -e '40,42d;$a end' old >new
+                rast put f/text <old; printf 'a\0' | rast put f/binary; rast put f/gone 1
+                rast put f/text <new; printf 'b\0b' | rast put f/binary; rast delete f/gone
+                rast put f/red $'\e[31m'
+                """#)
+            try shell.run(
+                "rast diff --key f/text --from 2 | tail -n +3 | cmp - <(diff -u old new | tail -n +3)")
+            let text = try shell.run(
+                "rast diff f/ --from 4 --exit-code", 1, "Binary values differ: 2 bytes, then 3 bytes\n",
+                "--- f/gone\trevision 4\n+++ /dev/null\tnow\n@@ -1 +0,0 @@\n-1\n", #"+\x1b[31m"#)
+            #expect(!text.utf8.contains(0x1B))
+            #expect(try shell.run("rast diff f/t --from 5 --to 7 --exit-code") == "")
+        }
+
+        @Test(
+            "times are taken as people type them, and a local one is explained",
+            arguments: [
+                ("2001-07-04", "CEST, is 2001-07-03T22:00:00.000Z"),
+                ("2001-01-04 09:30", "CET, is 2001-01-04T08:30:00.000Z"),
+                ("2001-01-04 09:30:05+02:00", "at 2001-01-04T07:30:05Z"),
+                ("2001-01-04t09:30:05.4 -0100", "at 2001-01-04T10:30:05.400Z"),
+                ("1w2d ago", "before it was created"),
+            ])
+        func times(typed: String, meaning: String) throws {
+            let shell = try session()
+            try shell.run(
+                "rast put a 1; TZ=CET-1CEST,M3.5.0,M10.5.0/3 rast get a --at '\(typed)'", 1, meaning)
+        }
+
+        @Test(
+            "a delete that no revert can undo says so, also beforehand",
+            arguments: [
+                ("--versions-bytes 1000 --history-bytes 1000", "do not fit"), ("--hold-format 3", "format 4"),
+            ])
+        func noUndo(flags: String, cause: String) throws {
+            let shell = try session(flags)
+            try shell.run("seq 1000 | rast put cache/a")
+            for option in ["--dry-run", ""] {
+                let text = try shell.run(
+                    "rast delete --prefix cache/ \(option)", 0, "cannot be undone", cause)
+                #expect(!text.contains("rast revert"))
+            }
+        }
+
+        @Test("an import prints the command that undoes it, and an export has a past state")
+        func importUndo() throws {
+            let shell = try session()
+            try shell.run("rast put app/old 1; mkdir new; echo 2 >new/b")
+            try shell.run("rast import new --prefix app/ --prune", 0, "rast revert --prefix app/ --to 2")
+            #expect(try shell.run("rast export app/ --at 2 --format env") == "old='1'\n")
+            try shell.run("rast export app/ --at 2001-01-01", 1, "earliest state that works is revision 1")
+        }
+
+        @Test("a version from before a restore can be read and restored")
+        func restored() throws {
+            let (shell, port) = (try session(), try Ports.free(1)[0])
+            try shell.run("rast put app/color good && rast backup b.gz && rast restore b.gz --data restored")
+            try shell.start(
+                "rast serve --data restored --listen 127.0.0.1:\(port)", until: "format 5 is active")
+            shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(port)"
+            try shell.run("rast put app/color wrong && rast get app/color --at 2", 0, "good")
+            try shell.run("rast revert app/color --to 2 && rast get app/color", 0, "good")
         }
 
         @Test("wrong usage is refused before any request")
@@ -83,8 +155,10 @@ extension Failures {
             let shell = try ShellSession()
             shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(try Ports.free(1)[0])"
             for command in [
-                "revert a", "revert --to 2", "revert --prefix '' --to 2", "revert --all a --to 2",
-                "revert a --to 0", "revert a --to -5m", "revert a --to 1.5", "get a --at 2027-01-04T09:30:00",
+                "revert --prefix a", "diff a", "diff --from 2", "diff a --key a --from 2", "revert --to 2",
+                "revert --prefix '' --to 2", "revert --all a --to 2",
+                "revert a --to 0", "revert a --to -5m", "revert a --to 1.5", "get a --at 2027-02-30",
+                "get a --at 1w2",
                 "get a --at 2 --wait 1s", "history --purge --prefix ''", "delete a --dry-run",
             ] {
                 try shell.run("rast \(command)", 2)

@@ -67,6 +67,7 @@ extension Failures {
             "A configuration file with reload": "--grant shop/:rw",
             "Roll a change out, and back": "--grant web/:rw --lock restart/web",
             "A job that runs once": "--lock report",
+            "Who broke it, what changed, take it back": "--admin",
         ]
 
         @Test("recipes with `rast` work through a follower, with TLS and only the rights that they name")

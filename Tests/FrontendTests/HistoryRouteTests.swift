@@ -42,7 +42,8 @@ struct HistoryRouteTests {
         #expect(text.contains(#""value":"1""#))
         #expect(try node.ask("GET /kv/app/a?at=2030-01-01T00:00:00+01:00", as: admin).text == "2")
         #expect(
-            try node.ask("GET /kv?prefix=app/&history&limit=1", as: admin).text.contains(#"["app/b"]}]}"#))
+            try node.ask("GET /kv?prefix=app/&history&limit=1", as: admin).text.contains(
+                #"["app/b"]}],"earliest""#))
         let writer = try node.createToken(
             #"{"name":"w","grants":[{"prefix":"app/","write":true}]}"#, as: admin)
         let requests = [
@@ -60,6 +61,38 @@ struct HistoryRouteTests {
         #expect(try node.ask("GET /kv/app/a?at=3", as: admin).text == "1")
     }
 
+    @Test("a version names its writer, also after the token is revoked")
+    func writers() throws {
+        let token = try node.createToken(
+            #"{"name":"ci","grants":[{"prefix":"app/","write":true}]}"#, as: admin)
+        _ = try node.ask("DELETE /kv?prefix=app/a", as: token)
+        #expect(try node.ask("DELETE /cluster/tokens/ci", as: admin).status < 300)
+        for target in ["/kv/app/a?history", "/kv?prefix=app/a&history"] {
+            let text = try node.ask("GET \(target)", as: admin).text
+            let names = text.split(separator: #""by":""#).dropFirst().map { $0.prefix { $0 != "\"" } }
+            #expect(names == ["ci", "root", "root"], "\(target)")
+        }
+    }
+
+    @Test("a history and a refused dry run name the earliest state that works, and the cause")
+    func earliest() throws {
+        _ = try node.ask("DELETE /kv/app/b?history", as: admin)
+        let text = try node.ask("GET /kv?prefix=app/&history", as: admin).text
+        #expect(text.contains(#""earliest":{"revert":{"revision":7,"#))
+        #expect(text.contains(#""cause":"dropped","detail":"The key app/b has lost versions"#))
+        let refusal = try node.ask("POST /revert", #"{"prefix":"app/","to":6,"dryRun":true}"#, as: admin)
+        #expect(refusal.status == 410)
+        #expect(refusal.text.contains("The earliest state that works is revision 7."))
+    }
+
+    @Test("a dry run tells what a revert would restore after a deletion, and deletes nothing")
+    func afterDelete() throws {
+        let plan = try node.ask(
+            "POST /revert", #"{"prefix":"app/","dryRun":true,"afterDelete":true}"#, as: admin)
+        #expect(plan.text.hasPrefix(#"{"revision":7,"restored":2,"deleted":0,"skipped":1,"#))
+        #expect(try node.ask("GET /kv/app/a", as: admin).text == "2")
+    }
+
     @Test(
         "a request that is not clear changes nothing",
         arguments: [
@@ -70,6 +103,7 @@ struct HistoryRouteTests {
             ("POST /revert", #"{"all":true,"to":"2001-01-01T00:00:00Z"}"#, 410),
             ("POST /revert", #"{"all":true,"to":"2030-01-01T00:00:00Z"}"#, 400),
             ("POST /revert", #"{"all":true,"to":"2030-01-01T00:00:00Z","dryRun":true}"#, 400),
+            ("POST /revert", #"{"prefix":"app/","afterDelete":true}"#, 400),
             ("GET /kv/app/a?history&at=3", "", 400), ("GET /kv/app/a?at=yesterday", "", 400),
         ])
     func refused(line: String, body: String, status: Int) throws {

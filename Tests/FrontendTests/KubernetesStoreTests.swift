@@ -47,7 +47,7 @@ struct KubernetesStoreTests {
         #expect(Transaction(then: [.get(key: Array(key.dropLast()))]).requiredFormat == nil)
     }
 
-    @Test("a compaction below the retained events succeeds once, and ends the states before it")
+    @Test("a compaction below the retained events succeeds once, and leaves the kept versions")
     func compaction() throws {
         for value in 2...6 { _ = try node.ask("PUT /kv/a", "\(value)") }
         for _ in 0..<2 { _ = try node.ask("PUT /kv/b", "") }
@@ -55,7 +55,7 @@ struct KubernetesStoreTests {
         _ = try node.ask("DELETE /kv/b?history")
         #expect(try node.ask("GET /kv/a?at=3").text == "3")
         #expect(try [4, 4, 3, 5, 9].map(compact) == [200, 400, 400, 200, 400])
-        #expect(try node.ask("GET /kv/a?at=4").status == 410 && node.ask("GET /kv/a?at=5").text == "5")
+        #expect(try node.ask("GET /kv/a?at=4").text == "4" && node.ask("GET /kv/a?at=5").text == "5")
     }
 
     @Test("a quiet watch outlives a compaction, and one from before it is canceled, even from revision 1")
@@ -81,9 +81,10 @@ struct KubernetesStoreTests {
         #expect(try node.ask("POST /import", body).status == 412)
         #expect(try node.ask("GET /kv/a?format=json").text.contains(#""revision":3,"createdRevision":2"#))
         #expect(try !node.ask("GET /kv/a?history").text.contains("old"))
-        for line in ["GET /kv/a?at=90", "GET /kv/a?at=3", "GET /watch?since=90", "GET /watch?since=4"] {
+        for line in ["GET /kv/a?at=90", "GET /kv/a?at=2", "GET /watch?since=90", "GET /watch?since=4"] {
             #expect(try node.ask(line).status == 410, "\(line)")
         }
+        #expect(try node.ask("GET /kv/a?at=3").text == "new")
         #expect(try node.ask("PUT /kv/a", "", as: "If-Match: \"3\"\r\n").text.contains(#""revision":92"#))
         #expect(try node.ask("GET /kv/a?at=91").text == "new" && compact(50) == 200)
     }

@@ -35,7 +35,8 @@ import Testing
                     #""count":"1000""#
                 ),
                 (#"POST /v3/kv/compaction {"revision":3}"#, 200, "header"),
-                ("GET /kv/a?at=2", 410, #""oldest":3"#),
+                (#"POST /v3/kv/range {"key":"YQ==","revision":2}"#, 400, "compacted"),
+                ("GET /kv/a?at=2", 200, "one"),
                 ("GET /kv/a?at=3", 200, "two"),
             ], on: node)
     }

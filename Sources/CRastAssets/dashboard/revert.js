@@ -8,8 +8,9 @@ function explainHistory(answer) {
   const { code } = answer.body || {};
   if (['unknown_parameter', 'no_route'].includes(code)) return 'This node is too old to keep versions.';
   if (code !== 'compacted') return explain(answer);
-  return 'The cluster no longer knows that state exactly, so nothing was changed. It keeps the last ten '
-    + 'versions of each key, while they fit into its budget. Try a later change, a single key, or a backup.';
+  // The response to a dry run names the cause, and the earliest state that works.
+  const cause = answer.body.detail?.match(/exactly\. (.*)/s)?.[1] ?? 'Try a later change, a single key, or a backup.';
+  return `The cluster no longer knows that state exactly, so nothing was changed. ${cause}`;
 }
 /** Shows the result of an action, and moves the focus there, because its button may be gone. */
 function conclude(kind, ...content) {
@@ -26,7 +27,7 @@ function namedKeys(what, keys = [], total = keys.length) {
     make('pre', { tabindex: '0' }, names.join('\n')));
 }
 const skippedKeys = body =>
-  namedKeys('left alone, because of a TTL or lease', body.skippedKeys, body.skipped);
+  namedKeys('left alone, because of a lock, TTL or lease', body.skippedKeys, body.skipped);
 
 /** `scope` has a `key` or a `prefix`. Returns the response's body; null after an error. */
 async function sendRevert(scope, to, dryRun) {
@@ -110,7 +111,7 @@ function changeRow(prefix, change) {
   const only = inner.length > prefix.length && keys.every(key => key.startsWith(inner))
     ? undoButton({ prefix: inner }, revision, `Undo only in ${inner.slice(prefix.length)}…`) : '';
   return make('li', null,
-    make('p', null, timeOf(change), ' ', make('span', { class: 'quiet' }, parts.join(' · '))),
+    make('p', null, timeOf(change), ' ', make('span', { class: 'quiet' }, parts.join(' · ') + writerOf(change))),
     make('p', { class: 'keys row' }, ...links, more > 0 ? `and ${number(more)} more` : ''),
     make('div', { class: 'row' }, undoButton({ prefix }, revision), only));
 }

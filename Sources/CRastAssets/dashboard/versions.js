@@ -6,6 +6,7 @@ let versions = { rows: new Map() };
 
 const timeOf = ({ time }) => !time ? 'time unknown' : make('time', { datetime: time, title: time },
   new Date(time).toLocaleString([], { dateStyle: 'medium', timeStyle: 'medium' }));
+const writerOf = ({ by }) => by === undefined ? '' : ` · by ${by}`;
 function clearVersions() {
   versions = { rows: new Map() };
   $('versions').hidden = true;
@@ -42,7 +43,7 @@ function versionRow(key, version, earlier) {
   const isPut = version.event === 'put', name = `revision ${version.revision}`;
   const what = isPut ? size(bytesOf(version).length) : `${version.event}d`;
   const details = make('details', null, make('summary', null, timeOf(version), ' ',
-    make('span', { class: 'quiet' }, `${name} · ${what}`), ' ', make('span', { class: 'pill' }, 'current')));
+    make('span', { class: 'quiet' }, `${name} · ${what}${writerOf(version)}`), ' ', make('span', { class: 'pill' }, 'current')));
   details.addEventListener('toggle', () => {
     const text = earlier ? `Changes since revision ${earlier.revision}:` : 'The oldest kept version:';
     details.append(make('p', { class: 'quiet' }, text), diffView(earlier, version));

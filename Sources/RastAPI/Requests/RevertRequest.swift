@@ -8,6 +8,8 @@ public struct RevertRequest: Sendable {
     public let range: KeyRange
     public let point: PastPoint
     public let isDryRun: Bool
+    /// The dry run plans the revert that would undo a deletion of the keys. ``point`` is then unused.
+    public let isAfterDelete: Bool
 
     /// Reads `{"prefix":"app/","to":41}`.
     ///
@@ -16,21 +18,27 @@ public struct RevertRequest: Sendable {
         var reader = TransactionReader(valueBytesMax: 0)
         var seen = TransactionReader.SeenNames()
         var (key, prefix, point): ([UInt8]?, [UInt8]?, PastPoint?)
-        var (isDryRun, isForAll) = (false, false)
+        var (isDryRun, isForAll, isAfterDelete) = (false, false, false)
         try reader.begin(body)
         try reader.expectObject(body, "{\"prefix\":\"app/\",\"to\":41}")
-        while let name = try reader.nextName(body, of: ["key", "prefix", "to", "dryRun", "all"], &seen) {
+        while let name = try reader.nextName(
+            body, of: ["key", "prefix", "to", "dryRun", "afterDelete", "all"], &seen)
+        {
             switch name {
             case 0: key = try reader.key(body)
             case 1: prefix = try reader.blob(body)
             case 2: point = try reader.pastPoint(body)
             case 3: isDryRun = try reader.boolean(body)
+            case 4: isAfterDelete = try reader.boolean(body)
             default: isForAll = try reader.boolean(body)
             }
         }
         // The scanner throws if anything follows the object.
         _ = try reader.next(body)
-        guard let point else { throw reader.bad("to is missing") }
+        guard !isAfterDelete || isDryRun && point == nil else {
+            throw reader.bad("afterDelete goes with dryRun, and without to")
+        }
+        guard let point = isAfterDelete ? .revision(.empty) : point else { throw reader.bad("to is missing") }
         guard key == nil || prefix == nil else { throw reader.bad("key or prefix is given, not both") }
         // A script's unset variable must not revert everything.
         guard key != nil || prefix?.isEmpty == false || isForAll else {
@@ -38,7 +46,7 @@ public struct RevertRequest: Sendable {
         }
         keys = key.map(WatchedKeys.key) ?? .prefix(prefix ?? [])
         range = key.map { KeyRange(key: $0) } ?? KeyRange(prefix: prefix ?? [])
-        (self.point, self.isDryRun) = (point, isDryRun)
+        (self.point, self.isDryRun, self.isAfterDelete) = (point, isDryRun, isAfterDelete)
     }
 }
 
@@ -47,10 +55,11 @@ extension PastPoint {
 
     /// Reads a revision, or a time of RFC 3339. A query turns the `+` of its offset into a space.
     init?(_ text: [UInt8]) {
+        let string = String(decoding: text, as: UTF8.self).replacing(" ", with: "+")
         if let revision = Revision(tag: text.span) {
             self = .revision(revision)
-        } else if let time = Timestamp(String(decoding: text, as: UTF8.self).replacing(" ", with: "+")) {
-            self = .time(seconds: time.seconds)
+        } else if let time = Timestamp(string) {
+            self = .time(milliseconds: time.seconds * 1_000 + (Timestamp.millisecond(in: string) ?? 999))
         } else {
             return nil
         }

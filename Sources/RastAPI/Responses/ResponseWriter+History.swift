@@ -19,7 +19,7 @@ extension ResponseWriter {
         body.bytes.append(keyOf: newest.record)
         body.bytes.append(literal: ",\"versions\":[")
         body.append(versions, sharedBytes: versions.reduce(0) { $0 + $1.record.storedBytes }) {
-            [now] version, out in
+            [now, writers = store.writers] version, out in
             if version.kind == .put {
                 out.append(record: version.record, now: now)
                 out.removeLast()
@@ -27,10 +27,10 @@ extension ResponseWriter {
                 out.append("{\"revision\":", version.record.revision.rawValue)
             }
             out += ",\"event\":\"\(version.kind)\"".utf8
-            out.append(time: version.record.time)
+            out.append(version.record.stamp, writers)
             out.append(literal: "}")
         }
-        body.bytes.append(literal: "]}\n")
+        body.bytes.append(endWithEarliestIn: KeyRange(key: key), of: store)
         return parts(head: head(store.revision, staleness), body: body)
     }
 
@@ -39,30 +39,45 @@ extension ResponseWriter {
         var body = PartedText(Array("{\"changes\":[".utf8))
         let changes = store.lastChanges(in: listing.range, limit: listing.parameters.limit ?? 100)
         body.append(changes, ownBytes: changes.flatMap(\.keys).reduce(0) { $0 + 48 + $1.count }) {
-            $1.append("{\"revision\":", $0.moment.revision.rawValue)
-            $1.append(time: $0.moment.time)
-            $1.append(",\"put\":", UInt64($0.putCount))
-            $1.append(",\"deleted\":", UInt64($0.deletedCount))
-            $1.append("keys", keys: $0.keys)
-            $1.append(literal: "}")
+            [writers = store.writers] change, out in
+            out.append("{\"revision\":", change.moment.revision.rawValue)
+            out.append(change.moment.stamp, writers)
+            out.append(",\"put\":", UInt64(change.putCount))
+            out.append(",\"deleted\":", UInt64(change.deletedCount))
+            out.append("keys", keys: change.keys)
+            out.append(literal: "}")
         }
-        body.bytes.append(literal: "]}\n")
+        body.bytes.append(endWithEarliestIn: listing.range, of: store)
         return parts(head: head(store.revision, staleness), body: body)
     }
 
     /// The response to a dry run: that of the revert, with the keys that it would change.
     public func parts(dryRunOf request: RevertRequest, in store: Store, wallClockSeconds: Int) -> PartedText {
         var out: [UInt8] = []
+        func refuse(tooMany count: Int) {
+            let reply = Reply.tooManyKeys(count: count, at: nil)
+            appendReply(reply, key: Span(), route: .revert, storeRevision: store.revision, to: &out)
+        }
+        if request.isAfterDelete, store.count(in: request.range) > Transaction.rangeChangesMax {
+            refuse(tooMany: store.count(in: request.range))
+            return PartedText(out)
+        }
+        let point = request.isAfterDelete ? .revision(store.revision) : request.point
+        let planned = request.isAfterDelete ? store.afterDeleting(request.range) : store
         do throws(OperationFailure) {
-            let plan = try RevertPlan(request.range, to: request.point, in: store, now: wallClockSeconds)
+            let plan = try RevertPlan(request.range, to: point, in: planned, now: wallClockSeconds)
+            var reply = plan.reply
+            reply.revision = store.revision
             if plan.count > Transaction.rangeChangesMax {
-                let reply = Reply.tooManyKeys(count: plan.count, at: nil)
-                appendReply(reply, key: Span(), route: .revert, storeRevision: store.revision, to: &out)
+                refuse(tooMany: plan.count)
             } else {
-                append(plan.reply, plan: plan, to: &out)
+                append(reply, plan: plan, to: &out)
             }
         } catch {
-            append(Refusal(revertFailure: error), storeRevision: store.revision, to: &out)
+            let refusal =
+                error == .compacted && !request.isAfterDelete
+                ? Refusal(unknown: point, of: request.range, in: store) : Refusal(revertFailure: error)
+            append(refusal, storeRevision: store.revision, to: &out)
         }
         return PartedText(out)
     }
@@ -104,10 +119,23 @@ extension Refusal {
             self.init(
                 410, .compacted,
                 "The state of these keys at that point is not known exactly, or is older than the cluster. "
-                    + "Nothing was changed.")
+                    + "Nothing was changed. A dry run names the cause, and the earliest known state.")
         } else {
             self.init(failure)
         }
+    }
+
+    /// `410` for a revert, with its cause.
+    fileprivate init(unknown point: PastPoint, of range: KeyRange, in store: Store) {
+        if case .time(let time) = point, store.versions.isAmbiguous(time, at: store.clusterTime) {
+            self.init(410, .compacted, "A leader's clock went back over that time. Name a revision instead.")
+            return
+        }
+        let earliest = store.earliestStates(in: range).revert
+        self.init(
+            410, .compacted,
+            "The state of these keys at that point is not known exactly. \(earliest.detail) The earliest "
+                + "state that works is revision \(earliest.moment.revision).")
     }
 
     static func tooManyReverts(_ count: Int) -> Refusal {
@@ -118,9 +146,50 @@ extension Refusal {
     }
 }
 
+extension EarliestState {
+    /// The cause, for people.
+    fileprivate var detail: String {
+        let name = key.map { "The key \(String(decoding: $0.prefix(200), as: UTF8.self))" }
+        return switch cause {
+        case .start: "The cluster has no states from before it was created, restored or upgraded."
+        case .changes: "\(name ?? "A key") has changed more often than its 10 kept versions show."
+        case .dropped:
+            "\(name ?? "A key") has lost versions: they were purged, or did not fit into --versions-bytes."
+        case .imported: "An import from etcd has replaced keys, and ended their past."
+        case .expiring: "Keys with a TTL or lease have changed there, and they have no kept versions."
+        }
+    }
+}
+
 extension [UInt8] {
-    fileprivate mutating func append(time seconds: UInt32) {
-        if seconds > 0 { self += ",\"time\":\"\(Timestamp(seconds: Int(seconds)))\"".utf8 }
+    /// Appends the members `time` and `by`, where they are known.
+    fileprivate mutating func append(_ stamp: WriteStamp, _ writers: WriterNames) {
+        if stamp.seconds > 0 { self += ",\"time\":\"\(Timestamp(seconds: Int(stamp.seconds)))\"".utf8 }
+        guard let name = writers.name(of: stamp) else { return }
+        append(literal: ",\"by\":")
+        append(jsonString: name.span)
+    }
+
+    /// Ends the array of a history, and says how far back its states are known.
+    fileprivate mutating func append(endWithEarliestIn range: KeyRange, of store: Store) {
+        let (revert, read) = store.earliestStates(in: range)
+        for (opening, state) in [("],\"earliest\":{\"revert\":", revert), (",\"read\":", read)] {
+            self += "\(opening){\"revision\":\(state.moment.revision)".utf8
+            append(state.moment.stamp, WriterNames())
+            self += ",\"cause\":\"\(state.cause.rawValue)\",\"detail\":".utf8
+            let detail = Array(state.detail.utf8)
+            append(jsonString: detail.span)
+            append(literal: "}")
+        }
+        append(literal: "}")
+        let repeated = store.versions.repeatedTimes.map {
+            let (from, to) = (
+                Timestamp.text(milliseconds: $0.lowerBound), Timestamp.text(milliseconds: $0.upperBound)
+            )
+            return "{\"from\":\"\(from)\",\"to\":\"\(to)\"}"
+        }
+        if !repeated.isEmpty { self += ",\"repeatedTimes\":[\(repeated.joined(separator: ","))]".utf8 }
+        append(literal: "}\n")
     }
 
     fileprivate mutating func append(_ name: String, keys: [[UInt8]]) {

@@ -112,7 +112,7 @@ extension Frontend {
         case .accepted: if calls.keepsAccess(id) { calls.inviteBody(id) }
         case .written(.tokenRefused(.unauthorized), _): calls.refusedByTokens(id)
         case .written(let reply, let revision):
-            calls[id].caller?.unaudited?.revision = revision
+            calls[id].caller?.audit { $0.revision = revision }
             if case .granted(let lease, _) = reply {
                 calls[id].caller?.audit { $0.lease = "\(Int64(bitPattern: lease))" }
             }

@@ -108,7 +108,7 @@ final class LeaderForwarder {
             calls[id].phase.noteRefusal(.noLeader(isChanging))
             return !holds(id, calls[id].phase.failure(.noLeader(isChanging)), &calls)
         }
-        calls[id].caller?.unaudited?.revision = response.revision
+        calls[id].caller?.audit { $0.revision = response.revision }
         if response.status == 401 { calls.refusedByTokens(id) }
         return response.status != 401
     }

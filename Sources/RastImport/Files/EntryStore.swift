@@ -5,6 +5,8 @@ internal import RastJSON
 /// The keys of a cluster. Its methods throw `ClientError` or ``EntryError``.
 public struct EntryStore {
     private var client: ClusterClient
+    /// The revision of the first transaction that ``apply(_:progress:)`` has written.
+    public private(set) var firstRevision: UInt64?
 
     /// The limits of `POST /txn`, with space for the text around the operations.
     static let operationsMax = 1_000
@@ -13,10 +15,14 @@ public struct EntryStore {
     public init(_ client: ClusterClient) { self.client = client }
 
     /// All entries with a prefix. They are one stream, so they are of one revision.
-    public mutating func entries(below prefix: [UInt8], hasValues: Bool = true) throws -> [FileEntry] {
+    /// `past` is a revision or a time.
+    public mutating func entries(
+        below prefix: [UInt8], hasValues: Bool = true, at past: String? = nil
+    ) throws -> [FileEntry] {
         var request = ClientRequest.read("/kv".utf8)
         request.add("prefix", prefix)
         if !hasValues { request.add("keys") }
+        if let past { request.add("at", past) }
         request.addField("Accept", "application/x-ndjson".utf8)
         let collector = EntryCollector()
         do {
@@ -77,6 +83,7 @@ public struct EntryStore {
                 throw Self.malformed(response)
             }
             (rest, revision) = (rest.dropFirst(batch.count), reached)
+            firstRevision = firstRevision ?? reached
             written += UInt64(batch.reduce(0) { $0 + $1.entry.value.count })
             progress(changes.count - rest.count, written)
         }

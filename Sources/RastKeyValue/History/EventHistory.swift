@@ -66,7 +66,7 @@ extension EventHistory {
     mutating func append(_ kind: Event.Kind, key: Span<UInt8>, previous: Record?, at moment: WriteMoment) {
         let name = Record(
             key: key, value: Span(), contentType: Span(), revision: moment.revision,
-            createdRevision: moment.revision, version: 0, time: moment.time)
+            createdRevision: moment.revision, version: 0, stamp: moment.stamp)
         append(kind, name, previous: previous, at: moment.revision)
     }
 

@@ -35,7 +35,7 @@ struct ChangeSet {
     let revision: Revision
     /// Cluster time.
     private let now: ClusterTime
-    let time: UInt32
+    let stamp: WriteStamp
     private let answerBytesMax: Int
     private(set) var changes: [AppliedChange] = []
     /// The difference in the bytes of all keys and values.
@@ -53,8 +53,8 @@ struct ChangeSet {
     var unreadableRevision: OperationFailure?
     var hasBinaryKey = false
 
-    init(revision: Revision, now: ClusterTime, time: UInt32, limits: TransactionLimits) {
-        self.time = time
+    init(revision: Revision, now: ClusterTime, stamp: WriteStamp, limits: TransactionLimits) {
+        self.stamp = stamp
         self.revision = revision
         self.now = now
         answerBytesMax = limits.answerBytesMax
@@ -144,7 +144,7 @@ struct ChangeSet {
             let record = Record(
                 key: key, value: value, contentType: contentType, revision: revision,
                 createdRevision: present?.createdRevision ?? revision, version: (present?.version ?? 0) + 1,
-                expiry: expiry, time: time)
+                expiry: expiry, stamp: stamp)
             (replaced, stored) = (present, record)
             return record
         }

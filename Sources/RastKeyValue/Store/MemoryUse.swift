@@ -9,6 +9,9 @@ enum MemoryUse {
     static func record(_ byteCount: Int) -> Int { (recordHeadBytes + byteCount + 8 + 15) & ~15 }
 
     /// The offset of a record's bytes, after the object's header (16 bytes) and ``RecordHeader``.
+    ///
+    /// The true one is 63. Replayed entries need the number of format 4, because it decides which versions
+    /// are dropped. ``nodeBytesPerRecord`` has enough margin for the difference.
     private static let recordHeadBytes = 59
 
     /// A record's share of its tree node. A node has 1,104 bytes, and 31 to 63 records.

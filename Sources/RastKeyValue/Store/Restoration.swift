@@ -98,14 +98,17 @@ public struct Restoration: ~Copyable {
     public mutating func add(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
         revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none,
-        time: UInt32 = 0
+        stamp: WriteStamp = .unknown
     ) -> Bool {
         guard !isTreeComplete, revision <= store.revision, Command.isValidKey(key),
             Self.areValid(value, contentType, revision, createdRevision, version)
         else { return false }
+        // In a corrupted snapshot, the name may be lost. Its number must not mean a later writer.
+        let isNamed = stamp.writer <= store.writers.names.count
         let record = Record(
             key: key, value: value, contentType: contentType, revision: revision,
-            createdRevision: createdRevision, version: version, expiry: expiry, time: time)
+            createdRevision: createdRevision, version: version, expiry: expiry,
+            stamp: isNamed ? stamp : WriteStamp(milliseconds: stamp.milliseconds))
         // A lease with more keys could never end, because no revision changes so many.
         guard expiry.lease == 0 || store.lease(expiry.lease).map({ $0.keyCount < Lease.keysMax }) ?? false,
             keepsRecords ? tree.append(record) : follows(record)
@@ -177,7 +180,7 @@ extension Restoration {
         endRecords()
         guard isNext(revision), Command.isValidKey(key) else { return false }
         guard keepsRecords else {
-            store.history.append(.put, key: key, previous: nil, at: WriteMoment(revision, time: 0))
+            store.history.append(.put, key: key, previous: nil, at: WriteMoment(revision))
             return true
         }
         guard let record = store.tree.record(key), record.revision == revision else { return false }
@@ -188,20 +191,20 @@ extension Restoration {
     public mutating func addPut(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
         revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none,
-        time: UInt32 = 0
+        stamp: WriteStamp = .unknown
     ) -> Bool {
         endRecords()
         guard isNext(revision), Command.isValidKey(key),
             Self.areValid(value, contentType, revision, createdRevision, version)
         else { return false }
         guard keepsRecords else {
-            store.history.append(.put, key: key, previous: nil, at: WriteMoment(revision, time: 0))
+            store.history.append(.put, key: key, previous: nil, at: WriteMoment(revision))
             return true
         }
         return appendPut(
             Record(
                 key: key, value: value, contentType: contentType, revision: revision,
-                createdRevision: createdRevision, version: version, expiry: expiry, time: time))
+                createdRevision: createdRevision, version: version, expiry: expiry, stamp: stamp))
     }
 
     private mutating func appendPut(_ record: Record) -> Bool {
@@ -220,7 +223,7 @@ extension Restoration {
     /// Adds a record from before the history, which the next event replaces or removes.
     public mutating func addPrevious(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
-        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry, time: UInt32
+        revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry, stamp: WriteStamp
     ) -> Bool {
         guard store.history.previousFloor != nil, revision <= store.history.floor, Command.isValidKey(key),
             Self.areValid(value, contentType, revision, createdRevision, version)
@@ -228,19 +231,19 @@ extension Restoration {
         guard keepsRecords else { return true }
         let record = Record(
             key: key, value: value, contentType: contentType, revision: revision,
-            createdRevision: createdRevision, version: version, expiry: expiry, time: time)
+            createdRevision: createdRevision, version: version, expiry: expiry, stamp: stamp)
         return replaced.put(record) == nil
     }
 
     /// Adds the next event: the deletion or the expiry of a key.
     public mutating func addRemoval(
-        _ kind: Event.Kind, key: Span<UInt8>, revision: Revision, time: UInt32 = 0
+        _ kind: Event.Kind, key: Span<UInt8>, revision: Revision, stamp: WriteStamp = .unknown
     ) -> Bool {
         endRecords()
         guard isNext(revision), Command.isValidKey(key), kind != .put else { return false }
         let previous = replaced.remove(key)
         guard !hasPrevious(at: revision) || previous != nil else { return false }
-        store.history.append(kind, key: key, previous: previous, at: WriteMoment(revision, time: time))
+        store.history.append(kind, key: key, previous: previous, at: WriteMoment(revision, stamp))
         return true
     }
 
@@ -255,11 +258,48 @@ extension Restoration {
 
 extension Restoration {
     /// Begins the versions. This and the next functions return false if the row is invalid here.
-    public mutating func add(_ summary: Versions.Summary) -> Bool {
+    ///
+    /// `repeatedTimes` is nil in format 4.
+    public mutating func add(_ summary: Versions.Summary, repeatedTimes: [Range<UInt64>]?) -> Bool {
+        let times = repeatedTimes ?? []
         guard store.versions.summary == nil, Versions.bytesRange.contains(summary.bytesMax),
-            summary.start.revision <= summary.floor.revision, summary.floor.revision <= store.revision
+            summary.start.revision <= summary.floor.revision, summary.floor.revision <= store.revision,
+            times.count <= Versions.repeatedTimesMax,
+            zip(times, times.dropFirst()).allSatisfy({ $0.upperBound < $1.lowerBound })
         else { return false }
         store.versions.summary = summary
+        (store.versions.isPerFolder, store.versions.repeatedTimes) = (repeatedTimes != nil, times)
+        return true
+    }
+
+    /// Sets the format of the snapshot's last entry.
+    public mutating func setFormat(_ format: UInt64) {
+        store.versions.isPerFolder = format >= Versions.perFolderFormat
+    }
+
+    /// Adds the next name of a writer. They precede the records.
+    public mutating func add(writer name: Span<UInt8>, number: UInt64) -> Bool {
+        count == 0 && number == store.writers.names.count + 1 && store.writers.number(of: name) == number
+    }
+
+    public mutating func add(gap mark: Record) -> Bool {
+        guard store.versions.summary != nil, store.versions.isPerFolder, mark.revision <= store.revision,
+            let cause = GapCause(rawValue: mark.createdRevision.rawValue), mark.withKey(Command.isValidKey),
+            mark.valueCount == 0
+                || mark.withValue(Command.isValidKey) && !mark.value.lexicographicallyPrecedes(mark.key)
+        else { return false }
+        return store.versions.gaps[Int(cause.rawValue)].restore(mark)
+    }
+
+    /// Sets the rank of the key whose versions were added last.
+    public mutating func add(rank: UInt64) -> Bool {
+        guard store.versions.isPerFolder, let lastVersion, (1...UInt64(Versions.rankMax)).contains(rank)
+        else {
+            return false
+        }
+        if let slot = lastVersion.withKey({ store.versions.slots.record($0) }) {
+            store.versions.setRank(UInt8(rank), of: Int(slot.version))
+        }
         return true
     }
 

@@ -17,11 +17,11 @@ extension Store {
     public mutating func apply(_ command: Span<UInt8>, index: UInt64, isAwaited: Bool = true) -> Reply {
         precondition(index > appliedIndex, "entries are applied once, and in order")
         appliedIndex = index
-        defer { if versions.isOverBudget { effort += versions.trim(beside: tree) } }
+        defer { if versions.mayNeedTrim { effort += versions.trim(beside: tree) } }
         var range = command.indices
         if command.count > 3, command[2] == UInt8(ascii: "e"), command[3] == UInt8(ascii: "p") {
             guard let (clock, inner) = try? LeaderClock.read(command) else { return malformed() }
-            set(clock)
+            set(clock, at: Command.stamp(of: command))
             range = inner
         }
         return apply(unchecked: command.extracting(range), isAwaited: isAwaited)
@@ -30,9 +30,17 @@ extension Store {
     @inline(__always)
     private mutating func apply(unchecked command: Span<UInt8>, isAwaited: Bool) -> Reply {
         var range = command.indices
+        writer = 0
         if command.count > 2, command[2] == UInt8(ascii: "b") {
-            guard let (author, inner) = try? CommandReader.readAuthor(command) else { return malformed() }
+            guard let (author, name, inner) = try? CommandReader.readAuthor(command) else {
+                return malformed()
+            }
             if let refusal = refusal(of: author) { return refusal }
+            if let name, name.isEscaped {
+                writer = writerNumber(of: author, named: name.unescaped(in: command).span)
+            } else {
+                writer = writerNumber(of: author, named: command.extracting(name?.range ?? 0..<0))
+            }
             range = inner
         } else if tokens != nil, (try? CommandReader.read(command))?.operation.needsAuthor == true,
             let refusal = refusal(of: nil)
@@ -82,6 +90,7 @@ extension Store {
             if format >= Command.pastRevisionsFormat, history.previousFloor == nil {
                 history.previousFloor = revision
             }
+            if format >= Versions.perFolderFormat { versions.isPerFolder = true }
             advance(to: at)
             return finish(.none, .none)
         case .compact(let first): return compact(before: first, at)
@@ -173,12 +182,12 @@ extension Store {
         let revision = self.revision.next
         self.revision = revision
         var reply = Reply.none
-        let time = versions.time(at: clusterTime)
+        let stamp = stamp(at: clusterTime)
         tree.put(key) { current in
             let record = Record(
                 key: key, value: value, contentType: contentType, revision: revision,
                 createdRevision: current?.createdRevision ?? revision, version: (current?.version ?? 0) + 1,
-                expiry: expiry, time: time)
+                expiry: expiry, stamp: stamp)
             if (current?.expiry ?? .none) != expiry { leases.updateIndexes(from: current, to: record) }
             bytes += value.count - (current?.valueCount ?? -key.count)
             stateHash.mix(.put, index: appliedIndex, at: clusterTime)
@@ -225,7 +234,7 @@ extension Store {
         stateHash.mix(.delete, index: appliedIndex, at: clusterTime)
         stateHash.mix(revision.rawValue)
         stateHash.mix(key)
-        let moment = WriteMoment(revision, time: versions.time(at: clusterTime))
+        let moment = WriteMoment(revision, stamp(at: clusterTime))
         history.append(.delete, key: key, previous: current, at: moment)
         versions.keep(current, .deleted, at: moment)
         return .deleted(count: 1, revision: revision)

@@ -1,4 +1,4 @@
-// Applies an import: keys keep the revisions of their source, and the past ends (rule 41).
+// Applies an import: keys keep the revisions of their source, and their past ends (rule 41).
 internal import RastJSON
 
 extension Store {
@@ -25,7 +25,7 @@ extension Store {
             }
         }
         self = changed
-        endPast()
+        endPast(of: keyImport.keys)
         stateHash.mix(revision.rawValue)
         return finish(.importKeys, .deleted(count: deletedCount, revision: revision))
     }
@@ -54,14 +54,20 @@ extension Store {
         return nil
     }
 
-    /// Earlier revisions are the source's now, and this store's events and versions say nothing about them.
-    private mutating func endPast() {
-        let start = WriteMoment(revision, time: versions.time(at: clusterTime))
-        let lastCompaction = history.lastCompaction
-        var summary = versions.summary
-        summary?.start = start
-        summary?.floor = start
+    /// Earlier revisions are the source's now. So this store's events say nothing about them, and neither do
+    /// the versions of the imported keys. In format 4, all other keys lose their versions too.
+    private mutating func endPast(of keys: [KeyImport.CopiedKey]) {
+        let start = WriteMoment(revision, stamp(at: clusterTime))
+        let (lastCompaction, kept) = (history.lastCompaction, versions)
         self = withoutHistory(at: revision)
-        (versions.summary, history.lastCompaction) = (summary, lastCompaction)
+        history.lastCompaction = lastCompaction
+        guard var summary = kept.summary else { return }
+        if kept.isPerFolder {
+            versions = kept
+            for key in keys { versions.endPast(of: key.key.span, at: start) }
+        } else {
+            (summary.start, summary.floor) = (start, start)
+            versions.summary = summary
+        }
     }
 }

@@ -11,7 +11,7 @@ extension Store {
         var store = self
         store.revision = max(revision, self.revision)
         store.history = EventHistory(after: store.revision, limits: settings)
-        store.versions = Versions()
+        (store.versions, store.writers) = (Versions(), WriterNames())
         store.storedReplies = IdempotencyTable()
         return store
     }

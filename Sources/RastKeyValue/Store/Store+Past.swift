@@ -106,16 +106,21 @@ extension Store {
         let count = history.count
         if first > oldestReadable { history.compact(before: first) }
         if isRecorded { history.lastCompaction = first }
-        // If the revision's event is gone, a later time stands in for its own.
-        var time = versions.time(at: clusterTime)
-        history.forEach(after: .end(of: Revision(first.rawValue - 1))) { event in
-            time = event.record.time
-            return false
-        }
-        versions.hideStates(before: WriteMoment(first, time: time))
+        if !versions.isPerFolder { hideStates(before: first) }
         effort += (count - history.count) / 8
         stateHash.mix(first.rawValue)
         return finish(.compact, .none)
+    }
+
+    /// In format 4, a compaction also ends the past states that the kept versions have.
+    private mutating func hideStates(before first: Revision) {
+        // If the revision's event is gone, a later time stands in for its own.
+        var stamp = stamp(at: clusterTime)
+        history.forEach(after: .end(of: Revision(first.rawValue - 1))) { event in
+            stamp = event.record.stamp
+            return false
+        }
+        versions.hideStates(before: WriteMoment(first, stamp))
     }
 }
 

@@ -10,6 +10,7 @@ extension Store {
         store.history = EventHistory(after: revision, limits: settings)
         if history.previousFloor != nil { store.history.previousFloor = revision }
         store.versions = Versions()
+        store.versions.isPerFolder = versions.isPerFolder
         return store
     }
 }

@@ -103,7 +103,7 @@ extension Store {
     }
 
     func makeChangeSet(now: ClusterTime, limits: TransactionLimits = .logged) -> ChangeSet {
-        ChangeSet(revision: revision.next, now: now, time: versions.time(at: now), limits: limits)
+        ChangeSet(revision: revision.next, now: now, stamp: stamp(at: now), limits: limits)
     }
 
     /// Exchanges the trees of the store and of `changeSet`, so that nothing is copied. A second call returns
@@ -123,7 +123,7 @@ extension Store {
         stateHash.mix(revision.rawValue)
         bytes += changeSet.bytes
         if changeSet.hasBinaryKey { hasNewerRecords = true }
-        let moment = WriteMoment(revision, time: changeSet.time)
+        let moment = WriteMoment(revision, changeSet.stamp)
         for change in changeSet.changes {
             switch change {
             case .put(let record, let replaced):

@@ -40,6 +40,11 @@ public struct Store: Sendable {
     /// The last versions of keys, beyond the events.
     public internal(set) var versions = Versions()
 
+    /// The names of the tokens in the stamps of records.
+    public internal(set) var writers = WriterNames()
+    /// The writer of the entry that is being applied.
+    var writer: UInt64 = 0
+
     var tree = Tree()
     var leases = Leases()
     var storedReplies = IdempotencyTable()

@@ -5,12 +5,14 @@ internal import RastJSON
 ///
 /// ```json
 /// {"by":"16 hex","do":{"at":123456,"put":{"key":"a","value":"x"}}}
-/// {"by":"16 hex","file":true,"leases":["7"],"within":["app/"],"or":["lock/a"],"do":{…}}
+/// {"by":"16 hex","file":true,"name":"ci","leases":["7"],"within":["app/"],"or":["lock/a"],"do":{…}}
 /// ```
 public struct Author: Equatable, Sendable {
     public let fingerprint: UInt64
     /// The token is in the file of the node that has checked it. Other nodes may not know it.
     public let isFromFile: Bool
+    /// From format 5 on, the name of such a token, for the versions that it writes.
+    public var name: String?
     /// The leases to which the command may attach keys, or that it revokes. Each of their keys must have
     /// one of the prefixes, or be one of the keys.
     var leases: [UInt64] = []
@@ -38,6 +40,10 @@ public struct Author: Equatable, Sendable {
         out.append(literal: "{\"by\":\"")
         out.append(hexadecimal16: fingerprint)
         out.append(literal: isFromFile ? "\",\"file\":true" : "\"")
+        if let name {
+            out.append(literal: ",\"name\":")
+            out.append(jsonString: name.utf8.span)
+        }
         if !leases.isEmpty {
             out.append(literal: ",\"leases\":[")
             out.append(separated: leases) { Command.append(lease: $0, to: &$1) }
@@ -62,8 +68,10 @@ extension [UInt8] {
 }
 
 extension CommandReader {
-    /// Decodes an author, and finds its command.
-    static func readAuthor(_ bytes: Span<UInt8>) throws(MalformedCommand) -> (Author, command: Range<Int>) {
+    /// Decodes an author, and finds its name and its command.
+    static func readAuthor(
+        _ bytes: Span<UInt8>
+    ) throws(MalformedCommand) -> (Author, name: JSONString?, command: Range<Int>) {
         var reader = CommandReader()
         try reader.expectObject(bytes)
         guard try reader.nextName(bytes)?.equals("by", in: bytes) == true,
@@ -74,6 +82,12 @@ extension CommandReader {
         var author = Author(fingerprint: fingerprint, isFromFile: name?.equals("file", in: bytes) == true)
         if author.isFromFile {
             guard try reader.next(bytes) == .boolean(true) else { throw MalformedCommand() }
+            name = try reader.nextName(bytes)
+        }
+        var tokenName: JSONString?
+        if author.isFromFile, name?.equals("name", in: bytes) == true {
+            guard case .string(let text) = try reader.next(bytes) else { throw MalformedCommand() }
+            tokenName = text
             name = try reader.nextName(bytes)
         }
         if name?.equals("leases", in: bytes) == true {
@@ -92,7 +106,7 @@ extension CommandReader {
             throw MalformedCommand()
         }
         try reader.expectObject(bytes)
-        return (author, reader.position - 1..<bytes.count - 1)
+        return (author, tokenName, reader.position - 1..<bytes.count - 1)
     }
 }
 

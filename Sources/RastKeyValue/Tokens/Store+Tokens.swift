@@ -69,7 +69,7 @@ extension Store {
     }
 
     private mutating func replaceTokens(with all: [AccessToken], changing text: [UInt8]) -> Reply {
-        tokens = TokenSet(tokens: all)
+        (tokens, writers.last) = (TokenSet(tokens: all), nil)
         effort += all.count
         stateHash.mix(text.span)
         return finish(.tokens, .none)

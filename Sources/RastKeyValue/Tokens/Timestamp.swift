@@ -26,6 +26,15 @@ public struct Timestamp: Comparable, Sendable, CustomStringConvertible {
         self.init(seconds: days * 86_400 + parts[3] * 3_600 + parts[4] * 60 + parts[5] - offset)
     }
 
+    /// The fraction of a second in a valid text, in milliseconds; nil if it has none.
+    public static func millisecond(in text: String) -> Int? {
+        guard text.utf8.dropFirst(19).first == UInt8(ascii: ".") else { return nil }
+        return Int(
+            String(
+                decoding: (Array(text.utf8.dropFirst(20).prefix(while: isDigit)) + "00".utf8).prefix(3),
+                as: UTF8.self))
+    }
+
     public static func < (one: Timestamp, other: Timestamp) -> Bool { one.seconds < other.seconds }
 
     public var description: String { text(fraction: "") }

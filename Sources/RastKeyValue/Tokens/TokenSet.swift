@@ -45,6 +45,8 @@ public final class TokenSet: Sendable {
 
     public func token(forCertificate name: String) -> AccessToken? { byCertificate[Array(name.utf8)] }
 
+    func token(of author: Author) -> AccessToken? { byFingerprint[author.fingerprint] }
+
     /// Whether the cluster's tokens permit a request of this author. A file's token needs no entry here.
     public func admits(_ author: Author?) -> Bool {
         guard let author else { return false }

@@ -1,24 +1,34 @@
 // Points in the store's past, as users name them (rule 40).
 
-/// The state after a revision, or after all writes of a second.
+/// The state after a revision, or after all writes up to a time since 1970.
 public enum PastPoint: Hashable, Sendable {
     case revision(Revision)
-    case time(seconds: Int)
+    case time(milliseconds: Int)
+
+    /// The end of a second.
+    public static func time(seconds: Int) -> PastPoint { .time(milliseconds: seconds * 1_000 + 999) }
+
+    /// The point that an entry of format 4 can name.
+    public var withoutFraction: PastPoint {
+        if case .time(let milliseconds) = self { .time(seconds: milliseconds / 1_000) } else { self }
+    }
 
     func includes(_ moment: WriteMoment) -> Bool {
         switch self {
         case .revision(let revision): moment.revision <= revision
-        case .time(let seconds): Int(moment.time) <= seconds
+        case .time(let milliseconds): Int(moment.stamp.milliseconds) <= milliseconds
         }
     }
 }
 
-/// The revision of a write, and its time in seconds since 1970. The time 0 stands for any earlier one.
+/// The revision of a write, and its stamp. An unknown time stands for any earlier one.
 public struct WriteMoment: Hashable, Sendable {
     public let revision: Revision
-    public let time: UInt32
+    public let stamp: WriteStamp
 
-    public init(_ revision: Revision, time: UInt32) { (self.revision, self.time) = (revision, time) }
+    public init(_ revision: Revision, _ stamp: WriteStamp = .unknown) {
+        (self.revision, self.stamp) = (revision, stamp)
+    }
 }
 
 /// An entry among a key's versions that has no value. It is a record with the version 0.
@@ -31,18 +41,20 @@ enum VersionMark: UInt64 {
 }
 
 extension Record {
-    var moment: WriteMoment { WriteMoment(revision, time: time) }
+    var moment: WriteMoment { WriteMoment(revision, stamp) }
     var mark: VersionMark? { version == 0 ? VersionMark(rawValue: createdRevision.rawValue) : nil }
 
     /// The earliest moment at which the key may have been created.
-    var creation: WriteMoment { version > 1 ? WriteMoment(createdRevision, time: 0) : moment }
+    var creation: WriteMoment { version > 1 ? WriteMoment(createdRevision) : moment }
+
+    func precedes(_ other: Record) -> Bool { unsafe keyBytes.compare(other.keyBytes) < 0 }
 
     /// A mark for the same key.
     func marked(_ mark: VersionMark, at moment: WriteMoment) -> Record {
         withKey {
             Record(
                 key: $0, value: Span(), contentType: Span(), revision: moment.revision,
-                createdRevision: Revision(mark.rawValue), version: 0, time: moment.time)
+                createdRevision: Revision(mark.rawValue), version: 0, stamp: moment.stamp)
         }
     }
 }

@@ -9,7 +9,7 @@ internal import RastJSON
 public struct LeaderClock: Equatable, Sendable {
     /// See ``Versions/Summary``.
     public let epoch: UInt64
-    let versionBytesMax: Int
+    public let versionBytesMax: Int
 
     /// A leader writes its clock again when it differs by this much from the one in the log.
     private static let toleranceMilliseconds: UInt64 = 50
@@ -19,8 +19,9 @@ public struct LeaderClock: Equatable, Sendable {
         self.versionBytesMax = versionBytesMax
     }
 
-    public func isClose(to logged: UInt64?) -> Bool {
-        logged.map { max($0, epoch) - min($0, epoch) < Self.toleranceMilliseconds } ?? false
+    public func isClose(to logged: LeaderClock?) -> Bool {
+        guard let logged, logged.versionBytesMax == versionBytesMax else { return false }
+        return max(logged.epoch, epoch) - min(logged.epoch, epoch) < Self.toleranceMilliseconds
     }
 
     /// Appends the text before the command. A closing brace must follow the command.
@@ -47,16 +48,92 @@ public struct LeaderClock: Equatable, Sendable {
     }
 }
 
+extension Command {
+    /// The cluster time in a command, also within an author or a leader's clock; zero if it has none.
+    public static func stamp(of command: Span<UInt8>) -> ClusterTime {
+        // A string cannot contain this text, because its quotes would be escaped.
+        let opening = "{\"at\":".utf8
+        let start = command.indices.dropLast(opening.count).first { start in
+            zip(start..., opening).allSatisfy { command[$0] == $1 }
+        }
+        let digits = (start.map { $0 + opening.count..<command.count } ?? 0..<0).prefix(16)
+            .prefix { command[$0] &- UInt8(ascii: "0") < 10 }
+        let number: UInt64 = digits.reduce(0) { 10 * $0 + UInt64(command[$1] - UInt8(ascii: "0")) }
+        return ClusterTime(milliseconds: number <= Revision.largest.rawValue ? number : 0)
+    }
+}
+
 extension Store {
-    /// Takes a leader's clock. With the first one, the store begins to keep versions.
-    mutating func set(_ clock: LeaderClock) {
-        let start = WriteMoment(
-            revision, time: UInt32(clamping: (clusterTime.milliseconds + clock.epoch) / 1_000))
+    /// Writes keep the time of the last one while a leader's clock is at most this many milliseconds behind.
+    private static let heldMillisecondsMax: UInt64 = 1_000
+
+    /// The stamp of the changes of the entry that is being applied.
+    @inline(__always)
+    func stamp(at now: ClusterTime) -> WriteStamp {
+        WriteStamp(milliseconds: versions.milliseconds(at: now), writer: writer)
+    }
+
+    /// Takes a leader's clock, from an entry with the stamp `at`. With the first one, the store begins to
+    /// keep versions.
+    mutating func set(_ clock: LeaderClock, at: ClusterTime) {
+        let begin = versions.rounded(clusterTime.milliseconds + clock.epoch)
+        let start = WriteMoment(revision, WriteStamp(milliseconds: begin))
         let old = versions.summary
+        var floor = WriteStamp(milliseconds: versions.milliseconds(at: clusterTime)).milliseconds
+        if let old, versions.isPerFolder {
+            history.forEach(after: .end(of: Revision(revision.rawValue - 1))) { event in
+                floor = max(event.record.stamp.milliseconds, old.start.stamp.milliseconds)
+                return false
+            }
+            advance(to: at)
+            let now = clusterTime.milliseconds + clock.epoch
+            if floor > now + Self.heldMillisecondsMax {
+                versions.repeatTimes(now..<floor)
+                floor = now
+            }
+        }
         versions.summary = Versions.Summary(
-            bytesMax: clock.versionBytesMax, epoch: clock.epoch, timeFloor: versions.time(at: clusterTime),
+            bytesMax: clock.versionBytesMax, epoch: clock.epoch, timeFloor: floor,
             start: old?.start ?? start, floor: old?.floor ?? start)
         stateHash.mix(clock.epoch)
         stateHash.mix(UInt64(clock.versionBytesMax))
+    }
+}
+
+extension Versions {
+    static let repeatedTimesMax = 16
+
+    /// The time of a write since 1970; 0 if it is not known.
+    @inline(__always)
+    func milliseconds(at now: ClusterTime) -> UInt64 {
+        guard let summary else { return 0 }
+        return max(summary.timeFloor, rounded(now.milliseconds &+ summary.epoch))
+    }
+
+    @inline(__always)
+    fileprivate func rounded(_ milliseconds: UInt64) -> UInt64 {
+        isPerFolder ? milliseconds : milliseconds / 1_000 * 1_000
+    }
+
+    /// Whether a write up to this time may follow one after it, because a leader's clock was wrong.
+    public func isAmbiguous(_ milliseconds: Int, at now: ClusterTime) -> Bool {
+        if repeatedTimes.contains(where: { $0.contains(UInt64(milliseconds)) }) { return true }
+        // In format 4, later writes keep the time of a clock that was ahead.
+        guard let summary, milliseconds < summary.timeFloor else { return false }
+        return (now.milliseconds + summary.epoch) / 1_000 + UInt64(Self.clockToleranceSeconds)
+            < summary.timeFloor / 1_000
+    }
+
+    fileprivate mutating func repeatTimes(_ times: Range<UInt64>) {
+        var all: [Range<UInt64>] = []
+        for next in (repeatedTimes + [times]).sorted(by: { $0.lowerBound < $1.lowerBound }) {
+            guard let last = all.last, next.lowerBound <= last.upperBound else {
+                all.append(next)
+                continue
+            }
+            all[all.count - 1] = last.lowerBound..<max(last.upperBound, next.upperBound)
+        }
+        if all.count > Self.repeatedTimesMax { all[0...1] = [all[0].lowerBound..<all[1].upperBound] }
+        repeatedTimes = all
     }
 }

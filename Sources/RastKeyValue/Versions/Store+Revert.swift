@@ -7,7 +7,7 @@ public struct RevertReply: Equatable, Sendable {
     public var revision: Revision
     public var restoredCount = 0
     public var deletedCount = 0
-    /// The changed keys that were left alone, because they have or had a TTL or a lease.
+    /// The changed keys that were left alone, because they are or were locks, or had a TTL or a lease.
     public var skippedCount = 0
     /// The first ones of them.
     public var skippedKeys: [[UInt8]] = []
@@ -30,8 +30,8 @@ public struct RevertPlan: Sendable {
     public init(
         _ range: KeyRange, to point: PastPoint, in store: Store, now: Int = 0
     ) throws(OperationFailure) {
-        if case .time(let seconds) = point, store.versions.summary != nil,
-            seconds > max(now, Int(store.versions.time(at: store.clusterTime)))
+        if case .time(let milliseconds) = point, store.versions.summary != nil,
+            milliseconds / 1_000 > max(now, Int(store.stamp(at: store.clusterTime).seconds))
                 + Versions.clockToleranceSeconds
         {
             throw .futureRevision
@@ -40,12 +40,15 @@ public struct RevertPlan: Sendable {
         var skippedBytes = 0
         for key in try store.changes(in: range, since: point) {
             let current = key.name.withKey { store.record($0) }
-            var isSkipped = current?.expiry ?? .none != .none
+            var isSkipped = store.isLock(current)
             switch key.past {
             case _ where isSkipped: break
-            case .unknown: throw .compacted
+            case .unknown:
+                let entries = key.name.withKey { store.versions.list(of: $0).entries }
+                guard store.isLock(current, withUnknownPast: entries) else { throw .compacted }
+                isSkipped = true
             case .expiring: isSkipped = true
-            case .record(let past) where past.expiry != .none: isSkipped = true
+            case .record(let past) where store.isLock(past): isSkipped = true
             case .record(let past): if current?.hasContent(of: past) != true { restored.append(past) }
             case .absent: if let current { deleted.append(current) }
             }
@@ -59,6 +62,32 @@ public struct RevertPlan: Sendable {
 }
 
 extension Record {
+    /// Whether it has the form in which Terraform's backend stores a lock: a key that ends in `.lock`, no
+    /// content type, and as value an ID, a newline, and an object with that `ID`. `yarn.lock` is no lock.
+    fileprivate var isTerraformLock: Bool {
+        let hasSuffix = withKey { $0.count > 5 && Command.equals($0.extracting(last: 5), ".lock") }
+        guard hasSuffix, contentTypeCount == 0 else { return false }
+        return withValue { value in
+            guard let end = value.indices.prefix(129).first(where: { value[$0] < 0x20 }), end > 0,
+                value[end] == 0x0A
+            else { return false }
+            return Self.hasLockID(value.extracting(0..<end), in: value.extracting(end + 1..<value.count))
+        }
+    }
+
+    private static func hasLockID(_ id: Span<UInt8>, in object: Span<UInt8>) -> Bool {
+        var scanner = JSONScanner(at: 0)
+        guard (try? scanner.next(in: object)) == .objectStart else { return false }
+        while case .name(let name)? = try? scanner.next(in: object) {
+            if name.equals("ID", in: object) {
+                guard case .string(let text)? = try? scanner.next(in: object) else { return false }
+                return compareBytes(text.unescaped(in: object).span, id) == 0
+            }
+            guard (try? scanner.skipValue(in: object)) != nil else { return false }
+        }
+        return false
+    }
+
     fileprivate func hasContent(of other: Record) -> Bool {
         contentType == other.contentType
             && withValue { value in other.withValue { compareBytes(value, $0) == 0 } }
@@ -66,6 +95,36 @@ extension Record {
 }
 
 extension Store {
+    /// Whether a revert leaves a key alone that is or was this record.
+    fileprivate func isLock(_ record: Record?) -> Bool {
+        record.map { $0.expiry != .none || versions.isPerFolder && $0.isTerraformLock } ?? false
+    }
+
+    /// The same where the key's past state is lost. A lock changes twice as often as its state.
+    func isLock(_ current: Record?, withUnknownPast versions: [Record]) -> Bool {
+        current == nil ? versions.contains { isLock($0) } : isLock(current)
+    }
+
+    /// The store after `rast delete --prefix`, which takes several steps for many keys. It tells beforehand
+    /// whether a revert can undo that.
+    public func afterDeleting(_ range: KeyRange) -> Store {
+        var store = self
+        while store.count(in: range) > 0 {
+            var step = range
+            if store.count(in: range) > Transaction.changesMax {
+                var last: Record?
+                store.forEach(in: range, limit: Transaction.changesMax / 2) {
+                    last = $0
+                    return true
+                }
+                step.end = last.map { $0.key + [0] }
+            }
+            guard case .deleted = store.apply(step, clusterTime) else { break }
+            _ = store.versions.trim(beside: store.tree)
+        }
+        return store
+    }
+
     mutating func revert(_ range: KeyRange, to point: PastPoint, _ at: ClusterTime) -> Reply {
         guard revision < .largest else { return malformed() }
         advance(to: at)
@@ -118,7 +177,8 @@ extension StoreGrowth {
 }
 
 extension Command {
-    /// Appends `{"at":123456,"revert":{"range":{…},"to":7}}`. A time is `"time":SECONDS` instead of `to`.
+    /// Appends `{"at":123456,"revert":{"range":{…},"to":7}}`. A time is `"time":SECONDS` instead of `to`,
+    /// or from format 5 on `"milliseconds":N`.
     public static func appendRevert(
         _ range: KeyRange, to point: PastPoint, idempotencyKey: IdempotencyKey? = nil, at: ClusterTime,
         to out: inout [UInt8]
@@ -142,7 +202,9 @@ extension Command {
         append(range, to: &out)
         switch point {
         case .revision(let revision): out.append("},\"to\":", revision.rawValue)
-        case .time(let seconds): out.append("},\"time\":", UInt64(seconds))
+        case .time(let milliseconds) where point == point.withoutFraction:
+            out.append("},\"time\":", UInt64(milliseconds / 1_000))
+        case .time(let milliseconds): out.append("},\"milliseconds\":", UInt64(milliseconds))
         }
         out.append(literal: "}}")
     }
@@ -153,12 +215,12 @@ extension CommandReader {
         try expectObject(bytes)
         guard try nextName(bytes)?.equals("range", in: bytes) == true else { throw MalformedCommand() }
         let range = try readRange(bytes)
-        guard let name = try nextName(bytes), name.equals("to", in: bytes) || name.equals("time", in: bytes),
-            case let number = try number(bytes), try nextName(bytes) == nil
+        guard let name = try nextName(bytes), case let number = try number(bytes), try nextName(bytes) == nil
         else { throw MalformedCommand() }
-        return (
-            range, name.equals("to", in: bytes) ? .revision(Revision(number)) : .time(seconds: Int(number))
-        )
+        if name.equals("to", in: bytes) { return (range, .revision(Revision(number))) }
+        if name.equals("time", in: bytes) { return (range, .time(seconds: Int(number))) }
+        guard name.equals("milliseconds", in: bytes) else { throw MalformedCommand() }
+        return (range, .time(milliseconds: Int(number)))
     }
 
     /// Reads a stored reply: `[revision,restored,deleted,skipped,[keys]]`.

@@ -37,9 +37,9 @@ extension Store {
         case .revision(let past):
             guard past <= revision else { throw .futureRevision }
             return past
-        case .time(let seconds):
+        case .time(let milliseconds):
             guard let start = versions.summary?.start, point.includes(start),
-                !versions.isClockBehind(seconds, at: clusterTime)
+                !versions.isAmbiguous(milliseconds, at: clusterTime)
             else { throw .compacted }
             let last = history.lastRevision { point.includes($0.record.moment) }
             return last ?? (history.floor <= start.revision ? start.revision : nil)
@@ -57,19 +57,79 @@ extension Store {
         let point = past.map(PastPoint.revision) ?? point
         var budget = ScanBudget(limit: scansMax)
         var store = forNewCluster()
-        let (changed, last) = try keptChanges(in: keys.range, since: point, &budget)
+        let changed: [ChangedKey]
+        do throws(OperationFailure) {
+            let (kept, last) = try readableChanges(in: keys.range, since: point, &budget)
+            (changed, store.revision) = (kept, past ?? last)
+        } catch {
+            guard error == .compacted, let past else { throw error }
+            (changed, store.revision) = (try listedVersion(of: keys.range, at: past, &budget), past)
+        }
         for key in changed {
             try budget.spend(40)
+            if case .record(let record) = key.past {
+                store.tree.put(record)
+            } else {
+                key.name.withKey { _ = store.tree.remove($0) }
+            }
+        }
+        return store
+    }
+
+    /// Like ``keptChanges(in:since:_:)``, but each key was a known record or absent, and no key is missing.
+    private func readableChanges(
+        in range: KeyRange, since point: PastPoint, _ budget: inout ScanBudget
+    ) throws(OperationFailure) -> (changed: [ChangedKey], last: Revision) {
+        let (changed, last) = try keptChanges(in: range, since: point, &budget)
+        for key in changed {
             switch key.past {
-            case .record(let record): store.tree.put(record)
-            case .absent: key.name.withKey { _ = store.tree.remove($0) }
+            case .record, .absent: continue
             case .expiring, .unknown: throw .compacted
             }
         }
-        let isKnownKey = keys.range == KeyRange(key: keys.range.start) && store.count(in: keys.range) == 1
-        guard isKnownKey || !versions.vanished.hasAny(in: keys.range, after: point) else { throw .compacted }
-        store.revision = past ?? last
-        return store
+        let vanished = versions.gaps(.vanished, in: range).map(\.last)
+        guard isKnownKey(range, changed) || vanished.allSatisfy(point.includes) else { throw .compacted }
+        return (changed, vanished.filter(point.includes).reduce(last) { max($0, $1.revision) })
+    }
+
+    /// Whether the range is one key, which existed at the point of these changes.
+    private func isKnownKey(_ range: KeyRange, _ changed: [ChangedKey]) -> Bool {
+        range == KeyRange(key: range.start)
+            && (changed.first.map { !$0.past.isAbsent } ?? (tree.count(in: range) == 1))
+    }
+
+    /// The version of one key that ``lastVersions(of:)`` has with this revision. It is known even where the
+    /// states around it are not, as before a restore.
+    private func listedVersion(
+        of range: KeyRange, at past: Revision, _ budget: inout ScanBudget
+    ) throws(OperationFailure) -> [ChangedKey] {
+        guard versions.isPerFolder, range == KeyRange(key: range.start) else { throw .compacted }
+        try budget.spend(history.count)
+        guard let (kind, record) = lastVersions(of: range.start).first(where: { $0.record.revision == past })
+        else { throw .compacted }
+        return [ChangedKey(name: record, past: kind == .put ? .record(record) : .absent)]
+    }
+
+    /// The changes for a revert beyond the events.
+    private func revertibleChanges(
+        in range: KeyRange, since point: PastPoint, _ budget: inout ScanBudget
+    ) throws(OperationFailure) -> [ChangedKey] {
+        let changed = try keptChanges(in: range, since: point, &budget).changed
+        // A key that seems absent at that point may have had a TTL or a lease.
+        guard versions.isPerFolder else {
+            guard isKnownKey(range, changed) || !versions.ended.hasAny(in: range, after: point) else {
+                throw .compacted
+            }
+            return changed
+        }
+        // That matters only for the keys that the revert would delete.
+        let ended = versions.gaps(.ended, in: range).filter { !point.includes($0.last) }
+        var deleted = Tree()
+        for key in changed where key.past.isAbsent && !ended.isEmpty {
+            if key.name.withKey({ tree.record($0) })?.expiry == KeyExpiry.none { deleted.put(key.name) }
+        }
+        guard ended.allSatisfy({ deleted.count(in: $0.keys) == 0 }) else { throw .compacted }
+        return changed
     }
 
     /// The keys of a range that have changed since a point, in byte order. All members get the same result.
@@ -77,14 +137,9 @@ extension Store {
         let past = try revision(at: point)
         guard let past, past >= oldestReadable else {
             var budget = ScanBudget(limit: Self.revertScansMax)
-            let point = past.map(PastPoint.revision) ?? point
-            let changed = try keptChanges(in: range, since: point, &budget).changed
-            // A key that seems absent at that point may have had a TTL or a lease.
-            let isKnownKey =
-                range == KeyRange(key: range.start)
-                && (changed.first.map { !$0.past.isAbsent } ?? (tree.count(in: range) == 1))
-            guard isKnownKey || !versions.ended.hasAny(in: range, after: point) else { throw .compacted }
-            return changed
+            var unlimited = ScanBudget(limit: .max)
+            if let past, let listed = try? listedVersion(of: range, at: past, &unlimited) { return listed }
+            return try revertibleChanges(in: range, since: past.map(PastPoint.revision) ?? point, &budget)
         }
         var (seen, changed) = (Tree(), [ChangedKey]())
         history.forEach(after: .end(of: past)) { event in
@@ -101,18 +156,19 @@ extension Store {
     private func keptChanges(
         in range: KeyRange, since point: PastPoint, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> (changed: [ChangedKey], last: Revision) {
-        guard let summary = versions.summary, point.includes(summary.start),
-            point.includes(summary.floor) || range == KeyRange(key: range.start)
-        else { throw .compacted }
-        var changed: [ChangedKey] = []
-        var last = point.includes(summary.floor) ? summary.floor.revision : summary.start.revision
-        for (_, end) in versions.vanished.prefixes where point.includes(end) {
-            last = max(last, end.revision)
+        guard let summary = versions.summary else { throw .compacted }
+        let start = versions.latest(.imported, in: range, or: summary.start)
+        let floor = versions.latest(
+            .displaced, in: range, or: start.revision > summary.floor.revision ? start : summary.floor)
+        guard point.includes(start), point.includes(floor) || range == KeyRange(key: range.start) else {
+            throw .compacted
         }
+        var changed: [ChangedKey] = []
+        var last = point.includes(floor) ? floor.revision : start.revision
         func add(_ name: Record, _ list: VersionList, current: Record?) {
             let entry = list.entries.last { point.includes($0.moment) }
             last = max(last, entry?.revision ?? last)
-            let past = list.state(at: point, current: current, floor: summary.floor)
+            let past = list.state(at: point, current: current, floor: floor)
             changed.append(ChangedKey(name: name, past: past))
         }
         try tree.forEach(in: range) { record throws(OperationFailure) in
@@ -130,7 +186,7 @@ extension Store {
             if name.withKey({ tree.record($0) }) == nil { add(name, list, current: nil) }
             return true
         }
-        guard point.includes(summary.floor) || !changed.isEmpty || tree.count(in: range) > 0 else {
+        guard point.includes(floor) || !changed.isEmpty || tree.count(in: range) > 0 else {
             throw .compacted
         }
         return (changed.sorted { $0.name.precedes($1.name) }, last)
@@ -199,8 +255,6 @@ extension Store {
 }
 
 extension Record {
-    fileprivate func precedes(_ other: Record) -> Bool { unsafe keyBytes.compare(other.keyBytes) < 0 }
-
     /// The change that an entry among the versions stands for.
     fileprivate var eventKind: Event.Kind? {
         switch mark {

@@ -1,4 +1,4 @@
-// Where keys with a TTL or a lease have lost a version (rule 40).
+// Where keys with a TTL or a lease have lost a version, in format 4 (rule 40).
 
 /// Such keys have no kept versions. A few prefixes tell which past states are incomplete without them.
 struct VanishedKeys: Sendable {
@@ -15,12 +15,17 @@ struct VanishedKeys: Sendable {
         }
     }
 
+    func gaps(in range: KeyRange) -> [VersionGap] {
+        prefixes.filter { range.contains($0.bytes.span) || range.start.starts(with: $0.bytes) }
+            .map { VersionGap(keys: KeyRange(prefix: $0.bytes), last: $0.last) }
+    }
+
     /// The prefixes as the keys of marks.
     func marks(_ mark: VersionMark) -> [Record] {
         prefixes.map { prefix, last in
             Record(
                 key: prefix.span, value: Span(), contentType: Span(), revision: last.revision,
-                createdRevision: Revision(mark.rawValue), version: 0, time: last.time)
+                createdRevision: Revision(mark.rawValue), version: 0, stamp: last.stamp)
         }
     }
 

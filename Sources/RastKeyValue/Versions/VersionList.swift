@@ -19,6 +19,8 @@ struct VersionList: Sendable {
     /// The revision of the last append: that of the last entry if it ends a value, or else of the current
     /// record.
     private(set) var lastChange = Revision.empty
+    /// See ``Versions/rank(ofList:_:)``. It is 0 while the list is among the recently changed ones.
+    var rank: UInt8 = 0
 
     /// The most versions, besides the mark of lost ones.
     static let countMax = 10
@@ -44,6 +46,12 @@ struct VersionList: Sendable {
             entries.insert(mark, at: 0)
         }
         bytes &-= entries.remove(at: 1).memoryBytes &+ MemoryUse.versionBytes
+    }
+
+    /// Its part of ``Versions/bytes``, with the record that finds it.
+    var storedBytes: Int {
+        bytes + MemoryUse.record(entries.first?.keyCount ?? 0) + MemoryUse.nodeBytesPerRecord
+            + MemoryUse.versionListBytes
     }
 
     var valueCount: Int { entries.count { $0.mark == nil } }

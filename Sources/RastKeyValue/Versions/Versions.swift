@@ -7,14 +7,14 @@ public struct Versions: Sendable {
         public var bytesMax: Int
         /// The wall-clock time at cluster time 0, in milliseconds since 1970.
         public var epoch: UInt64
-        /// No later write has an earlier time.
-        public var timeFloor: UInt32
+        /// No later write has an earlier time than these milliseconds, until the next clock.
+        public var timeFloor: UInt64
         /// Past states begin here.
         public var start: WriteMoment
-        /// The latest removal of a key that has lost all its versions, or else ``start``.
+        /// The latest removal of a key that has lost all its versions in format 4, or else ``start``.
         public var floor: WriteMoment
 
-        public init(bytesMax: Int, epoch: UInt64, timeFloor: UInt32, start: WriteMoment, floor: WriteMoment) {
+        public init(bytesMax: Int, epoch: UInt64, timeFloor: UInt64, start: WriteMoment, floor: WriteMoment) {
             (self.bytesMax, self.epoch, self.timeFloor) = (bytesMax, epoch, timeFloor)
             (self.start, self.floor) = (start, floor)
         }
@@ -29,27 +29,43 @@ public struct Versions: Sendable {
     public internal(set) var summary: Summary? {
         didSet { if summary?.bytesMax != oldValue?.bytesMax { findLargeLists() } }
     }
+    /// Whether the rules of format 5 apply: gaps and displacement stay within folders, compactions hide no
+    /// states, and writes have their writers and exact times.
+    public internal(set) var isPerFolder = false
+    /// The times that a leader's clock went back over, in milliseconds since 1970, in order.
+    public internal(set) var repeatedTimes: [Range<UInt64>] = []
     /// The memory in bytes. Records that events have too are counted.
     public private(set) var bytes = 0
-    /// Where keys with a TTL or a lease were overwritten or removed.
+    /// How often the budget has taken versions from this copy. Not a part of the state.
+    public internal(set) var displacedCount = 0
+    /// Where keys with a TTL or a lease were overwritten or removed in format 4.
     var vanished = VanishedKeys()
     /// Where such keys were removed, and no list tells that they have existed.
     var ended = VanishedKeys()
+    /// By the raw value of their cause.
+    var gaps = GapCause.allCases.map { _ in VersionGaps() }
+    /// Set only while an entry is applied.
+    var hasNewGaps = false
     /// A record for each key with a list. Its version is the list's slot.
-    private var slots = Tree()
+    private(set) var slots = Tree()
     /// In chunks, so that a write after a copy of the store duplicates only one.
     private var lists: [[VersionList]] = []
     private var slotCount = 0
     private var freeSlots: [Int] = []
-    /// The slots in use, by the last change of their lists.
-    private var order = SlotOrder()
+    /// The slots of the lists without a rank, by their last change.
+    private(set) var order = SlotOrder()
+    /// The same for each rank from 1 on, and the memory of those lists.
+    private(set) var ranked = [SlotOrder](repeating: SlotOrder(), count: Int(rankMax))
+    private(set) var rankedBytes = 0
     /// The slots of the lists above `largeBytes`, which is 1/128 of the budget.
-    private var large = SlotOrder()
-    private var largeBytes = 0
+    private(set) var large = SlotOrder()
+    private(set) var largeBytes = 0
 
+    public static let perFolderFormat: UInt64 = 5
+    static let rankMax: UInt8 = 4
     private static let chunkLists = 256
 
-    private subscript(slot: Int) -> VersionList {
+    private(set) subscript(slot: Int) -> VersionList {
         get { lists[slot / Self.chunkLists][slot % Self.chunkLists] }
         _modify { yield &lists[slot / Self.chunkLists][slot % Self.chunkLists] }
     }
@@ -63,18 +79,10 @@ public struct Versions: Sendable {
         if after > largeBytes { large.append(slot) } else { large.remove(slot) }
     }
 
-    /// The time of a write in seconds since 1970; 0 if it is not known.
-    @inline(__always)
-    func time(at now: ClusterTime) -> UInt32 {
-        guard let summary else { return 0 }
-        return max(summary.timeFloor, UInt32(clamping: (now.milliseconds &+ summary.epoch) / 1_000))
-    }
-
-    /// Whether writes before a time may have a later one, because an earlier leader's clock was far ahead.
-    func isClockBehind(_ seconds: Int, at now: ClusterTime) -> Bool {
-        guard let summary, seconds < summary.timeFloor else { return false }
-        return (now.milliseconds + summary.epoch) / 1_000 + UInt64(Self.clockToleranceSeconds)
-            < summary.timeFloor
+    private mutating func findLargeLists() {
+        largeBytes = (summary?.bytesMax ?? 0) / 128
+        large = SlotOrder()
+        for slot in 0..<slotCount where self[slot].bytes > largeBytes { large.append(slot) }
     }
 
     func list(of key: Span<UInt8>) -> VersionList {
@@ -86,9 +94,9 @@ public struct Versions: Sendable {
         try slots.forEach(in: range) { slot throws(E) in try body(self[Int(slot.version)]) }
     }
 
-    /// Calls `body` with the entries of each key in a range, until it returns false.
-    public func forEachKey(in range: KeyRange, _ body: ([Record]) -> Bool) {
-        forEachList(in: range) { body($0.entries) }
+    /// Calls `body` with the entries and the rank of each key in a range, until it returns false.
+    public func forEachKey(in range: KeyRange, _ body: ([Record], _ rank: UInt8) -> Bool) {
+        forEachList(in: range) { body($0.entries, $0.rank) }
     }
 
     /// The prefixes below which expiring keys have lost versions, as the keys of marks.
@@ -104,7 +112,7 @@ extension Versions {
     @inline(__always)
     mutating func keep(_ old: Record, replacedBy new: Record) {
         guard summary != nil else { return }
-        guard old.expiry == .none else { return vanished.add(old.key, at: new.moment) }
+        guard old.expiry == .none else { return note(.vanished, old, at: new.moment) }
         append(old, at: new.revision)
         if new.expiry != .none { append(new.marked(.expiring, at: new.moment), at: new.revision) }
     }
@@ -115,12 +123,23 @@ extension Versions {
         if old.expiry == .none {
             append(old, at: moment.revision)
         } else {
-            vanished.add(old.key, at: moment)
+            note(.vanished, old, at: moment)
             guard old.withKey({ list(of: $0) }).entries.last?.mark == .expiring else {
-                return ended.add(old.key, at: moment)
+                return note(.ended, old, at: moment)
             }
         }
         append(old.marked(mark, at: moment), at: moment.revision)
+    }
+
+    /// Records that a key with a TTL or a lease has lost a version.
+    private mutating func note(_ cause: GapCause, _ old: Record, at moment: WriteMoment) {
+        if isPerFolder {
+            old.withKey { addGap(cause, of: $0, at: moment) }
+        } else if cause == .ended {
+            ended.add(old.key, at: moment)
+        } else {
+            vanished.add(old.key, at: moment)
+        }
     }
 
     mutating func append(_ entry: Record, at revision: Revision) {
@@ -129,7 +148,8 @@ extension Versions {
             let known = entry.version == 1 ? nil : slots.record(key)
             return known.map { Int($0.version) } ?? findOrAddList(for: key)
         }
-        if self[slot].bytes > 0 { order.remove(slot) }
+        let (rank, isListed) = self[slot].standing
+        if rank > 0 { dequeue(slot) } else if isListed { order.remove(slot) }
         order.append(slot)
         change(slot) { $0.append(entry, at: revision) }
     }
@@ -157,14 +177,60 @@ extension Versions {
         return slot
     }
 
-    /// Orders the lists by their last change, after they were added in the order of their keys.
-    mutating func sortLists() {
-        let changes = order.newestFirst.map { (revision: self[$0].lastChange, slot: $0) }
-        order = SlotOrder()
-        for (_, slot) in changes.sorted(by: { $0.revision < $1.revision }) { order.append(slot) }
+    /// Takes a list out of its order, and its rank away.
+    @inline(never)
+    private mutating func dequeue(_ slot: Int) {
+        guard self[slot].rank > 0 else { return order.remove(slot) }
+        ranked[Int(self[slot].rank) - 1].remove(slot)
+        rankedBytes -= self[slot].storedBytes
+        self[slot].rank = 0
     }
 
-    /// After a compaction, earlier states can be neither read nor restored. Versions are still listed.
+    /// Makes a list the newest one of a rank from 1 to ``rankMax``.
+    mutating func setRank(_ rank: UInt8, of slot: Int) {
+        dequeue(slot)
+        ranked[Int(rank) - 1].append(slot)
+        rankedBytes += self[slot].storedBytes
+        self[slot].rank = rank
+    }
+
+    /// Drops the oldest versions of a list while the condition holds. The list keeps its place.
+    mutating func shorten(_ slot: Int, while isLong: (VersionList) -> Bool) {
+        let before = bytes
+        change(slot) { while $0.valueCount > 0, isLong($0) { $0.dropOldest() } }
+        if self[slot].rank > 0 { rankedBytes += bytes - before }
+    }
+
+    mutating func removeList(_ slot: Int) {
+        dequeue(slot)
+        bytes -= self[slot].storedBytes - self[slot].bytes
+        let name = self[slot].entries[0]
+        name.withKey { _ = slots.remove($0) }
+        change(slot) { $0 = VersionList() }
+        freeSlots.append(slot)
+        guard slots.count == 0 else { return }
+        (lists, freeSlots, slotCount, order) = ([], [], 0, SlotOrder())
+        ranked = ranked.map { _ in SlotOrder() }
+    }
+
+    /// An import has replaced the key.
+    mutating func endPast(of key: Span<UInt8>, at moment: WriteMoment) {
+        if let slot = slots.record(key) { removeList(Int(slot.version)) }
+        addGap(.imported, of: key, at: moment)
+    }
+
+    /// Orders the lists by their last change, after they were added in the order of their keys.
+    mutating func sortLists() {
+        func sorted(_ slots: SlotOrder) -> SlotOrder {
+            let changes = slots.newestFirst.map { (revision: self[$0].lastChange, slot: $0) }
+            return changes.sorted { $0.revision < $1.revision }.reduce(into: SlotOrder()) {
+                $0.append($1.slot)
+            }
+        }
+        (order, ranked) = (sorted(order), ranked.map(sorted))
+    }
+
+    /// After a compaction in format 4, earlier states can be neither read nor restored.
     mutating func hideStates(before moment: WriteMoment) {
         guard var summary, moment.revision > summary.start.revision else { return }
         summary.start = moment
@@ -177,10 +243,8 @@ extension Versions {
         var count = 0
         let all = slots
         all.forEach(in: range) { slot in
-            change(Int(slot.version)) { list in
-                count += list.valueCount
-                while list.valueCount > 0 { list.dropOldest() }
-            }
+            count += self[Int(slot.version)].valueCount
+            shorten(Int(slot.version)) { _ in true }
             return true
         }
         return count
@@ -190,82 +254,20 @@ extension Versions {
     mutating func relocate(chunk: Int) -> Bool {
         guard chunk < lists.count else { return false }
         lists[chunk] = lists[chunk].map { list in
-            list.entries.reduce(into: VersionList()) { $0.append($1.relocated, at: list.lastChange) }
+            var moved = list.entries.reduce(into: VersionList()) {
+                $0.append($1.relocated, at: list.lastChange)
+            }
+            moved.rank = list.rank
+            return moved
         }
         return true
     }
 }
 
-// MARK: - Budget
-
-extension Versions {
-    @inline(__always)
-    var isOverBudget: Bool { bytes > summary?.bytesMax ?? .max }
-
-    private mutating func findLargeLists() {
-        largeBytes = (summary?.bytesMax ?? 0) / 128
-        large = SlotOrder()
-        for slot in 0..<slotCount where self[slot].bytes > largeBytes { large.append(slot) }
-    }
-
-    /// Frees a little more than necessary, so that few writes need this. Returns its effort.
-    ///
-    /// The result depends only on the lists, and not on their slots, which differ after a snapshot. So the
-    /// lists of one revision are dropped together.
-    mutating func trim(beside tree: Tree) -> Int {
-        let (bytesMax, count) = (summary?.bytesMax ?? 0, slots.count)
-        cutLargeLists(to: bytesMax / 2)
-        let target = bytesMax - min(bytesMax / 16, 64 << 10)
-        guard bytes > target else { return 0 }
-        // A delete that cannot be kept must not displace all other versions first.
-        let newest = newestSlots
-        if newest.reduce(0, { $0 + self[$1].bytes }) > target {
-            for slot in newest { evict(slot, beside: tree) }
-        }
-        var last: Revision?
-        while let slot = order.oldest, bytes > target || self[slot].lastChange == last {
-            last = self[slot].lastChange
-            evict(slot, beside: tree)
-        }
-        if slots.count == 0 { (lists, freeSlots, slotCount, order) = ([], [], 0, SlotOrder()) }
-        return count - slots.count
-    }
-
-    /// The lists that the latest revision has changed.
-    private var newestSlots: [Int] {
-        let revision = order.newestFirst.first { _ in true }.map { self[$0].lastChange }
-        return order.newestFirst.prefix { self[$0].lastChange == revision }
-    }
-
-    /// Leaves half of the budget to the other keys, however large and busy some are.
-    private mutating func cutLargeLists(to share: Int) {
-        var limit = share
-        while limit > 0, large.newestFirst.reduce(0, { $0 + self[$1].bytes }) > share {
-            let bytesMax = max(limit, largeBytes)
-            for slot in Array(large.newestFirst) {
-                change(slot) { while $0.bytes > bytesMax, $0.valueCount > 0 { $0.dropOldest() } }
-            }
-            limit /= 2
-        }
-    }
-
-    private mutating func evict(_ slot: Int, beside tree: Tree) {
-        let list = self[slot]
-        let (entry, current) = list.entries[0].withKey { (slots.remove($0), tree.record($0)) }
-        if var summary, let removal = list.lastRemoval(current: current),
-            removal.revision > summary.floor.revision
-        {
-            summary.floor = removal
-            self.summary = summary
-        }
-        bytes -= (entry?.storedBytes ?? 0) + MemoryUse.versionListBytes
-        change(slot) { $0 = VersionList() }
-        order.remove(slot)
-        freeSlots.append(slot)
-    }
-}
-
 extension VersionList {
+    @inline(__always)
+    fileprivate var standing: (rank: UInt8, isListed: Bool) { (rank, bytes > 0) }
+
     /// The list's bytes before and after a change.
     @inline(__always)
     fileprivate mutating func bytes(around change: (inout VersionList) -> Void) -> (Int, Int) {

@@ -48,6 +48,7 @@ extension ServiceHost {
             log.warning(
                 "disks are still full after deletes: the history before revision \(revision) is dropped")
         }
+        while let text = service.replica.past.news.popLast() { log.warning("\(text)") }
         let membership = service.replica.raft.membership
         health.members.keepOnly(membership.all)
         for id in membership.all where id != configuration.node {

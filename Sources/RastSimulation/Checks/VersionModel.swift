@@ -4,8 +4,8 @@ internal import RastKeyValue
 
 /// All changes of a few keys, and the time of each revision. It uses neither kept versions nor events.
 struct VersionModel {
-    /// Nil stands for a removal.
-    private typealias Change = (revision: Revision, record: Record?)
+    /// A nil record stands for a removal. `writer` is the name of the token.
+    private typealias Change = (revision: Revision, record: Record?, writer: String?)
 
     static let prefix = "~undo/"
     static let keys = ["a/0", "a/1", "a/2", "b/0", "b/ttl"].map { prefix + $0 }
@@ -13,25 +13,21 @@ struct VersionModel {
     static let expiringKey = prefix + "b/ttl"
     private static let keyBytes = keys.map { Array($0.utf8) }
     private static let versionsMax = 10
-    /// In milliseconds.
-    private static let timeErrorMax = 100
 
-    /// The wall clock of the leader when it proposed each entry, in milliseconds since 1970.
-    var proposalTimes: [EntryID: UInt64] = [:]
     /// In the order of ``keys``, each oldest first.
     private var changes = [[Change]](repeating: [], count: keys.count)
-    /// By revision: its time in seconds; 0 before the first clock of a leader.
-    private var times: [UInt64] = [0, 0]
-    private var epoch: UInt64?
-    private var seconds: UInt64 = 0
-    /// No state from this revision on is purged or older than the versions.
+    var times = WriteTimeModel()
+    /// No state from this revision on is older than the versions, or hidden by a compaction or an import of
+    /// format 4, or dropped for a full disk.
     private var keptSince = Revision.largest
     /// The same for states that are named by a time. A compaction knows only the times of events.
     private var timesKeptSince = Revision.empty
+    /// The last revision before format 5.
+    private var perFolderSince = Revision.largest
+    /// By revision, from format 5 on: the oldest state that the events still had at its end.
+    private var eventsAfter: [Revision: Revision] = [:]
     private var lastCompaction: UInt64 = 0
     private var hadSmallBudget = false
-    /// A leader's clock was far behind the times in the log, so times may be refused.
-    private var wasClockBehind = false
     private var purges: [(revision: Revision, prefix: String)] = []
     /// The first contradiction within the committed log.
     private(set) var problem: String?
@@ -45,41 +41,43 @@ struct VersionModel {
     mutating func follow(
         _ command: [UInt8], of entry: EntryID, _ reply: Reply, from before: Store, to store: Store
     ) {
-        let leaderTime = proposalTimes.removeValue(forKey: entry)
+        var epoch: UInt64?
         if command.starts(with: "{\"epoch\":".utf8) {
             let clock = JSONMembers(command)
-            if epoch == nil { keptSince = before.revision }
+            if times.epoch == nil { keptSince = before.revision }
             epoch = clock.number("epoch")
             if clock.number("keep") != UInt64(Versions.defaultBytesMax) { hadSmallBudget = true }
         }
-        if let epoch {
-            let clock = (store.clusterTime.milliseconds + epoch) / 1_000
-            (seconds, wasClockBehind) = (max(seconds, clock), wasClockBehind || clock + 5 < seconds)
-        }
+        if store.versions.isPerFolder, !before.versions.isPerFolder { perFolderSince = before.revision }
+        if store.versions.isPerFolder { eventsAfter[store.revision] = store.oldestReadable }
+        problem = times.follow(entry, newEpoch: epoch, from: before, to: store) ?? problem
         guard store.revision > before.revision else {
-            if epoch != nil, let first = Self.inner(command).number("compact") {
+            if times.epoch != nil, let first = Self.inner(command).number("compact") {
                 followCompaction(before: first, reply, store)
             }
             if case .deleted = reply { followPurge(command, at: store.revision) }
             return
         }
-        if let epoch, let leaderTime {
-            let error = Int(store.clusterTime.milliseconds + epoch) - Int(leaderTime)
-            if abs(error) > Self.timeErrorMax {
-                problem = "write time: revision \(store.revision) is \(error) ms from its leader's clock"
-            }
-        }
-        while times.count <= store.revision.rawValue { times.append(seconds) }
-        if Self.isImport(command) { keptSince = max(keptSince, store.revision) }
+        if !store.versions.isPerFolder, Self.isImport(command) { keptSince = max(keptSince, store.revision) }
         for (index, key) in Self.keyBytes.enumerated() {
             let record = store.record(key.span)
             guard record?.revision != changes[index].last?.record?.revision else { continue }
-            changes[index].append((store.revision, record))
+            let writer = store.versions.isPerFolder ? writer(of: command, in: before) : nil
+            changes[index].append((store.revision, record, writer))
             if case .failed = reply { problem = "revert: a refused command makes revision \(store.revision)" }
-            if let record, UInt64(record.time) != seconds {
-                problem = "versions: revision \(store.revision) has the time \(record.time), not \(seconds)"
-            }
         }
+    }
+
+    /// The name of the token that an entry of format 5 has.
+    private mutating func writer(of command: [UInt8], in store: Store) -> String? {
+        var members = JSONMembers(command)
+        if members.number("epoch") != nil { members = members["do"] }
+        guard let fingerprint = members.text("by").flatMap({ UInt64($0, radix: 16) }) else { return nil }
+        let name = members.text("name") ?? store.tokens?.tokens.first { $0.fingerprint == fingerprint }?.name
+        if name == nil {
+            problem = "writer: the entry after revision \(store.revision) does not name its token"
+        }
+        return name
     }
 
     /// Only an earlier compaction refuses one, however short the history is.
@@ -89,8 +87,9 @@ struct VersionModel {
         }
         guard reply == .none else { return }
         if first <= lastCompaction { problem = "compaction: revision \(first) is compacted twice" }
-        (keptSince, lastCompaction) = (max(keptSince, Revision(first)), first)
-        timesKeptSince = store.history.floor.next
+        lastCompaction = first
+        guard !store.versions.isPerFolder else { return }
+        (keptSince, timesKeptSince) = (max(keptSince, Revision(first)), store.history.floor.next)
     }
 
     /// The end of the text is tested first, because parsing every command would slow the run.
@@ -109,9 +108,10 @@ struct VersionModel {
     private mutating func followPurge(_ command: [UInt8], at revision: Revision) {
         let members = Self.inner(command)
         guard !members["forget"].elements.isEmpty else { return }
-        keptSince = max(keptSince, revision)
         if let start = members["forget"]["range"].text("start"), start.hasPrefix(Self.prefix) {
             purges.append((revision, start))
+        } else {
+            keptSince = max(keptSince, revision)
         }
     }
 
@@ -125,14 +125,9 @@ struct VersionModel {
         changes(of: key).last { $0.revision <= revision }?.record
     }
 
-    func time(of revision: Revision) -> UInt64 { times[Int(revision.rawValue)] }
-
-    /// The revision that a point names, in a store that has reached `latest`.
-    private func revision(at point: PastPoint, latest: Revision = .largest) -> Revision {
-        switch point {
-        case .revision(let revision): revision
-        case .time(let seconds): min(latest, Revision(UInt64(times.lastIndex { $0 <= seconds } ?? 1)))
-        }
+    /// No state of the key from this revision on may be missing. Purges of other keys do not count.
+    private func keptSince(of key: String) -> Revision {
+        max(keptSince, purges.last { key.hasPrefix($0.prefix) }?.revision ?? .empty)
     }
 
     // Checks -----------------------------------------------------------------------------------------------
@@ -158,18 +153,19 @@ struct VersionModel {
         let isComplete = !hadSmallBudget && key != Self.expiringKey
         for change in all.suffix(Self.versionsMax) where !revisions.contains(change.revision) {
             let isCurrent = change.record != nil && change.revision == all.last?.revision
-            if isCurrent || isComplete && change.revision > keptSince {
+            if isCurrent || isComplete && change.revision > keptSince(of: key) {
                 throw wrong("without \(change.revision)")
             }
         }
     }
 
     private func isTrue(_ version: JSONMembers, _ change: Change, previous: Record?) -> Bool {
-        let seconds = time(of: change.revision)
+        let seconds = times.seconds(of: change.revision)
         let clock = [seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60].map { "\($0 / 10)\($0 % 10)" }
         let timeOfDay = seconds == 0 ? nil : clock.joined(separator: ":") + "Z"
         let removals = previous?.hasExpiry == true ? ["delete", "expire"] : ["delete"]
         return version.text("time").map { String($0.suffix(9)) } == timeOfDay
+            && version.text("by") == change.writer
             && (change.record == nil ? removals : ["put"]).contains(version.text("event") ?? "")
             && ReceivedEvent.RecordMembers(version) == change.record.map { .init($0) }
     }
@@ -180,7 +176,10 @@ struct VersionModel {
         read found: [(key: String, value: [UInt8], revision: Revision)], of prefix: String,
         at point: PastPoint, start: Revision
     ) throws(Violation) {
-        let (first, last) = (revision(at: point, latest: start), revision(at: point))
+        guard !times.isAmbiguous(point, latest: start) else {
+            throw Violation("past revision: \(prefix) is read at \(point), which a clock has passed twice")
+        }
+        let (first, last) = (times.revision(at: point, latest: start), times.revision(at: point))
         for past in first.rawValue...last.rawValue {
             let due = Self.keys(in: prefix).compactMap { record(of: $0, at: Revision(past)) }
             let isEqual = due.elementsEqual(found) {
@@ -191,13 +190,21 @@ struct VersionModel {
         throw Violation("past revision: \(prefix) at \(point) did not have \(found.map(\.revision))")
     }
 
-    /// With the default budget, the last versions of keys without a TTL must be known.
-    func checkRefusal(of prefix: String, at point: PastPoint, start: Revision) throws(Violation) {
-        let (past, keys) = (revision(at: point, latest: start), Self.keys(in: prefix))
-        if case .time = point, wasClockBehind || past < timesKeptSince { return }
-        guard !hadSmallBudget, past >= keptSince, !keys.contains(Self.expiringKey),
-            keys.allSatisfy({ key in changes(of: key).count { $0.revision > past } < Self.versionsMax })
-        else { return }
+    /// With the default budget, the last versions of keys without a TTL must be known. Only the selected keys
+    /// themselves can excuse a refusal.
+    func checkRefusal(
+        of prefix: String, at point: PastPoint, start: Revision, isRevert: Bool
+    ) throws(Violation) {
+        let past = times.revision(at: point, latest: start)
+        if case .time = point, times.excusesRefusal(of: point) || past < timesKeptSince { return }
+        func isKept(_ key: String) -> Bool {
+            let later = changes(of: key).filter { $0.revision > past }
+            guard past >= keptSince(of: key), later.count < Self.versionsMax else { return false }
+            guard key == Self.expiringKey else { return true }
+            // A revert needs the past of a key with a TTL only if it has lost its TTL since.
+            return isRevert && past >= perFolderSince && later.allSatisfy { $0.record?.hasExpiry != false }
+        }
+        guard !hadSmallBudget, Self.keys(in: prefix).allSatisfy(isKept) else { return }
         throw Violation("versions: the state of \(prefix) at \(point) is missing")
     }
 
@@ -208,7 +215,7 @@ struct VersionModel {
         let counts = [body.number("restored"), body.number("deleted"), body.number("skipped")]
         let after = body.revision()
         let before = isDryRun || counts[0] == 0 && counts[1] == 0 ? after : Revision(after.rawValue - 1)
-        let past = revision(at: point, latest: before)
+        let past = times.revision(at: point, latest: before)
         func wrong(_ text: String) -> Violation {
             Violation("revert: \(prefix) goes from revision \(before) back to \(past), and \(text)")
         }
@@ -221,7 +228,11 @@ struct VersionModel {
                     throw wrong("skips \(key)")
                 }
             } else if old?.hasExpiry == true || current?.hasExpiry == true {
-                guard old?.revision == current?.revision else { throw wrong("does not name \(key)") }
+                // Beyond the events, a key with a TTL that has ended leaves no name.
+                let isUnnamed = current == nil && past <= eventsAfter[before] ?? .empty
+                guard old?.revision == current?.revision || isUnnamed else {
+                    throw wrong("does not name \(key)")
+                }
             } else if let old {
                 if old.value != current?.value { restored.append(key) }
             } else if current != nil {
@@ -251,16 +262,20 @@ extension Store {
     func versionsHash(isThorough: Bool) -> UInt64 {
         guard let summary = versions.summary else { return 0 }
         var hash = [
-            UInt64(versions.bytes), UInt64(summary.bytesMax), summary.epoch, UInt64(summary.timeFloor),
-            summary.start.revision.rawValue, UInt64(summary.start.time), summary.floor.revision.rawValue,
-            UInt64(summary.floor.time),
+            UInt64(versions.bytes), UInt64(summary.bytesMax), summary.epoch, summary.timeFloor,
+            summary.start.revision.rawValue, summary.start.stamp.milliseconds,
+            summary.floor.revision.rawValue,
+            summary.floor.stamp.milliseconds,
         ].reduce(0) { mix($0, $1) }
+        for times in versions.repeatedTimes { hash = mix(mix(hash, times.lowerBound), times.upperBound) }
         guard isThorough else { return hash }
         func addTime(_ record: Record) -> Bool {
-            hash = mix(mix(hash, record.revision.rawValue), UInt64(record.time))
+            hash = mix(
+                mix(hash, record.revision.rawValue), record.stamp.milliseconds ^ record.stamp.writer << 48)
             return true
         }
-        func add(_ entries: [Record]) -> Bool {
+        func add(_ entries: [Record], rank: UInt8) -> Bool {
+            hash = mix(hash, UInt64(rank))
             for entry in entries {
                 hash = mix(mix(hash, entry.createdRevision.rawValue), entry.version)
                 hash = entry.withKey { digest($0, $0.indices, after: hash) }
@@ -272,7 +287,7 @@ extension Store {
         forEach(in: .all, addTime)
         history.forEach(after: .end(of: history.floor)) { addTime($0.record) }
         versions.forEachKey(in: .all, add)
-        _ = add(versions.vanishedMarks)
+        _ = add(versions.vanishedMarks + versions.gapMarks, rank: 0)
         return hash
     }
 }

@@ -99,7 +99,7 @@ extension Workloads {
             guard !listed.isEmpty else { return }
             let version = listed[client.random.index(listed.count)]
             client.knownPoint = version.text("time").map {
-                NamedPoint(seconds: versions.time(of: version.revision()), text: $0)
+                NamedPoint(seconds: versions.times.seconds(of: version.revision()), text: $0)
             }
         case (.read(let past), nil) where request.isPrefix:
             let found = body["entries"].elements.map {
@@ -111,8 +111,10 @@ extension Workloads {
             try versions.check(read: [found], of: target, at: past.point, start: start)
         case (.read(let past), "key_not_found"):
             try versions.check(read: [], of: target, at: past.point, start: start)
-        case (.read(let past), "compacted"), (.revert(let past, _), "compacted"):
-            try versions.checkRefusal(of: target, at: past.point, start: start)
+        case (.read(let past), "compacted"):
+            try versions.checkRefusal(of: target, at: past.point, start: start, isRevert: false)
+        case (.revert(let past, _), "compacted"):
+            try versions.checkRefusal(of: target, at: past.point, start: start, isRevert: true)
         case (.revert(let past, let isDryRun), nil):
             let isChange = !isDryRun && (body.number("restored") != 0 || body.number("deleted") != 0)
             try checkOrder(of: body.revision(), seenBy: client, isChange: isChange)

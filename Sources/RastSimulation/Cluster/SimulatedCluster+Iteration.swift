@@ -37,7 +37,9 @@ extension SimulatedCluster {
     func updateClock(of node: SimulatedNode) {
         workloads.noteLeader(node)
         guard let process = node.process else { return }
-        process.noteProposalTimes(in: &model.versions.proposalTimes)
+        process.noteProposalTimes(in: &model.versions.times.ofProposals)
+        // In the other runs, the wall clocks are minutes apart, and have all faults of the monotonic ones.
+        if plan.seed % 2 == 1 { process.host.trueTime = now }
         process.beginIteration(at: node.clock(at: now))
         if network.hasPeerConnections { process.exchanges.beginIteration(for: &process.service) }
         if !node.isIterationDue { process.iterationBeganAt = process.replica.time }
@@ -70,7 +72,7 @@ extension SimulatedCluster {
         process.exchanges.expireTimers(for: &process.service)
         process.exchanges.reportLostRequests(to: &process.service)
         process.service.decide()
-        process.noteProposalTimes(in: &model.versions.proposalTimes)
+        process.noteProposalTimes(in: &model.versions.times.ofProposals)
         for effect in process.service.effects { try observe(effect, node) }
         try checkers.check(node)
         let hasty = bug == nil ? [] : process.service.effects

@@ -37,9 +37,9 @@ extension FaultInjector {
             }
             counts.count(.versionChanged)
             cluster.crash(node, isPower: false)
-            // Some upgrades stop at the release in between.
-            let upgraded: FormatVersion =
-                hasFaults && plan.seed % 16 == 4 && node.disk.format == .first ? .memberRecords : .newest
+            // Some upgrades stop at a release in between.
+            let between: FormatVersion = plan.seed % 16 == 4 ? .memberRecords : .versions
+            let upgraded = hasFaults && plan.seed % 8 == 4 && node.disk.format == .first ? between : .newest
             node.installation.format = isOld ? upgraded : .first
             cluster.line(node, isOld ? "is upgraded" : "is downgraded")
         }

@@ -86,6 +86,8 @@ public final class MemoryHost: FrontendHost, Clocks {
     public var chunks: [BackgroundChunk] = []
     /// The monotonic clock.
     public var time: UInt64 = 0
+    /// The wall clock in nanoseconds since its start, if it does not follow the monotonic one.
+    var trueTime: UInt64?
     /// Each reading advances the clock by this much, so that the time budgets of an iteration can run out.
     public var nanosecondsPerReading: UInt64 = 0
     public private(set) var logged: [String] = []
@@ -100,7 +102,7 @@ public final class MemoryHost: FrontendHost, Clocks {
         return time
     }
     public var threadNanoseconds: UInt64 { monotonicNanoseconds }
-    public var wallClockMilliseconds: UInt64 { 1_800_000_000_000 + time / 1_000_000 }
+    public var wallClockMilliseconds: UInt64 { 1_800_000_000_000 + (trueTime ?? time) / 1_000_000 }
 
     public func log(_ message: LogMessage) { logged.append(message.text) }
     public func audit(_ line: [UInt8], from sender: String) {

@@ -39,6 +39,8 @@ struct ExportCommand: ParsableCommand {
     var allowEmpty = false
     @Option(help: .value("dir", "Write a file for each key. Other files stay."), completion: .directory)
     var to: String?
+    @Option(help: PastMoment.help("Export a past state"))
+    var at: String?
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
@@ -48,8 +50,10 @@ struct ExportCommand: ParsableCommand {
             throw UsageError("--upper and --allow go with --format env.")
         }
         let prefix = try argumentBytes(prefix ?? "", "PREFIX")
+        let moment = try at.map { try PastMoment($0, option: "--at") }
+        try moment?.requireKnown(below: prefix, options)
         var store = EntryStore(try options.client())
-        let entries = try store.entries(below: prefix)
+        let entries = try store.entries(below: prefix, at: moment?.parameter)
         if entries.isEmpty, !allowEmpty {
             let problem = "no key begins with \(quoted(prefix))."
             // A program would start without its settings.

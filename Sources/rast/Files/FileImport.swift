@@ -93,6 +93,14 @@ struct FileImport: ParsableArguments {
         if !dryRun, plan.changes.contains(where: { $0.kind == .delete }) {
             options.nameCluster(before: "pruning")
         }
+        defer {
+            if let first = store.firstRevision, prune || plan.changes.count > 1,
+                var client = try? options.client()
+            {
+                KeySelection(folderOf: plan.changes.map(\.entry.key), below: target)
+                    .printUndo(of: first, options, with: &client)
+            }
+        }
         try carryOut(plan, in: &store)
         if exitCode, !plan.changes.isEmpty { throw ExitCode(1) }
     }

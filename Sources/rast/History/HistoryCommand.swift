@@ -10,7 +10,7 @@ struct HistoryCommand: ParsableCommand {
         discussion: """
             The cluster keeps the last 10 versions of each key without a TTL or lease, also of a deleted \
             one. The table has the newest first, with the first 60 characters of each value. Times are those \
-            of the leader's clock, in UTC.
+            of the leader's clock, in UTC. BY is the name of the token that made the change.
 
             With --prefix, each line is a revision that changed such keys. To undo it and all later ones, \
             revert to the revision before it.
@@ -51,7 +51,9 @@ struct HistoryCommand: ParsableCommand {
             guard limit > 0 else { throw UsageError("--limit expects a positive number, not \(limit).") }
         }
         var client = try options.client()
-        let response = try client.send(request(keys))
+        var request = keys.historyRequest(purges: purge)
+        if let limit { request.add("limit", "\(limit)") }
+        let response = try client.send(request)
         if case .key(let key) = keys, response.problem?.code == "key_not_found" {
             let hint = FolderHint(at: key, options).map {
                 ", but \($0.text): rast history --prefix \($0.prefix)"
@@ -66,29 +68,21 @@ struct HistoryCommand: ParsableCommand {
             printError(
                 "current values stay. The nodes' files have the past ones until snapshots replace the log.")
         } else if let versions = document?["versions"]?.elements {
-            try writeTable([["REVISION", "TIME", "EVENT", "VALUE"]] + versions.map(Self.row(ofVersion:)))
+            try writeTable(
+                [["REVISION", "TIME", "BY", "EVENT", "VALUE"]] + versions.map(Self.row(ofVersion:)))
         } else if let changes = document?["changes"]?.elements {
             if changes.isEmpty { return printError("no change of \(keys.text) is known.") }
             try writeTable(
-                [["REVISION", "TIME", "PUT", "DELETED", "KEYS"]] + changes.map(Self.row(ofChange:)))
+                [["REVISION", "TIME", "BY", "PUT", "DELETED", "KEYS"]] + changes.map(Self.row(ofChange:)))
+            if let earliest = document?["earliest"]?["revert"], let revision = earliest["revision"]?.number,
+                changes.last?["revision"]?.number ?? .max <= revision
+            {
+                let detail = printable(earliest["detail"]?.bytes ?? [])
+                printError("a revert of all these keys can go back to revision \(revision). \(detail)")
+            }
         } else {
             throw failed("\(response.endpoint): its response is not a history.")
         }
-    }
-
-    private func request(_ keys: KeySelection) -> ClientRequest {
-        func request(_ path: [UInt8]) -> ClientRequest { purge ? .write(.delete, path) : .read(path) }
-        var result: ClientRequest
-        switch keys {
-        case .key(let key): result = request(keyPath(key))
-        case .prefix(let prefix):
-            result = request(Array("/kv".utf8))
-            result.add("prefix", prefix)
-            if purge && all { result.add("all", "true") }
-            if let limit { result.add("limit", "\(limit)") }
-        }
-        result.add("history")
-        return result
     }
 
     // `writeTable` escapes the cells.
@@ -99,8 +93,11 @@ struct HistoryCommand: ParsableCommand {
             let start = String(text.unicodeScalars.prefix(60))
             return text.isEmpty ? "<empty>" : start + (start.utf8.count < text.utf8.count ? "…" : "")
         }
-        return [version["revision"]?.digits, version["time"]?.string, version["event"]?.string, value]
-            .map { $0 ?? "" }
+        return [
+            version["revision"]?.digits, version["time"]?.string, version["by"]?.string,
+            version["event"]?.string, value,
+        ]
+        .map { $0 ?? "" }
     }
 
     private static func row(ofChange change: JSONValue) -> [String] {
@@ -108,7 +105,8 @@ struct HistoryCommand: ParsableCommand {
         let keys = (change["keys"]?.elements ?? []).prefix(3).compactMap(\.string)
         let others = Int(clamping: put &+ deleted) - keys.count
         return [
-            change["revision"]?.digits ?? "", change["time"]?.string ?? "", "\(put)", "\(deleted)",
+            change["revision"]?.digits ?? "", change["time"]?.string ?? "", change["by"]?.string ?? "",
+            "\(put)", "\(deleted)",
             keys.joined(separator: ", ") + (others > 0 ? " and \(others) more" : ""),
         ]
     }

@@ -1,4 +1,4 @@
-// The keys of `rast history` and `rast revert`, and command lines about them that a user can paste.
+// The keys of `rast history`, `diff` and `revert`, their requests, and command lines that a user can paste.
 internal import RastBlockingClient
 internal import RastServer
 
@@ -25,6 +25,16 @@ enum KeySelection {
         }
     }
 
+    /// The innermost folder that has all these keys, but no shorter than their known prefix.
+    init(folderOf keys: [[UInt8]], below prefix: [UInt8]) {
+        let first = keys.first ?? []
+        let shared = keys.reduce(first.count) { count, key in
+            zip(first.prefix(count), key).prefix { $0 == $1 }.count
+        }
+        let folder = first.prefix(shared).lastIndex(of: UInt8(ascii: "/")).map { Array(first[...$0]) } ?? []
+        self = .prefix(folder.count > prefix.count ? folder : prefix)
+    }
+
     /// For messages, such as `the key "a"`.
     var text: String {
         switch self {
@@ -45,8 +55,68 @@ enum KeySelection {
         return (["rast", name] + flags + rest).map(Self.pasted).joined(separator: " ")
     }
 
-    /// Prints the command that undoes the changes of these keys from a revision on.
-    func printUndo(of revision: UInt64, _ cluster: ClientOptions) {
+    /// Lists the versions of the key or the changes of the prefix, or purges them.
+    func historyRequest(purges: Bool = false) -> ClientRequest {
+        func request(_ path: [UInt8]) -> ClientRequest { purges ? .write(.delete, path) : .read(path) }
+        var result: ClientRequest
+        switch self {
+        case .key(let key): result = request(keyPath(key))
+        case .prefix(let prefix):
+            result = request(Array("/kv".utf8))
+            result.add("prefix", prefix)
+            if purges && prefix.isEmpty { result.add("all", "true") }
+        }
+        result.add("history")
+        return result
+    }
+
+    /// Without a moment, a dry run plans the revert that would undo a deletion of these keys.
+    func revertRequest(to moment: PastMoment?, isDryRun: Bool) -> ClientRequest {
+        func text(_ bytes: [UInt8]) -> [UInt8] { jsonString(String(decoding: bytes, as: UTF8.self)) }
+        func flag(_ isSet: Bool) -> [UInt8]? { isSet ? Array("true".utf8) : nil }
+        let (key, prefix, isAll): ([UInt8]?, [UInt8]?, Bool) =
+            switch self {
+            case .key(let key): (text(key), nil, false)
+            case .prefix(let prefix): (nil, text(prefix), prefix.isEmpty)
+            }
+        var request = ClientRequest(.post, path: "/revert")
+        request.sendsTimeout = true
+        if isDryRun { request.isRepeatable = true } else { request.addIdempotencyKey() }
+        request.attach(
+            json: jsonObject([
+                "key": key, "prefix": prefix, "all": flag(isAll), "to": moment?.json,
+                "dryRun": flag(isDryRun),
+                "afterDelete": flag(moment == nil),
+            ]))
+        return request
+    }
+
+    /// Why no revert can go back to a state; nil if one can, or if the cluster does not tell. Without a
+    /// moment, it is the present state after a deletion of these keys.
+    func obstacle(toUndo moment: PastMoment?, with client: inout ClusterClient) -> String? {
+        let status = (try? client.send(.read(Array("/status".utf8)))).flatMap { JSONValue($0.body) }
+        if let cluster = status?["cluster"], cluster["format"]?["active"]?.number ?? 1 < 4 {
+            return "a revert needs format 4, which is not active. See `rast status`."
+        }
+        guard let response = try? client.send(revertRequest(to: moment, isDryRun: true)) else { return nil }
+        switch response.problem?.code {
+        case "compacted": return "the old values do not fit into the kept versions (--versions-bytes)."
+        case "too_many_keys":
+            return "one revert changes at most 100,000 keys. Smaller folders can be reverted."
+        case nil:
+            let plan = JSONValue(response.body)
+            let counts = ["restored", "deleted", "skipped"].map { plan?[$0]?.number ?? 0 }
+            return counts[0] == 0 && counts[1] == 0 && counts[2] > 0
+                ? "no revert restores locks, or keys with a TTL or lease." : nil
+        default: return nil
+        }
+    }
+
+    /// Prints the command that undoes the changes of these keys from a revision on, if a dry run of it works.
+    func printUndo(of revision: UInt64, _ cluster: ClientOptions, with client: inout ClusterClient) {
+        if let obstacle = obstacle(toUndo: .revision(max(revision, 2) - 1), with: &client) {
+            return printError("this cannot be undone: \(obstacle)")
+        }
         let credentials = cluster.credentials
         let given: KeyValuePairs = [
             "--endpoints": cluster.endpoints, "--token-file": credentials.tokenFile,

@@ -9,15 +9,16 @@ struct RevertCommand: ParsableCommand {
         abstract: "Undo changes of a key or a folder, and print the new revision.",
         discussion: """
             Changed and deleted keys get their past values, and keys that were created since are deleted, \
-            all at one new revision. Keys that have or had a TTL or lease are left alone. Standard error \
-            names them, and has the command that undoes the revert. If the cluster does not know the past \
-            state exactly, nothing changes.
+            all at one new revision. Locks, and keys that have or had a TTL or lease, are left alone. \
+            Standard error names them, and has the command that undoes the revert. If the cluster does not \
+            know the past state exactly, nothing changes. A time without a zone is a local one.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             "Outcome unknown" (exit status 3) means that no response arrived in time: the keys may have been \
             reverted, or may still be.
 
             EXAMPLES:
+              rast revert config/app                    undo its last change
               rast revert config/app --to 41
               rast revert --prefix config/ --to 10m --dry-run
               rast revert --prefix config/ --to 2027-01-04T09:30:00Z
@@ -32,8 +33,8 @@ struct RevertCommand: ParsableCommand {
     var prefix = false
     @Flag(help: "Revert all keys of the cluster.")
     var all = false
-    @Option(help: PastMoment.help("The state to restore"))
-    var to: String
+    @Option(help: PastMoment.help("The state to restore (default: before a key's last change)"))
+    var to: String?
     @Flag(help: "Print the keys that would be restored or deleted, and change nothing.")
     var dryRun = false
     @Option(help: "text: the revision, or the keys of a dry run; json: the node's response.")
@@ -43,18 +44,24 @@ struct RevertCommand: ParsableCommand {
     func run() throws {
         if prefix || all, !dryRun { options.nameCluster(before: "reverting") }
         let keys = try KeySelection(name, isPrefix: prefix, isAll: all)
-        let moment = try PastMoment(to, option: "--to")
+        let named = try to.map { try PastMoment($0, option: "--to") }
+        if named == nil, case .prefix = keys {
+            throw UsageError("--to is missing. See the changes: \(keys.command("history"))")
+        }
         var client = try options.client()
-        let response = try client.send(request(keys, moment))
+        let moment = try named ?? Self.beforeLastChange(of: keys, with: &client)
+        let response = try client.send(keys.revertRequest(to: moment, isDryRun: dryRun))
         if response.status == 410 { printError("nothing was changed.") }
-        guard response.isSuccess else { throw moment.refusal(response, of: keys) }
+        guard response.isSuccess else {
+            throw moment.refusal(response, of: keys, isRevert: true, with: &client)
+        }
         guard let result = JSONValue(response.body), let revision = result["revision"]?.number,
             let restored = result["restored"]?.number, let deleted = result["deleted"]?.number
         else { throw failed("\(response.endpoint): its response is not the result of a revert.") }
         let skipped = result["skipped"]?.number ?? 0
         if output == .json { try writeOutput(response.body) }
         if case .key = keys, skipped > 0 {
-            throw failed("nothing was changed: \(keys.text) has or had a TTL or lease.")
+            throw failed("nothing was changed: \(keys.text) is or was a lock, or had a TTL or lease.")
         }
         if output == .text { try dryRun ? showPlan(result) : writeLine("\(revision)") }
         let isChange = restored > 0 || deleted > 0
@@ -67,27 +74,20 @@ struct RevertCommand: ParsableCommand {
         }
         if skipped > 0 {
             let names = Self.names(result["skippedKeys"], of: skipped).joined(separator: ", ")
-            printError("left alone because of a TTL or lease: \(names)")
+            printError("left alone because of a lock, TTL or lease: \(names)")
         }
-        if isChange && !dryRun { keys.printUndo(of: revision, options) }
+        if isChange && !dryRun { keys.printUndo(of: revision, options, with: &client) }
     }
 
-    private func request(_ keys: KeySelection, _ moment: PastMoment) -> ClientRequest {
-        func text(_ bytes: [UInt8]) -> [UInt8] { jsonString(String(decoding: bytes, as: UTF8.self)) }
-        func flag(_ isSet: Bool) -> [UInt8]? { isSet ? Array("true".utf8) : nil }
-        let (key, prefix): ([UInt8]?, [UInt8]?) =
-            switch keys {
-            case .key(let key): (text(key), nil)
-            case .prefix(let prefix): (nil, text(prefix))
-            }
-        var request = ClientRequest(.post, path: "/revert")
-        request.sendsTimeout = true
-        if dryRun { request.isRepeatable = true } else { request.addIdempotencyKey() }
-        request.attach(
-            json: jsonObject([
-                "key": key, "prefix": prefix, "all": flag(all), "to": moment.json, "dryRun": flag(dryRun),
-            ]))
-        return request
+    private static func beforeLastChange(
+        of key: KeySelection, with client: inout ClusterClient
+    ) throws -> PastMoment {
+        let response = try client.send(key.historyRequest())
+        if response.problem?.code == "key_not_found" { throw failed("no version of \(key.text) is known.") }
+        guard response.isSuccess else { throw refused(response) }
+        guard let last = JSONValue(response.body)?["versions"]?.elements?.first?["revision"]?.number, last > 1
+        else { throw failed("\(response.endpoint): its response is not a history.") }
+        return .revision(last - 1)
     }
 
     private func showPlan(_ result: JSONValue) throws {

@@ -14,8 +14,8 @@ struct DeleteCommand: ParsableCommand {
             With --prefix, all keys that begin with KEY are deleted, and their number is printed: 0 if there \
             are none. Up to 10,000 keys disappear at one revision, more of them in several steps. Leases \
             remain. An empty prefix is refused, because scripts can have unset variables: --all deletes \
-            every key. Standard error has the command that undoes the deletion, except for keys with a TTL \
-            or lease.
+            every key. Standard error has the command that undoes the deletion, except for locks and keys \
+            with a TTL or lease. If it cannot be undone, --dry-run says so beforehand.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             "Outcome unknown" (exit status 3) means that no response arrived in time: the key may have been \
@@ -94,7 +94,9 @@ struct DeleteCommand: ParsableCommand {
         if dryRun { return try showKeys(prefix, with: &client) }
         var deleted = DeletedKeys()
         defer {
-            if let first = deleted.firstRevision { KeySelection.prefix(prefix).printUndo(of: first, options) }
+            if let first = deleted.firstRevision {
+                KeySelection.prefix(prefix).printUndo(of: first, options, with: &client)
+            }
         }
         do {
             try deleteAll(prefix, counting: &deleted, with: &client)
@@ -140,6 +142,9 @@ struct DeleteCommand: ParsableCommand {
         } while cursor != nil
         let warning = expiring > 0 ? ", \(expiring) with a TTL or lease, which no revert restores" : ""
         printError("would delete \(keyCount(count))\(warning). Nothing was changed.")
+        if count > expiring, let obstacle = KeySelection.prefix(prefix).obstacle(toUndo: nil, with: &client) {
+            printError("that cannot be undone: \(obstacle)")
+        }
     }
 
     private func deleteAll(

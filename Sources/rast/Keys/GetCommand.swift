@@ -69,7 +69,9 @@ struct GetCommand: ParsableCommand {
             }
             throw failed("there is no key \(quoted(key))\(hint ?? ".")")
         }
-        guard response.isSuccess else { throw moment?.refusal(response, of: .key(key)) ?? refused(response) }
+        guard response.isSuccess else {
+            throw moment?.refusal(response, of: .key(key), with: &client) ?? refused(response)
+        }
         try writeOutput(response.body)
         if output == .text && isatty(1) == 1 { try writeOutput([0x0A]) }
     }

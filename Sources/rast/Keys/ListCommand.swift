@@ -56,9 +56,10 @@ struct ListCommand: ParsableCommand {
         repeat {
             var request = first
             if let cursor { request.add("cursor", cursor) }
-            let response = try send(request, at: moment, revision: firstRevision, with: &client)
+            let response =
+                try moment?.send(request, revision: firstRevision, with: &client) ?? client.send(request)
             guard response.isSuccess else {
-                throw moment?.refusal(response, of: .prefix(prefix ?? [])) ?? refused(response)
+                throw moment?.refusal(response, of: .prefix(prefix ?? []), with: &client) ?? refused(response)
             }
             guard let page = JSONValue(response.body), let entries = page["entries"]?.elements else {
                 throw failed("\(response.endpoint): its response is not a list of keys.")
@@ -68,21 +69,6 @@ struct ListCommand: ParsableCommand {
             cursor = page["next"]?.bytes
             firstRevision = firstRevision ?? page["revision"]?.number
         } while cursor != nil && remaining > 0
-    }
-
-    /// Requests a page. The second of a time may not be over, so later pages name the first one's revision.
-    /// Beyond the watch history, a node may know the state only by its time, which no write can join anymore.
-    private func send(
-        _ page: ClientRequest, at moment: PastMoment?, revision: UInt64?, with client: inout ClusterClient
-    ) throws -> ClientResponse {
-        func send(at moment: PastMoment?) throws -> ClientResponse {
-            var request = page
-            if let moment { request.add("at", moment.parameter) }
-            return try client.send(request)
-        }
-        guard case .time = moment, let revision else { return try send(at: moment) }
-        let response = try send(at: .revision(revision))
-        return response.status == 410 ? try send(at: moment) : response
     }
 
     private func show(_ entries: ArraySlice<JSONValue>, in text: [UInt8]) throws {

@@ -86,7 +86,7 @@ struct ServeCommand: ParsableCommand {
     var historyBytes = ByteCount(Store.HistoryLimits.standard.historyBytes)
     @Option(
         help: .bytes(
-            "The memory for the last versions of keys. The leader's value applies. Without it: 64 MiB, "
+            "The memory for the last versions of keys. A majority's value applies. Without it: 64 MiB, "
                 + "or a 32nd of the memory."))
     var versionsBytes: ByteCount?
     @Option(

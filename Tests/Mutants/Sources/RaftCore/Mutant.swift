@@ -270,10 +270,18 @@ public enum Mutant: String, CaseIterable, Sendable {
     case revertKeepsNewKeys
     /// A key counts as absent where its versions are lost (rule 40).
     case lostVersionsTakenForAbsent
-    /// The times of writes follow a new leader whose clock is behind (rule 40).
+    /// The times of writes follow a new leader whose clock is a little behind (rule 40).
     case timesGoBack
     /// A new leader's cluster time begins at the last applied stamp, before those in its log (rule 21).
     case clockIgnoresUnappliedStamps
+    /// A time that a clock has passed twice names a state (rule 40).
+    case repeatedTimeAnswered
+    /// A compaction hides the kept versions in format 5 too (rule 40).
+    case compactionHidesVersions
+    /// The gaps of keys with a TTL or lease count for all folders (rule 40).
+    case gapsSpanFolders
+    /// The entry of a file's token lacks its name (rule 40).
+    case writerNotNamed
     /// A revert takes a key whose TTL has ended for one that did not exist (rule 40).
     case endedKeyTakenForAbsent
     /// An import takes the next revision, although its source is further (rule 41).

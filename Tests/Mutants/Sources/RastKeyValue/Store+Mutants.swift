@@ -10,6 +10,9 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var revertKeepsNewKeys = false
     nonisolated(unsafe) public static var lostVersionsTakenForAbsent = false
     nonisolated(unsafe) public static var timesGoBack = false
+    nonisolated(unsafe) public static var compactionHidesVersions = false
+    nonisolated(unsafe) public static var gapsSpanFolders = false
+    nonisolated(unsafe) public static var repeatedTimeAnswered = false
     nonisolated(unsafe) public static var endedKeyTakenForAbsent = false
     nonisolated(unsafe) public static var importKeepsRevision = false
     nonisolated(unsafe) public static var compactionRefusedBelowHistory = false

@@ -1,0 +1,193 @@
+// The ranges of keys whose past is not known before some moment, from format 5 on (rule 40).
+
+/// Why keys have a past of which their versions show no trace. The raw values are in snapshots.
+enum GapCause: UInt64, CaseIterable {
+    /// The budget has displaced the versions of a key that was deleted.
+    case displaced
+    case imported
+    /// A key with a TTL or a lease was overwritten or removed.
+    case vanished
+    /// Such a key was removed, and no list tells that it has existed.
+    case ended
+}
+
+/// Some keys of `keys` had states before `last` that are not known.
+struct VersionGap {
+    let keys: KeyRange
+    let last: WriteMoment
+}
+
+/// The gaps of one cause. A gap begins with one key, and is later merged with its neighbours.
+///
+/// A merged gap does not grow across a key that has versions or could have some. So it takes nothing from
+/// other folders, unless the gaps exceed their memory.
+struct VersionGaps: Sendable {
+    /// A record for each key since the last merge, with the moment of its gap.
+    private var recent = Tree()
+    /// In the order of their first keys. The value is the last key. They may overlap.
+    private var merged: [Record] = []
+
+    private static let recentCountMin = 256
+
+    var marks: [Record] { merged + recent.all(in: .all) }
+
+    func gaps(in range: KeyRange) -> [VersionGap] {
+        let begun = merged.prefix { mark in
+            range.end.map { end in mark.withKey { compareBytes($0, end.span) < 0 } } ?? true
+        }
+        let overlapping = begun.filter { $0.withValue { compareBytes($0, range.start.span) >= 0 } }
+        return (overlapping + recent.all(in: range)).map { VersionGap(keys: $0.gapKeys, last: $0.moment) }
+    }
+
+    mutating func add(_ key: Span<UInt8>, _ cause: GapCause, at moment: WriteMoment) {
+        recent.put(key) { present in
+            if let present, present.revision >= moment.revision { return present }
+            return Record(gap: cause, from: key, through: Span(), at: moment)
+        }
+    }
+
+    /// Adds the next of the ``marks`` of another store. Returns false if it is out of order.
+    mutating func restore(_ mark: Record) -> Bool {
+        guard mark.valueCount > 0 else { return recent.put(mark) == nil }
+        guard merged.last.map({ !mark.precedes($0) }) ?? true else { return false }
+        merged.append(mark)
+        return true
+    }
+
+    /// A merge may read all gaps and all expiring keys, so it waits for a proportionate number of new gaps.
+    func isMergeDue(keyCount: Int) -> Bool {
+        recent.count > max(Self.recentCountMin, merged.count, keyCount / 64)
+    }
+
+    /// Merges neighbours without keys between them for which `hasVersions` is true. Returns its effort.
+    mutating func merge(_ cause: GapCause, bytesMax: Int, hasVersions: (KeyRange) -> Bool) -> Int {
+        let all = marks.map { MergedKeys($0) }.sorted { $0.precedes($1) }
+        var runs: [MergedKeys] = []
+        // Whether the last run has no keys with versions.
+        var isOpen = false
+        for next in all {
+            guard let run = runs.last else {
+                (runs, isOpen) = ([next], !hasVersions(KeyRange(start: next.first, end: next.last + [0])))
+                continue
+            }
+            let added = KeyRange(start: run.last + [0], end: next.last + [0])
+            let isWithin = !run.last.lexicographicallyPrecedes(next.last)
+            if isWithin && next.moment.revision <= run.moment.revision { continue }
+            if run.first == next.first && run.last == next.last || isOpen && (isWithin || !hasVersions(added))
+            {
+                runs[runs.count - 1].extend(by: next)
+            } else {
+                runs.append(next)
+                isOpen = !hasVersions(KeyRange(start: next.first, end: next.last + [0]))
+            }
+        }
+        while runs.count > 1, runs.reduce(0, { $0 + $1.memoryBytes }) > bytesMax { runs = Self.halved(runs) }
+        merged = runs.map { Record(gap: cause, from: $0.first.span, through: $0.last.span, at: $0.moment) }
+        recent = Tree()
+        return all.count
+    }
+
+    /// Merges the neighbours with the longest common prefixes, so that the loss stays in their folder.
+    private static func halved(_ runs: [MergedKeys]) -> [MergedKeys] {
+        let shared = zip(runs, runs.dropFirst()).map { zip($0.first, $1.last).prefix { $0 == $1 }.count }
+        let joints = Set(
+            shared.indices.sorted { (shared[$0], $1) > (shared[$1], $0) }.prefix(runs.count / 2))
+        var result = [runs[0]]
+        for (index, next) in runs.dropFirst().enumerated() {
+            if joints.contains(index) {
+                result[result.count - 1].extend(by: next)
+            } else {
+                result.append(next)
+            }
+        }
+        return result
+    }
+}
+
+/// A gap during a merge.
+private struct MergedKeys {
+    let first: [UInt8]
+    var last: [UInt8]
+    var moment: WriteMoment
+
+    init(_ mark: Record) {
+        (first, last, moment) = (mark.key, mark.valueCount > 0 ? mark.value : mark.key, mark.moment)
+    }
+
+    var memoryBytes: Int { MemoryUse.record(first.count + last.count) }
+
+    func precedes(_ other: MergedKeys) -> Bool {
+        let order = compareBytes(first.span, other.first.span)
+        return order == 0 ? compareBytes(last.span, other.last.span) < 0 : order < 0
+    }
+
+    mutating func extend(by next: MergedKeys) {
+        if last.lexicographicallyPrecedes(next.last) { last = next.last }
+        if next.moment.revision > moment.revision { moment = next.moment }
+    }
+}
+
+extension Record {
+    fileprivate init(
+        gap cause: GapCause, from first: Span<UInt8>, through last: Span<UInt8>, at moment: WriteMoment
+    ) {
+        self.init(
+            key: first, value: last, contentType: Span(), revision: moment.revision,
+            createdRevision: Revision(cause.rawValue), version: 0,
+            stamp: WriteStamp(milliseconds: moment.stamp.milliseconds))
+    }
+
+    fileprivate var gapKeys: KeyRange { KeyRange(start: key, end: (valueCount > 0 ? value : key) + [0]) }
+}
+
+extension Tree {
+    fileprivate func all(in range: KeyRange) -> [Record] {
+        var records: [Record] = []
+        forEach(in: range) {
+            records.append($0)
+            return true
+        }
+        return records
+    }
+}
+
+extension Versions {
+    /// The gaps of a cause that overlap a range, with those of format 4.
+    func gaps(_ cause: GapCause, in range: KeyRange) -> [VersionGap] {
+        let older =
+            cause == .vanished ? vanished.gaps(in: range) : cause == .ended ? ended.gaps(in: range) : []
+        return older + gaps[Int(cause.rawValue)].gaps(in: range)
+    }
+
+    /// The latest of a moment and of those gaps.
+    func latest(_ cause: GapCause, in range: KeyRange, or moment: WriteMoment) -> WriteMoment {
+        gaps(cause, in: range).reduce(moment) { $1.last.revision > $0.revision ? $1.last : $0 }
+    }
+
+    /// All gaps of format 5, for a snapshot.
+    public var gapMarks: [Record] { gaps.flatMap(\.marks) }
+
+    mutating func addGap(_ cause: GapCause, of key: Span<UInt8>, at moment: WriteMoment) {
+        gaps[Int(cause.rawValue)].add(key, cause, at: moment)
+        hasNewGaps = true
+    }
+
+    /// Returns its effort.
+    mutating func mergeGaps(beside tree: Tree) -> Int {
+        hasNewGaps = false
+        var effort = 0
+        for index in gaps.indices where gaps[index].isMergeDue(keyCount: tree.count) {
+            guard let cause = GapCause(rawValue: UInt64(index)) else { continue }
+            let (listed, bytesMax) = (slots, max(64 << 10, (summary?.bytesMax ?? 0) / 64))
+            effort += gaps[index].merge(cause, bytesMax: bytesMax) { range in
+                var isFound = listed.count(in: range) > 0
+                tree.forEach(in: range) {
+                    isFound = isFound || $0.expiry == .none
+                    return !isFound
+                }
+                return isFound
+            }
+        }
+        return effort
+    }
+}

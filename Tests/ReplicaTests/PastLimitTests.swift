@@ -1,0 +1,50 @@
+// The limits of versions and history follow a majority, and the space on its disks (rule 40).
+import RaftCore
+import RastKeyValue
+import RastReplica
+import Testing
+
+@Suite("Limits of the past")
+struct PastLimitTests {
+    private func network(_ change: @escaping (inout Replica.Options) -> Void = { _ in }) -> TestNetwork {
+        var net = TestNetwork(3, change: change)
+        for at in 0..<3 { net.members[at].replica.wallClock = 1_800_000_000_000 }
+        net.advance(5_000)
+        return net
+    }
+
+    @Test("a leader with a smaller budget than the majority drops no versions, and all members warn")
+    func smallLeader() throws {
+        var net = network { if $0.node == NodeID(3) { $0.versionBytesMax = 0 } }
+        for _ in 0..<2 { try net.put("a") }
+        net.members[try #require(net.leader)].replica.transferLeadership(to: NodeID(3))
+        net.advance(1_500)
+        try #require(net.leader == 2)
+        try net.put("a")
+        net.advance(200)
+        for member in net.members {
+            #expect(member.replica.store.versions.summary?.bytesMax == Versions.defaultBytesMax)
+            #expect(member.replica.warnings.map(\.code) == ["past_limits_differ"])
+            #expect(member.replica.past.news.last?.contains("67108864 on node 2, 0 on node 3") == true)
+        }
+    }
+
+    @Test("the limits fall for small disks of a majority, not for one follower's, and rise again")
+    func smallDisks() throws {
+        var net = network()
+        let leader = try #require(net.leader)
+        func limits(withCapacity bytes: UInt64, at member: Int) throws -> Int {
+            net.members[member % 3].replica.diskCapacity(bytes)
+            net.advance(2_500)
+            try net.put("a")
+            net.advance(100)
+            let store = net.members[leader].replica.store
+            return store.settings.memoryBytes + (store.versions.summary?.bytesMax ?? 0)
+        }
+        let standard = Store.HistoryLimits.standard.memoryBytes + Versions.defaultBytesMax
+        #expect(try limits(withCapacity: 64 << 20, at: leader + 1) == standard)
+        #expect(((12 << 20)...(16 << 20)).contains(try limits(withCapacity: 64 << 20, at: leader + 2)))
+        #expect(try limits(withCapacity: 10 << 30, at: leader + 1) == standard)
+        #expect(try limits(withCapacity: 0, at: leader) == 2 << 20)
+    }
+}

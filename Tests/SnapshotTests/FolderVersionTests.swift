@@ -1,0 +1,168 @@
+// The promises of format 5: other folders, compactions, imports and locks take no undo away (rule 40).
+import RastKeyValue
+import RastSnapshot
+import Testing
+
+@Suite("versions of folders")
+struct FolderVersionTests {
+    /// A store in which the folder has had `good` at the returned point, and has `bad` now.
+    private func broken(_ folder: String, budget: Int = 1 << 20) -> (Modelled, good: PastPoint) {
+        var model = Modelled(events: 2, budget: budget)
+        model.put(folder + "a", "good")
+        let good = model.present
+        model.put(folder + "a", "bad")
+        model.put(folder + "new", "bad")
+        return (model, good)
+    }
+
+    @Test(
+        "deletes in another folder displace only its own versions, whatever their size and layout",
+        arguments: [("app/", "cache/", ""), ("app/", "cache/", "/x"), ("prod/app/", "prod/cache/", "")],
+        [90, 400])
+    func largeDelete(layout: (folder: String, cache: String, suffix: String), count: Int) throws {
+        var (model, good) = broken(layout.folder, budget: 100_000)
+        for round in 0..<3 {
+            for number in 0..<count {
+                model.put(
+                    "\(layout.cache)\(round)-\(number)\(layout.suffix)", String(repeating: "x", count: 300))
+            }
+            let before = model.present
+            let foretold = try? RevertPlan(
+                Modelled.folder(layout.cache), to: before,
+                in: model.store.afterDeleting(Modelled.folder(layout.cache)))
+            model.delete(prefix: layout.cache)
+            #expect(foretold?.restored.count == model.plan(layout.cache, to: before)?[0])
+            for _ in 0..<3 { model.put("other", "x") }
+            #expect(model.plan(layout.cache, to: before) == (count == 90 ? [count, 0] : nil))
+            try model.reload()
+        }
+        #expect(model.twin.versions.displacedCount > 0)
+        #expect(model.plan(layout.folder, to: good) == [1, 1])
+    }
+
+    @Test("locks in many folders take nothing from the folders between them")
+    func lockFolders() throws {
+        var (model, good) = broken("s100/config/")
+        for number in 0..<700 {
+            for name in ["a-locks", "locks"] {
+                model.put("s\(number)/\(name)/job", "1", .ttl(milliseconds: 1_000))
+            }
+            model.now += 1_000
+            model.apply { Command.appendExpire([], at: $0, to: &$1) }
+            if number % 300 == 0 { try model.reload() }
+        }
+        #expect(model.store.versions.gapMarks.count < 600)
+        #expect(model.plan("s100/config/", to: good) == [1, 1])
+        #expect(model.plan("s100/", to: good) == [1, 1])
+        let read = { (folder: String) in
+            try model.store.rewound(to: good, for: PastKeys(Modelled.folder(folder)))
+        }
+        #expect(try read("s100/config/").count(in: Modelled.folder("s100/")) == 1)
+        #expect(throws: OperationFailure.compacted) { try read("s100/locks/") }
+    }
+
+    @Test("gaps beyond their memory are merged within the folder that has most of them")
+    func manyGaps() throws {
+        var (model, good) = broken("b/")
+        model.put("a/lock", "1", .ttl(milliseconds: 1_000))
+        for number in 0..<1_200 {
+            model.put("c/\(number)/kept", "1")
+            for _ in 0..<2 { model.put("c/\(number)/lock", "1", .ttl(milliseconds: 1_000)) }
+            if number == 0 { model.put("a/lock", "2", .ttl(milliseconds: 1_000)) }
+        }
+        try model.reload()
+        #expect(model.store.versions.gapMarks.count < 1_000)
+        #expect(throws: Never.self) {
+            try model.store.rewound(to: good, for: PastKeys(Modelled.folder("b/")))
+        }
+    }
+
+    @Test("a compaction hides the kept versions only in format 4", arguments: [4, 5])
+    func compaction(format: Int) {
+        var model = Modelled(events: 100, budget: 1 << 20, format: format)
+        for value in ["good", "bad", "worse"] { model.put("app/a", value) }
+        model.apply { Command.appendCompact(before: Revision(4), at: $0, to: &$1) }
+        #expect(model.plan("app/", to: .revision(Revision(2))) == (format == 4 ? nil : [1, 0]))
+        #expect(throws: OperationFailure.compacted) { try model.store.checkReadable(at: Revision(2)) }
+    }
+
+    @Test("an import ends the past of its own keys, and their listed versions can be restored")
+    func imported() throws {
+        var (model, good) = broken("app/")
+        let numbers = KeyImport.SourceNumbers(
+            createdRevision: Revision(2), revision: Revision(50), version: 3)
+        let key = KeyImport.CopiedKey(Array("etcd/a".utf8), value: Array("old".utf8), numbers: numbers)
+        model.apply { Command.append(KeyImport(after: Revision(99), keys: [key]), at: $0, to: &$1) }
+        for value in ["1", "2", "3"] { model.put("etcd/a", value) }
+        try model.reload()
+        #expect(model.plan("app/", to: good) == [1, 1])
+        #expect(model.plan("etcd/", to: .revision(Revision(50))) == nil)
+        #expect(model.store.earliestStates(in: Modelled.folder("etcd/")).revert.cause == .imported)
+        model.apply {
+            Command.appendRevert(KeyRange(key: key.key), to: .revision(Revision(50)), at: $0, to: &$1)
+        }
+        #expect(model.values(of: "etcd/a").first == "old")
+    }
+
+    @Test("a revert leaves Terraform's locks alone, however often they have changed, but restores yarn.lock")
+    func terraformLock() {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        let lock = "A\n{\"Who\":{},\"ID\":\"A\"}"
+        for (key, value) in [("tf/prod.lock", lock), ("tf/prod", "1"), ("tf/yarn.lock", "A\n{\"ID\":\"B\"}")]
+        {
+            model.put(key, value)
+        }
+        let locked = model.present
+        model.put("tf/prod", "2")
+        model.delete(prefix: "tf/yarn.lock")
+        for _ in 0..<8 {
+            model.delete(prefix: "tf/prod.lock")
+            #expect(model.plan("tf/", to: locked) == [2, 0])
+            let free = model.present
+            model.put("tf/prod.lock", lock)
+            #expect(model.plan("tf/", to: free) == [0, 0])
+        }
+    }
+
+    @Test("times follow a clock that is set back, and only the repeated ones are refused")
+    func clockGoesBack() throws {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        let start = 1_800_000_000_000
+        for (clock, value) in [(1_400, "first"), (60_000, "ahead"), (10_000, "right"), (70_600, "last")] {
+            model.now += 500
+            model.setClock(UInt64(start + clock), budget: 1 << 20)
+            model.put("a", value)
+            #expect(model.store.record(Array("a".utf8).span)?.stamp.milliseconds == UInt64(start + clock))
+        }
+        try model.reload()
+        let values = [1_400, 9_999, 10_000, 59_999, 70_400, 70_600].map { time in
+            (try? model.store.rewound(to: .time(milliseconds: start + time), for: PastKeys(.all)))?
+                .record(Array("a".utf8).span).map { String(decoding: $0.value, as: UTF8.self) }
+        }
+        #expect(values == ["first", "first", nil, nil, "right", "last"])
+    }
+
+    @Test("a snapshot has the name of each writer once")
+    func writers() throws {
+        var model = Modelled(events: 2, budget: 1 << 20)
+        let names = ["deploy \"bot\"", "ci", nil, "ci"]
+        for name in names {
+            var author = Author(fingerprint: 7, isFromFile: true)
+            author.name = name
+            model.apply { at, out in
+                out.append(commandBy: name == nil ? nil : author) {
+                    let key = Array("a".utf8)
+                    Command.appendPut(
+                        key: key.span, value: key.span, contentType: Span(), precondition: .none, at: at,
+                        to: &$0)
+                }
+            }
+        }
+        try model.reload()
+        let found = model.store.lastVersions(of: Array("a".utf8)).map {
+            model.store.writers.name(of: $0.record.stamp)
+        }
+        #expect(found.reversed() == names.map { $0.map { Array($0.utf8) } })
+        #expect(offsets(of: Array("\"ci\"".utf8), in: encoded(model.store)).count == 1)
+    }
+}

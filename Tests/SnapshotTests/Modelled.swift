@@ -1,0 +1,86 @@
+// A store with a model that keeps every state, for the tests of kept versions.
+import RastKeyValue
+import RastSnapshot
+import Testing
+
+/// A store, and all states that it has had.
+struct Modelled {
+    var store = Store()
+    /// Applies the same commands, and is never replaced by its snapshot.
+    var twin = Store()
+    var states: [Revision: [[UInt8]: Record]] = [.empty: [:]]
+    var now: UInt64 = 1_000
+
+    init(events: Int, budget: Int, format: Int = 5) {
+        apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":\(format)}}".utf8 }
+        apply {
+            Command.append(Store.HistoryLimits(historyEvents: events, historyBytes: 1 << 30), at: $0, to: &$1)
+        }
+        setClock(1_800_000_000_000, budget: budget)
+    }
+
+    @discardableResult
+    mutating func apply(_ encode: (ClusterTime, inout [UInt8]) -> Void) -> Reply {
+        var command: [UInt8] = []
+        encode(ClusterTime(milliseconds: now), &command)
+        _ = twin.apply(command.span, index: store.appliedIndex + 1)
+        let reply = store.apply(command.span, index: store.appliedIndex + 1)
+        if store.count < 100 { states[store.revision] = Self.keys(of: store, in: .all) }
+        return reply
+    }
+
+    mutating func setClock(_ milliseconds: UInt64, budget: Int) {
+        apply {
+            LeaderClock(wallClockMilliseconds: milliseconds, at: $0, versionBytesMax: budget).appendOpening(
+                to: &$1)
+            Command.appendNone(at: $0, to: &$1)
+            $1 += "}".utf8
+        }
+    }
+
+    mutating func put(_ key: String, _ value: String, _ lifetime: Lifetime = .unbounded) {
+        let (key, value) = (Array(key.utf8), Array(value.utf8))
+        apply {
+            Command.appendPut(
+                key: key.span, value: value.span, contentType: Span(), precondition: .none,
+                lifetime: lifetime,
+                at: $0, to: &$1)
+        }
+    }
+
+    mutating func delete(prefix: String) {
+        apply { Command.appendDelete(range: Self.folder(prefix), idempotencyKey: nil, at: $0, to: &$1) }
+    }
+
+    static func folder(_ prefix: String) -> KeyRange { KeyRange(prefix: Array(prefix.utf8)) }
+
+    /// The numbers of restored and deleted keys; nil if a revert is refused.
+    func plan(_ prefix: String, to point: PastPoint) -> [Int]? {
+        (try? RevertPlan(Self.folder(prefix), to: point, in: store)).map {
+            [$0.restored.count, $0.deleted.count]
+        }
+    }
+
+    var present: PastPoint { .revision(store.revision) }
+
+    /// Continues with a copy from a snapshot, which must equal the store that never had one.
+    mutating func reload() throws {
+        let file = encoded(store)
+        let copy = try decoded(file).store
+        #expect(encoded(copy) == file && copy.versions.bytes == store.versions.bytes)
+        #expect(encoded(twin) == file, "a snapshot changes the order in which versions are dropped")
+        store = copy
+    }
+
+    func values(of key: String) -> [String] {
+        store.lastVersions(of: Array(key.utf8)).map {
+            $0.kind == .put ? String(decoding: $0.record.value, as: UTF8.self) : "\($0.kind)"
+        }
+    }
+
+    static func keys(of store: Store, in range: KeyRange) -> [[UInt8]: Record] {
+        var keys: [[UInt8]: Record] = [:]
+        store.forEach(in: range) { keys.updateValue($0, forKey: $0.key) == nil }
+        return keys
+    }
+}

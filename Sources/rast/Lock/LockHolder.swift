@@ -84,7 +84,7 @@ struct LockHolder {
                 guard waitsForFirstAnswer || leaseValidUntil > 0, bootNanoseconds() < deadline else {
                     throw error
                 }
-                if reportsOutages { outage.failed("rast keeps waiting for the lock: \(error)") }
+                if reportsOutages { outage.failed("the cluster is away, and rast keeps waiting: \(error)") }
                 usleep(100_000)
             }
         }
@@ -162,7 +162,7 @@ struct LockHolder {
     /// Creates a lease, and returns its id.
     private mutating func grant() throws -> String {
         let sent = bootNanoseconds()
-        let id = try term.grant(by: &client)
+        let id = try term.grant(by: &client, lock: name)
         lease = id
         leaseValidUntil = sent + term.ttl
         return id

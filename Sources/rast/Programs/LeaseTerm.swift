@@ -25,13 +25,13 @@ extension LeaseTerm {
         self.init(ttlMilliseconds: time.milliseconds)
     }
 
-    /// Creates a lease, and returns its id.
-    func grant(by client: inout ClusterClient) throws -> String {
+    /// Creates a lease, and returns its id. A denial names the grant for `lock`.
+    func grant(by client: inout ClusterClient, lock: String? = nil) throws -> String {
         var request = ClientRequest.write(.post, "/leases".utf8)
         request.body = Array("{\"ttl\":\"\(ttlMilliseconds)ms\"}".utf8)
         let granted = try client.send(request)
         guard granted.isSuccess, let id = JSONValue(granted.body)?["id"]?.string else {
-            throw LockError.refused(granted)
+            throw LockError.refused(granted, lock: lock)
         }
         return id
     }

@@ -1,0 +1,220 @@
+// The clients of Benchmarks/reaction, on etcd's library. Each command prints its times in milliseconds as JSON.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"log"
+	"math/rand"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/concurrency"
+	"go.uber.org/zap"
+)
+
+const (
+	watchPause    = 10 * time.Millisecond
+	attemptPause  = 5 * time.Millisecond
+	objectBytes   = 4096
+	objectClients = 64
+	timeMax       = 5 * time.Minute
+)
+
+var (
+	endpoints = flag.String("endpoints", "", "HOST:PORT of the nodes, with commas")
+	count     = flag.Int("count", 0, "writes, passes of the lock, or objects")
+	first     = flag.Int("first", 0, "number of the first object")
+	leader    = flag.Int("leader", 0, "process id of the leader")
+	ctx       = context.Background()
+)
+
+type result struct {
+	Total float64   `json:"total"`
+	Each  []float64 `json:"each,omitempty"`
+}
+
+func must[Value any](value Value, err error) Value {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+func since(start time.Time) float64 { return time.Since(start).Seconds() * 1e3 }
+
+// connect returns a client that has had a response from each of these nodes.
+func connect(nodes ...string) *clientv3.Client {
+	logging := zap.NewProductionConfig()
+	logging.Level = zap.NewAtomicLevelAt(zap.FatalLevel)
+	client := must(clientv3.New(clientv3.Config{Endpoints: nodes, LogConfig: &logging}))
+	for i := 0; i < 3*len(nodes); i++ {
+		must(client.Get(ctx, "absent"))
+	}
+	return client
+}
+
+// openWatch returns once the node has created the watch.
+func openWatch(client *clientv3.Client, prefix string) clientv3.WatchChan {
+	responses := client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+	if response := <-responses; !response.Created {
+		log.Fatalf("the watch is not created: %v", response.Err())
+	}
+	return responses
+}
+
+// receive waits for this many events, and returns the revision of the last one.
+func receive(responses clientv3.WatchChan, events int) (revision int64) {
+	for events > 0 {
+		response, isOpen := <-responses
+		if !isOpen || response.Err() != nil {
+			log.Fatalf("the watch has ended: %v", response.Err())
+		}
+		for _, event := range response.Events {
+			revision = event.Kv.ModRevision
+			events--
+		}
+	}
+	return revision
+}
+
+// watch writes through the nodes in turn, and measures until a watch on each node has the event.
+func watch(nodes []string) (times result) {
+	var watches []clientv3.WatchChan
+	for _, node := range nodes {
+		watches = append(watches, openWatch(connect(node), "setting"))
+	}
+	writer := connect(nodes...)
+	for i := 0; i < *count; i++ {
+		time.Sleep(watchPause)
+		start := time.Now()
+		written := must(writer.Put(ctx, "setting", fmt.Sprint(i))).Header.Revision
+		for _, responses := range watches {
+			if revision := receive(responses, 1); revision != written {
+				log.Fatalf("a watch has revision %d instead of %d", revision, written)
+			}
+		}
+		times.Each = append(times.Each, since(start))
+		times.Total += times.Each[i]
+	}
+	return times
+}
+
+// lock has two clients on each node take one lock and release it at once. It measures each wait for the lock.
+func lock(nodes []string) (times result) {
+	var mutexes []*concurrency.Mutex
+	for _, node := range append(nodes, nodes...) {
+		session := must(concurrency.NewSession(connect(node)))
+		defer session.Close()
+		mutexes = append(mutexes, concurrency.NewMutex(session, "lock"))
+	}
+	times.Each = make([]float64, *count)
+	times.Total = share(len(mutexes), func(client, pass int) {
+		start := time.Now()
+		must(0, mutexes[client].Lock(ctx))
+		times.Each[pass] = since(start)
+		must(0, mutexes[client].Unlock(ctx))
+	})
+	return times
+}
+
+// share has the clients do `count` tasks, and returns the time for all.
+func share(clients int, do func(client, task int)) float64 {
+	var next atomic.Int64
+	var running sync.WaitGroup
+	start := time.Now()
+	for client := 0; client < clients; client++ {
+		running.Add(1)
+		go func(client int) {
+			defer running.Done()
+			for task := int(next.Add(1)); task <= *count; task = int(next.Add(1)) {
+				do(client, task-1)
+			}
+		}(client)
+	}
+	running.Wait()
+	return since(start)
+}
+
+// failover sends the leader a signal, and measures until a follower acknowledges a write of a later term.
+//
+// A write that is passed on to the old leader may hang. So attempts do not wait for each other.
+func failover(follower string, signal syscall.Signal) result {
+	if *leader <= 1 {
+		log.Fatal("-leader expects the process id of the leader")
+	}
+	client := connect(follower)
+	term := must(client.Put(ctx, "failover", "before")).Header.RaftTerm
+	// The signal must not come at a fixed time after a message of the leader.
+	time.Sleep(time.Duration(100+rand.Intn(100)) * time.Millisecond)
+	done := make(chan float64)
+	start := time.Now()
+	must(0, syscall.Kill(*leader, signal))
+	for {
+		go func() {
+			if response, err := client.Put(ctx, "failover", "after"); err == nil && response.Header.RaftTerm > term {
+				done <- since(start)
+			}
+		}()
+		select {
+		case total := <-done:
+			return result{Total: total}
+		case <-time.After(attemptPause):
+		}
+	}
+}
+
+// objects creates or updates objects of random bytes by transactions with a condition, under a watch.
+func objects(nodes []string, exists bool) result {
+	client := connect(nodes...)
+	responses := openWatch(client, "/objects/")
+	watched := make(chan int64)
+	go func() { watched <- receive(responses, *count) }()
+	var sources [objectClients]*rand.Rand
+	for i := range sources {
+		sources[i] = rand.New(rand.NewSource(rand.Int63()))
+	}
+	total := share(objectClients, func(worker, task int) {
+		key, value := fmt.Sprintf("/objects/%08d", *first+task), make([]byte, objectBytes)
+		sources[worker].Read(value)
+		condition := clientv3.Compare(clientv3.ModRevision(key), "=", 0)
+		if exists {
+			condition = clientv3.Compare(clientv3.Version(key), "=", 1)
+		}
+		if !must(client.Txn(ctx).If(condition).Then(clientv3.OpPut(key, string(value))).Commit()).Succeeded {
+			log.Fatalf("the condition of %s fails", key)
+		}
+	})
+	<-watched
+	return result{Total: total}
+}
+
+func main() {
+	flag.Parse()
+	rand.Seed(time.Now().UnixNano())
+	time.AfterFunc(timeMax, func() { log.Fatalf("no result after %v", timeMax) })
+	nodes := strings.Split(*endpoints, ",")
+	var times result
+	switch command := flag.Arg(0); command {
+	case "watch":
+		times = watch(nodes)
+	case "lock":
+		times = lock(nodes)
+	case "kill":
+		times = failover(nodes[0], syscall.SIGKILL)
+	case "stop":
+		times = failover(nodes[0], syscall.SIGSTOP)
+	case "create", "update":
+		times = objects(nodes, command == "update")
+	default:
+		log.Fatalf("unknown command %q", command)
+	}
+	must(0, json.NewEncoder(os.Stdout).Encode(times))
+}

@@ -149,19 +149,9 @@ extension [UInt8] {
     public mutating func append(base64 bytes: Span<UInt8>) {
         let groups = bytes.count / 3
         append(addingCapacity: 4 * groups) { out in
-            unsafe out.withUnsafeMutableBufferPointer { target, initialized in
-                unsafe bytes.withUnsafeBufferPointer { bytes in
-                    for group in 0..<groups {
-                        let a = unsafe UInt32(bytes[3 &* group])
-                        let b = unsafe UInt32(bytes[3 &* group &+ 1])
-                        let c = unsafe UInt32(bytes[3 &* group &+ 2])
-                        let bits = a &<< 16 | b &<< 8 | c
-                        unsafe target[4 &* group] = base64Digit(bits &>> 18)
-                        unsafe target[4 &* group &+ 1] = base64Digit(bits &>> 12)
-                        unsafe target[4 &* group &+ 2] = base64Digit(bits &>> 6)
-                        unsafe target[4 &* group &+ 3] = base64Digit(bits)
-                    }
-                }
+            unsafe out.withUnsafeMutableBufferPointer { buffer, initialized in
+                guard let target = UnsafeMutableRawPointer(buffer.baseAddress) else { return }
+                unsafe write(base64: bytes, at: target)
                 initialized = 4 * groups
             }
         }
@@ -191,4 +181,22 @@ let base64Alphabet: StaticString = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqr
 @inline(__always)
 private func base64Digit(_ bits: UInt32) -> UInt8 {
     unsafe base64Alphabet.utf8Start[Int(bits & 0x3F)]
+}
+
+/// The two characters for each number of twelve bits, in little-endian order.
+private let base64Pairs: [UInt16] = (0..<4_096 as Range<UInt32>).map {
+    UInt16(base64Digit($0 >> 6)) | UInt16(base64Digit($0)) << 8
+}
+
+/// Writes four characters for each complete group of three bytes.
+private func write(base64 bytes: Span<UInt8>, at target: UnsafeMutableRawPointer) {
+    unsafe base64Pairs.withUnsafeBufferPointer { pairs in
+        for group in 0..<bytes.count / 3 {
+            let first = unsafe bytes.bytes.unsafeLoadUnaligned(
+                fromUncheckedByteOffset: 3 &* group, as: UInt16.self)
+            let bits = unsafe Int(UInt16(bigEndian: first)) &<< 8 | Int(bytes[unchecked: 3 &* group &+ 2])
+            let characters = unsafe UInt32(pairs[bits &>> 12]) | UInt32(pairs[bits & 0xFFF]) &<< 16
+            unsafe (target + 4 &* group).storeBytes(of: characters.littleEndian, as: UInt32.self)
+        }
+    }
 }

@@ -21,29 +21,17 @@ extension [UInt8] {
     /// Decodes complete groups of four characters. Checks the alphabet once at the end, so that the loop has
     /// no branch.
     private mutating func append(base64Groups text: Span<UInt8>) -> Bool {
-        var all: UInt32 = 0
+        var found: UInt32 = 0
         let groups = text.count / 4
-        append(addingCapacity: groups * 3) { output in
-            unsafe output.withUnsafeMutableBufferPointer { target, initialized in
-                unsafe text.withUnsafeBufferPointer { text in
-                    unsafe base64Values.withUnsafeBufferPointer { values in
-                        for group in 0..<groups {
-                            let a = unsafe UInt32(values[Int(text[4 &* group])])
-                            let b = unsafe UInt32(values[Int(text[4 &* group &+ 1])])
-                            let c = unsafe UInt32(values[Int(text[4 &* group &+ 2])])
-                            let d = unsafe UInt32(values[Int(text[4 &* group &+ 3])])
-                            all |= a | b | c | d
-                            let bits = a &<< 18 | b &<< 12 | c &<< 6 | d
-                            unsafe target[3 &* group] = UInt8(truncatingIfNeeded: bits &>> 16)
-                            unsafe target[3 &* group &+ 1] = UInt8(truncatingIfNeeded: bits &>> 8)
-                            unsafe target[3 &* group &+ 2] = UInt8(truncatingIfNeeded: bits)
-                        }
-                        initialized = 3 * groups
-                    }
-                }
+        // Each group stores four bytes, and the next one overwrites the last.
+        append(addingCapacity: groups * 3 + 1) { output in
+            unsafe output.withUnsafeMutableBufferPointer { buffer, initialized in
+                guard let target = UnsafeMutableRawPointer(buffer.baseAddress) else { return }
+                found = unsafe write(base64Groups: text, at: target)
+                initialized = 3 * groups
             }
         }
-        return all < 64
+        return found & invalidGroupBit == 0
     }
 
     /// Decodes the last one, two or three characters before the padding.
@@ -75,3 +63,31 @@ private let base64Values: [UInt8] = {
     }
     return values
 }()
+
+private let invalidGroupBit: UInt32 = 1 << 24
+
+/// By position in a group, and then by character: its bits among the group's three bytes, in little-endian
+/// order. A character outside of the alphabet has ``invalidGroupBit``.
+private let base64GroupBits: [UInt32] = (0..<4 * 256).map { index in
+    let (value, shift) = (UInt32(base64Values[index % 256]), UInt32(26 - 6 * (index / 256)))
+    return value < 64 ? (value << shift).byteSwapped : invalidGroupBit
+}
+
+/// Writes the bytes of complete groups, and one byte after them. Returns the union of all their bits.
+private func write(base64Groups text: Span<UInt8>, at target: UnsafeMutableRawPointer) -> UInt32 {
+    unsafe base64GroupBits.withUnsafeBufferPointer { table in
+        var found: UInt32 = 0
+        for group in 0..<text.count / 4 {
+            let word = unsafe text.bytes.unsafeLoadUnaligned(
+                fromUncheckedByteOffset: 4 &* group, as: UInt32.self)
+            let characters = Int(UInt32(littleEndian: word))
+            var bits = unsafe table[characters & 0xFF]
+            bits |= unsafe table[256 &+ (characters &>> 8 & 0xFF)]
+            bits |= unsafe table[512 &+ (characters &>> 16 & 0xFF)]
+            bits |= unsafe table[768 &+ (characters &>> 24)]
+            found |= bits
+            unsafe (target + 3 &* group).storeBytes(of: bits.littleEndian, as: UInt32.self)
+        }
+        return found
+    }
+}

@@ -108,7 +108,7 @@ extension Journal {
     private mutating func writeBatch(
         _ entries: [ByteSlice], bytes: Int, write: WriteID?, into operations: inout [DiskOperation]
     ) -> UInt64 {
-        batches.lastBytes = bytes
+        batches.recentBytes = max(bytes, batches.recentBytes - batches.recentBytes / 16)
         let most = BatchHead.bytesMax + bytes
         let needed = UInt64(most + paddingBytes(after: most))
         if let active = files.active, active.end + needed > active.bytes {
@@ -189,15 +189,16 @@ extension Journal {
         let isLate =
             Double(spare.prepared) * Double(active.bytes)
             < Double(active.end) * Double(settings.segmentBytes)
-        // Between large batches, only as much is allocated as they need. Small ones may follow.
-        guard isLate || batches.inFlight == 0 && !hasLargeBatches else { return }
-        let step = hasLargeBatches ? UInt64(batches.lastBytes) * Self.batchesPerAllocation : 0
+        // Between large batches, only as much is allocated as they need. Small ones may follow. But only
+        // a success shows that a full disk has space again.
+        guard isLate || batches.inFlight == 0 && (!hasLargeBatches || space.failure != nil) else { return }
+        let step = hasLargeBatches ? UInt64(batches.recentBytes) * Self.batchesPerAllocation : 0
         let bytes = max(step - step % UInt64(pageBytes), settings.prepareBytes)
         prepareSpare(upTo: min(spare.prepared + bytes, settings.segmentBytes), into: &operations)
     }
 
     /// Whether zeros would cost more than they save in the syncs of such batches (decision 25).
-    var hasLargeBatches: Bool { batches.lastBytes >= settings.largeBatchBytes }
+    var hasLargeBatches: Bool { batches.recentBytes >= settings.largeBatchBytes }
 
     /// A spare grows faster than the log, so that segments reach their full size after a small first one.
     private static let batchesPerAllocation: UInt64 = 4

@@ -103,8 +103,9 @@ public struct Journal: Sendable {
         var commit: LogIndex
         /// The commit index in the last header.
         var recordedCommit = LogIndex.zero
-        /// The length of the entries in the last batch. It is 0 once the disk is idle.
-        var lastBytes = 0
+        /// The length of the entries in the largest recent batch. Each later batch lowers it by a sixteenth,
+        /// because a load with large batches has small ones and pauses too.
+        var recentBytes = 0
         var inFlight = 0
         /// The time since which no batch has been in flight; nil if an empty batch is not due.
         var idleSince: Instant?
@@ -212,8 +213,8 @@ public struct JournalSettings: Hashable, Sendable {
     public var firstSegmentBytes: UInt64 = 4 << 20
     /// The number of bytes of the next segment that are prepared at a time. Batches wait for them.
     public var prepareBytes: UInt64 = 1 << 20
-    /// After a batch of this size, the next segment is allocated instead of written (decision 25).
-    public var largeBatchBytes = 256 << 10
+    /// After a recent batch of this size, the next segment is allocated instead of written (decision 25).
+    public var largeBatchBytes = 32 << 10
     /// The maximum total size of the former segments that wait for reuse.
     public var reusableBytesMax: UInt64 = 512 << 20
     /// They are removed if the log fills no segment for this time.

@@ -83,6 +83,20 @@ func base64RoundTrip() throws {
     }
 }
 
+@Test("Base64 refuses each byte outside of its alphabet, at every position of a group")
+func base64Alphabet() {
+    let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
+    for byte in UInt8.min...UInt8.max {
+        for position in 0..<4 {
+            var (text, bytes, again) = (Array("Zm9vYmFy".utf8), [UInt8](), [UInt8]())
+            text[position] = byte
+            let isValid = bytes.append(base64Decoding: text.span)
+            again.append(base64: bytes.span)
+            #expect(isValid == alphabet.contains(byte) && again == (isValid ? text : []))
+        }
+    }
+}
+
 @Test("Base64 may contain escaped slashes")
 func base64Slash() throws {
     #expect(try decoded(#""\/w==""#) == [0xFF])

@@ -24,6 +24,13 @@ struct AllocationTests {
         }
     }
 
+    private func idle(_ member: inout Member) {
+        for _ in 0..<20 {
+            member.endIteration(after: 10)
+            member.drain()
+        }
+    }
+
     /// The bytes that the journal has prepared in one way or the other.
     private func prepared(_ member: Member, isAllocatedOnly: Bool) -> UInt64 {
         var sum: UInt64 = 0
@@ -50,16 +57,25 @@ struct AllocationTests {
         #expect(prepared(member, isAllocatedOnly: true) == 0 && prepared(member, isAllocatedOnly: false) > 0)
     }
 
-    @Test("after a large batch and a pause, the rest of the spare gets zeros")
-    func pause() throws {
+    @Test("a small batch or a pause between large batches causes no zeros")
+    func mixed() throws {
         var member = try started()
-        write(&member, batches: 1, of: 7_000)
+        for _ in 0..<5 {
+            write(&member, batches: 1, of: 7_500)
+            write(&member, batches: 1, of: 100)
+            idle(&member)
+        }
+        #expect(prepared(member, isAllocatedOnly: false) == 0)
+    }
+
+    @Test("once no recent batch counts as large, the rest of the spare gets zeros")
+    func smallAgain() throws {
+        var member = try started()
+        // The empty batch of the pause is enough to bring this size below the limit.
+        write(&member, batches: 1, of: 6_000)
         let allocated = prepared(member, isAllocatedOnly: true)
         #expect(allocated > 0 && allocated < 64 << 10)
-        for _ in 0..<20 {
-            member.endIteration(after: 10)
-            member.drain()
-        }
+        idle(&member)
         #expect(prepared(member, isAllocatedOnly: false) == (64 << 10) - allocated)
     }
 

@@ -47,6 +47,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     package static var longKeys: Self { Self(4) }
     /// Versions name their writers, outlast compactions, and are kept for each folder on its own.
     package static var folderVersions: Self { Self(5) }
+    /// A leader that reads this format announces each commit at once, whichever format is active.
+    package static var announcedCommits: Self { Self(5) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(5) }
 }

@@ -43,6 +43,8 @@ public struct PeerProgress: Hashable, Sendable {
     /// The highest read round that the peer has answered.
     public internal(set) var round: UInt64 = 0
     var heartbeats = PeerHeartbeats()
+    /// The commit index that the peer has once it has processed the messages sent so far.
+    var announcedCommit: LogIndex = .zero
     /// Whether the peer's disk is full, as last reported in this term.
     public internal(set) var isFull: Bool?
     var catchUp: CatchUpRound

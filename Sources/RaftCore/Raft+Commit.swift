@@ -43,6 +43,26 @@ extension Raft {
         maybeRecover(into: &out)
     }
 
+    /// Sends a heartbeat to each chosen peer that holds committed entries, and was not told so yet.
+    ///
+    /// Without this call, a follower learns of a commit with the next append or regular heartbeat. Call it
+    /// after ``RaftInput/iterationEnded``, whose appends may carry the commit index already.
+    ///
+    /// ```swift
+    /// var outputs: [RaftOutput] = []
+    /// raft.announceCommit(into: &outputs)
+    /// ```
+    public mutating func announceCommit(
+        to isChosen: (NodeID) -> Bool = { _ in true }, into out: inout [RaftOutput]
+    ) {
+        for at in 0..<(leadership?.peers.count ?? 0) {
+            guard let peer = leadership?.peers[at], peer.announcedCommit < min(commit, peer.match),
+                isChosen(peer.id)
+            else { continue }
+            sendHeartbeat(at, into: &out)
+        }
+    }
+
     /// Periodic work of a leader: heartbeats, check-quorum (thesis §6.2), unanswered appends, transfers that
     /// time out.
     mutating func tickLeader(into out: inout [RaftOutput]) {

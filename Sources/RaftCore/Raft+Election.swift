@@ -6,6 +6,8 @@ struct Election: Hashable, Sendable {
     let isTransfer: Bool
     /// The members that granted their vote. A repeated response counts once.
     var granted: [NodeID]
+    /// Set in a pre-vote that follows the end of the leader, and not a timeout.
+    var succession: Succession?
 }
 
 extension Raft {
@@ -36,25 +38,31 @@ extension Raft {
         drawElectionDeadline()
         // The candidate's vote for itself is not durable yet, so it has not sent any request.
         if let election, !election.isPreVote, durableHardStateCount < hardState.count { return }
+        startPreVote(nil, into: &out)
+    }
+
+    mutating func startPreVote(_ succession: Succession?, into out: inout [RaftOutput]) {
         guard mayCampaign else {
             if leader != nil { becomeFollower(of: nil, in: term, into: &out) }
             return
         }
         failReads(into: &out)
         leader = nil
-        election = Election(isPreVote: true, isTransfer: false, granted: [id])
+        election = Election(isPreVote: true, isTransfer: false, granted: [id], succession: succession)
         announce(into: &out)
-        for peer in voters where peer != id {
-            // A pre-vote carries the next term, and changes no state.
-            let body = Message.Body.preVote(last: log.last)
-            emit(
-                .send(Message(from: id, to: peer, incarnation: incarnation, term: term.next, body: body)),
-                into: &out)
-        }
+        for peer in voters where peer != id { requestPreVote(from: peer, into: &out) }
         maybeWin(into: &out)
     }
 
-    private var voters: [NodeID] { membership.all.filter(membership.isVoter) }
+    /// A pre-vote carries the next term, and changes no state.
+    mutating func requestPreVote(from peer: NodeID, into out: inout [RaftOutput]) {
+        let body = Message.Body.preVote(last: log.last)
+        emit(
+            .send(Message(from: id, to: peer, incarnation: incarnation, term: term.next, body: body)),
+            into: &out)
+    }
+
+    var voters: [NodeID] { membership.all.filter(membership.isVoter) }
 
     private mutating func startElection(isTransfer: Bool, into out: inout [RaftOutput]) {
         drawElectionDeadline()
@@ -79,8 +87,10 @@ extension Raft {
     mutating func receivePreVote(
         _ message: Message, _ last: EntryID, _ exchange: Exchange, into out: inout [RaftOutput]
     ) {
+        if message.term > term { compete(with: message.from, last, into: &out) }
         let grants =
             votingStatus == .healthy && !isSticky && message.term > term && last >= log.last
+            && election?.succession == nil
         // A granted pre-vote repeats the requested term. A refusal carries this node's term, so that the
         // candidate can join it.
         let answer = Message(
@@ -143,7 +153,7 @@ extension Raft {
     /// A majority has granted its votes. This node's own vote counts only when it is durable.
     mutating func maybeWin(into out: inout [RaftOutput]) {
         guard let election, durableHardStateCount == hardState.count,
-            membership.isQuorum(where: election.granted.contains)
+            membership.isQuorum(where: election.granted.contains), !awaitsRivals
         else { return }
         if election.isPreVote {
             startElection(isTransfer: false, into: &out)

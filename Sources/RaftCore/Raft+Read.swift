@@ -138,13 +138,20 @@ extension Raft {
         if toAll { leadership?.rounds.deadline = nil }
         for at in (leadership?.peers ?? []).indices {
             guard let peer = leadership?.peers[at], peer.heartbeats.round < round else { continue }
-            let known = min(commit, peer.match)
             // A new commit index is always sent: the peer's own reads and watches may wait for it.
-            guard toAll || peer.heartbeats.isInQuorum || peer.heartbeats.commit != known else { continue }
-            leadership?.peers[at].heartbeats.round = round
-            leadership?.peers[at].heartbeats.commit = known
-            send(.heartbeat(commit: known, round: round), to: peer.id, into: &out)
+            let isNew = peer.heartbeats.commit != min(commit, peer.match)
+            if toAll || peer.heartbeats.isInQuorum || isNew { sendHeartbeat(at, into: &out) }
         }
+    }
+
+    /// Sends the current round to one peer, with the commit index as far as that peer holds the log.
+    mutating func sendHeartbeat(_ at: Int, into out: inout [RaftOutput]) {
+        guard let round = leadership?.rounds.sent, let peer = leadership?.peers[at] else { return }
+        let known = min(commit, peer.match)
+        leadership?.peers[at].heartbeats.round = round
+        leadership?.peers[at].heartbeats.commit = known
+        leadership?.peers[at].announcedCommit = max(peer.announcedCommit, known)
+        send(.heartbeat(commit: known, round: round), to: peer.id, into: &out)
     }
 
     mutating func receiveHeard(

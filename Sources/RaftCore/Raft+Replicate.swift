@@ -145,6 +145,7 @@ extension Raft {
             after: after, runs: log.runs(after: after.index, through: through), commit: commit,
             recoveryIndex: peer.recoveryIndex, recoveryIncarnation: peer.incarnation ?? Incarnation(0))
         leadership?.peers[at].next = through.next
+        leadership?.peers[at].announcedCommit = min(commit, through)
         leadership?.peers[at].appendsInFlight += 1
         if peer.appendsInFlight == 0 { leadership?.peers[at].inFlightSince = now }
         if peer.incarnation != nil { leadership?.peers[at].hasSentRecoveryIndex = true }

@@ -260,6 +260,8 @@ public struct Raft: Sendable {
             tickLeader(into: &out)
         } else if self.now >= max(electionDeadline, campaignsFrom) {
             campaign(into: &out)
+        } else {
+            tickSuccession(into: &out)
         }
     }
 

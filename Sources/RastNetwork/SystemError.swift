@@ -18,6 +18,7 @@ public struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(call): \(reason)" }
 
     public var isAddressInUse: Bool { code == EADDRINUSE }
+    public var isConnectionRefused: Bool { code == ECONNREFUSED }
     /// Whether this machine does not have the address, or its IP version.
     public var isAddressMissing: Bool { code == EADDRNOTAVAIL || code == EAFNOSUPPORT }
     /// Whether the process or the machine has no descriptors left.

@@ -15,10 +15,12 @@ struct Freshness: Sendable {
     /// After a suspension of the machine, a leader trusts no contact from before this time.
     var contactsValidFrom = Instant(nanoseconds: 0)
 
-    mutating func heard(commit: LogIndex, applied: LogIndex, at now: Instant) {
+    /// `commit` was the cluster's commit index at most `age` ago.
+    mutating func heard(commit: LogIndex, applied: LogIndex, at now: Instant, age: Interval) {
         guard now >= distrustedUntil else { return }
         currentAt = time(applied: applied)
-        if awaited.map({ $0.commit <= applied }) ?? true { awaited = (commit, now) }
+        let moment = Instant(nanoseconds: now.nanoseconds - min(now.nanoseconds, age.nanoseconds))
+        if awaited.map({ $0.commit <= applied }) ?? true { awaited = (commit, moment) }
     }
 
     func time(applied: LogIndex) -> Instant? {
@@ -28,6 +30,14 @@ struct Freshness: Sendable {
 }
 
 extension Replica {
+    /// How old the commit index in a heartbeat may be. If the other voters are a majority, they may have
+    /// elected a successor at any time since they last answered the leader.
+    var heartbeatAge: Interval {
+        let (node, leader) = (raft.id, raft.leader)
+        let mayHaveSuccessor = raft.membership.isQuorum { $0 != node && $0 != leader }
+        return mayHaveSuccessor ? settings.quorumSilenceMax : .milliseconds(0)
+    }
+
     /// The machine was suspended, and the clock stood still. So all earlier contacts, and the messages that
     /// wait in sockets, are older than the clock shows.
     public mutating func resumedFromSuspension() {

@@ -34,8 +34,8 @@ extension Replica {
         public var electionTimeout = Raft.Settings.defaultElectionTimeout
         /// See `Raft.Settings.readRoundTimeout`.
         public var readRoundTimeout: Interval?
-        /// If set, peers outside the quorum of the last commit get one append in this time (rule 32). The
-        /// caller must then end an iteration at ``Replica/appendDeadline``.
+        /// If set, a busy leader sends peers outside the quorum of the last commit one append in this time
+        /// (rule 32).
         public var appendDelay: Interval?
         public var appendBytesMax = 1 << 20
         public var appendsInFlightMax = Raft.Settings.defaultAppendsInFlightMax
@@ -85,6 +85,11 @@ extension Replica {
 
         /// A commit or a follower that lags for longer is unhealthy (rule 37).
         public var lagMax: Interval { .milliseconds(max(3_000, 4 * electionTimeout.milliseconds)) }
+
+        /// A leader reports its commit index only if a majority has answered within this time (rule 31).
+        var quorumSilenceMax: Interval {
+            Interval(nanoseconds: max(electionTimeout.nanoseconds, 3 * heartbeat.nanoseconds) / 2)
+        }
 
         var allowedFormat: FormatVersion { min(newestFormat, heldFormat ?? newestFormat) }
 

@@ -7,6 +7,18 @@ extension Replica {
     /// Passes one input to consensus, and carries out all resulting outputs.
     mutating func step(_ input: RaftInput) {
         raft.step(input, into: &outputs)
+        carryOutOutputs()
+    }
+
+    /// Tells peers of a commit that no append of this iteration has carried (rule 32).
+    mutating func announceCommit() {
+        guard raft.leadership != nil else { return }
+        raft.announceCommit(
+            to: { [appends = leading.appends, now] in appends.isUrgent($0, at: now) }, into: &outputs)
+        carryOutOutputs()
+    }
+
+    mutating func carryOutOutputs() {
         // Carrying out an output may append further ones, which are processed after it.
         guard !outputs.isEmpty, !isCarryingOut else { return }
         isCarryingOut = true
@@ -213,6 +225,7 @@ extension Replica {
         leaderlessSince = leader == nil ? leaderlessSince ?? now : nil
         lastLeader = leader ?? lastLeader
         formats.ofLeader = .first
+        leaderExchanges = (nil, nil)
         // These reads were admitted for the former role.
         if let group = waiting.openGroup.take() { carryOut(.unreadable(group)) }
         effects += leading.memberChanges.failures(unavailableFailure)

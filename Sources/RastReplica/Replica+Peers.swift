@@ -29,7 +29,7 @@ extension Replica {
             } else if case .chunk = message.body {
                 incomingChunk = unsafe body.extracting(rest).withUnsafeBufferPointer { unsafe Array($0) }
             } else if case .readIndex = message.body {
-                leading.appends.noteRead(on: message.from, until: now + settings.heartbeat)
+                noteClient(on: message.from)
             }
             verifier.request = envelope.hashExchange
             step(.received(message, exchange: exchange))
@@ -38,10 +38,12 @@ extension Replica {
             verifier.request = nil
             guard message.term == raft.term, raft.leader == message.from else { return }
             formats.ofLeader = max(formats.ofLeader, envelope.format)
+            if route == .append { leaderExchanges.append = exchange }
             guard route == .heartbeat else { return }
+            leaderExchanges.heartbeat = exchange
             health.heard(envelope, applied: applied, at: now, lagMax: settings.lagMax)
             if let commit = envelope.leaderCommit {
-                freshness.heard(commit: commit, applied: applied, at: now)
+                freshness.heard(commit: commit, applied: applied, at: now, age: heartbeatAge)
             }
             if let hash = envelope.hashExchange, verifier.differs(from: hash) {
                 becomeDiverged(at: hash.index)
@@ -50,6 +52,16 @@ extension Replica {
             effects.append(.refuse(exchange, .malformed(error.description)))
             effects.append(.report(.refusedPeer(nil, error.description)))
         }
+    }
+
+    /// A client of this peer waits until the peer has applied the next commits (rule 32).
+    public mutating func noteClient(on peer: NodeID) {
+        leading.appends.noteClient(on: peer, until: now + settings.heartbeat)
+    }
+
+    /// Whether this peer tells its followers of each commit at once, when it leads. Released versions do not.
+    public func announcesCommits(_ peer: NodeID) -> Bool {
+        contacts.position(of: peer).flatMap { contacts.all[$0].reads } ?? .first >= .announcedCommits
     }
 
     private mutating func refusal(ofRequest envelope: Envelope) -> PeerRefusal? {
@@ -118,6 +130,13 @@ extension Replica {
             }
             return false
         }
+    }
+
+    /// This node has evidence that the process of its leader has ended (rule 44).
+    public mutating func leaderEnded() {
+        guard isRunning else { return }
+        raft.leaderEnded(into: &outputs)
+        carryOutOutputs()
     }
 
     /// A connection to a peer broke, or a request on it was refused. Requests in flight on it get no

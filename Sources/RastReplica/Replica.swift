@@ -59,6 +59,8 @@ public struct Replica: Sendable {
     var leaderlessSince: Instant?
     /// The last known leader, for display.
     var lastLeader: NodeID?
+    /// The last heartbeat and the last append of the current leader. Their connections show that it runs.
+    public internal(set) var leaderExchanges: (heartbeat: Exchange?, append: Exchange?)
     var nextExpiry = Instant(nanoseconds: 0)
 
     public var progress = ApplyProgress()
@@ -177,13 +179,14 @@ public struct Replica: Sendable {
 
     /// All events of this iteration are processed. Sends and writes what they produced.
     public mutating func iterationEnded() {
-        leading.appends.deadline = nil
         let reads = waiting.openGroup.take()
         if isRunning {
             if let reads { step(raft.leadership != nil ? .read(reads) : .requestReadIndex(reads)) }
             proposePastLimitsIfDue()
             if !leading.memberChanges.isEmpty { continueMemberChanges() }
+            if raft.leadership != nil { leading.appends.review(raft) }
             step(.iterationEnded)
+            announceCommit()
             sendSnapshots()
             if verifier.repair != nil { continueRepair() }
             takeSnapshotIfDue()
@@ -195,7 +198,7 @@ public struct Replica: Sendable {
         progress.effortLeft = ApplyProgress.effortMax
     }
 
-    /// The time by which an iteration must end, so that peers get their deferred appends.
+    /// The time by which an iteration must end, so that peers get deferred appends and commits.
     public var appendDeadline: Instant? { leading.appends.deadline }
 
     /// Moves the effects into `taken`, which must be empty. Its capacity is reused for later effects.

@@ -9,7 +9,7 @@ struct ReplicationHealth: Sendable {
     private(set) var isStalled = false
     /// This follower has not shown since its start that it keeps up with the leader, or it no longer does.
     private(set) var isBehind = true
-    /// On the leader: a majority has answered so recently that it cannot have elected a successor.
+    /// On the leader: a majority has answered within ``Replica/Options/quorumSilenceMax``.
     private(set) var isUnopposed = true
     /// On the leader: the commit index, and since when a later entry has waited.
     private var commit = (index: LogIndex.zero, since: Instant(nanoseconds: 0))
@@ -28,7 +28,7 @@ struct ReplicationHealth: Sendable {
             commit = (raft.commit, now)
         }
         isStalled = now - commit.since > settings.lagMax
-        let silenceMax = max(settings.electionTimeout.nanoseconds, 3 * settings.heartbeat.nanoseconds) / 2
+        let silenceMax = settings.quorumSilenceMax.nanoseconds
         let (node, peers) = (raft.id, raft.leadership?.peers ?? [])
         isUnopposed = raft.membership.isQuorum { id in
             id == node || peers.contains { $0.id == id && (now - $0.lastHeard).nanoseconds <= silenceMax }

@@ -34,6 +34,7 @@ extension Service {
         var batch = exchange(&effects, with: [])
         batch.takeEach { carryOut($0) }
         effects = consume batch
+        passEarlyResponses()
         if journal.hasIncoming, replica.releasesIncomingSnapshot() {
             journal.discardIncoming(into: &operations)
         }

@@ -20,6 +20,15 @@ extension Service {
         replica.connectionLost(peer, channel)
     }
 
+    /// The leader, if the connections of its last heartbeat and its last append have both ended.
+    public func disconnectedLeader(isOpen: (_ connection: SlotToken) -> Bool) -> NodeID? {
+        guard let heartbeat = replica.leaderExchanges.heartbeat, !isOpen(heartbeat.connection) else {
+            return nil
+        }
+        if let append = replica.leaderExchanges.append, isOpen(append.connection) { return nil }
+        return replica.raft.leader
+    }
+
     // Forwarding ------------------------------------------------------------------------------------------
 
     /// Has a client's request sent to the leader, once (rule 18).
@@ -42,13 +51,6 @@ extension Service {
             ))
     }
 
-    /// The leader has answered `/raft/propose` with status 200. The bytes are its response to the client.
-    public mutating func forwarded(_ bytes: ByteSlice, for ticket: SlotToken) {
-        guard let response = ForwardedResponse(bytes) else { return notForwarded(ticket, wasSent: true) }
-        forwardedRevision = max(forwardedRevision, response.revision ?? .empty)
-        reply(.leaderResponse(response), to: ticket)
-    }
-
     /// A forwarded request gets no response. `wasSent`: the leader may have executed it.
     public mutating func notForwarded(_ ticket: SlotToken, wasSent: Bool) {
         reply(.notForwarded(wasSent: wasSent, noLeader(.unreachable)), to: ticket)
@@ -69,6 +71,7 @@ extension Service {
                 refuse(exchange, refusal)
                 return
             }
+            replica.noteClient(on: forwarding.from)
             let request = ByteSlice(bytes, body.range.lowerBound + start..<body.range.upperBound)
             reply(.forwardedRequest(request, number: exchange.number), to: exchange.connection)
         } catch {

@@ -1,4 +1,5 @@
 // Reads of frontends: each waits until the state has its guarantee, and is answered from the store then.
+internal import DequeModule
 public import RaftCore
 internal import RastAPI
 public import RastIO
@@ -87,7 +88,7 @@ extension Service {
 
     /// Whether no request waits for the replica, and the store has all forwarded writes that were answered.
     public var hasAppliedOwnWrites: Bool {
-        !hasWaitingRequests && replica.store.revision >= forwardedRevision
+        !hasWaitingRequests && earlyResponses.isEmpty && replica.store.revision >= forwardedRevision
     }
 
     /// Has a follower apply everything that its leader has acknowledged, by a read without a client.

@@ -71,8 +71,7 @@ extension Service {
             forward(bytes, to: leader, timeout: timeout, for: call)
         case .changeMembers(let change, let isForced):
             changeMembers(change, isForced: isForced, for: ticket, until: deadline)
-        case .cancelForwarding(let leader):
-            tasks.append(.cancelForwarding(to: leader, ticket: call))
+        case .cancelForwarding(let leader): cancelForwarding(of: call, to: leader)
         case .peer(let peerCall, let body, let number, let certificate):
             if let refusal = refusal(ofSender: certificate, peerCall, body) {
                 return reply(.peerRefusal(refusal, number: number), to: call)

@@ -1,4 +1,5 @@
 // The service of a node: its replica with the journal, and the requests that wait for them.
+internal import DequeModule
 public import RaftCore
 internal import RastAPI
 public import RastIO
@@ -43,8 +44,10 @@ public struct Service: ~Copyable {
     var transfer: RequestedTransfer?
     var health = HealthRecord()
     var diskSpace: DiskSpaceRecord
-    /// The highest revision in leaders' responses to forwarded requests.
+    /// The highest revision in leaders' responses that clients have got.
     var forwardedRevision = Revision.empty
+    /// In the order of their arrival.
+    var earlyResponses: Deque<EarlyResponse> = []
     /// The first line of the last forwarded request, which the next ones usually share.
     var forwarding: (header: ForwardingHeader?, line: [UInt8]) = (nil, [])
     /// As an existential, it also keeps the compiler's ownership checks from counting all fields at each use.
@@ -82,7 +85,9 @@ public struct Service: ~Copyable {
         let idle = min(50_000_000, replica.settings.heartbeat.nanoseconds / 2)
         var moment = now + Interval(nanoseconds: replica.hasWaiting ? 10_000_000 : idle)
         if let next = replica.raft.readRoundDeadline { moment = min(moment, next) }
+        if let next = replica.raft.successionDeadline { moment = min(moment, next) }
         if let next = replica.appendDeadline { moment = min(moment, next) }
+        if let early = earlyResponses.first { moment = min(moment, early.deadline) }
         if let next = journal.wakeAt { moment = min(moment, next) }
         if let transfer { moment = min(moment, transfer.deadline) }
         return moment

@@ -98,12 +98,27 @@ struct Cluster {
         return out
     }
 
+    /// Calls a method of a member that has outputs, and returns them.
+    @discardableResult
+    mutating func call(_ id: NodeID, _ method: (inout Raft, inout [RaftOutput]) -> Void) -> [RaftOutput] {
+        var out: [RaftOutput] = []
+        take(id, "a call", nil, &out, method)
+        return out
+    }
+
     private mutating func take(_ id: NodeID, _ input: RaftInput, _ packet: Packet?, _ out: inout [RaftOutput])
     {
+        take(id, "\(input)", packet, &out) { $0.step(input, into: &$1) }
+    }
+
+    private mutating func take(
+        _ id: NodeID, _ input: @autoclosure () -> String, _ packet: Packet?, _ out: inout [RaftOutput],
+        _ method: (inout Raft, inout [RaftOutput]) -> Void
+    ) {
         var next = out.count
         let at = Int(id.rawValue) - 1
         members[at].membershipBeforeStep = members[at].raft.membership
-        members[at].raft.step(input, into: &out)
+        method(&members[at].raft, &out)
         while next < out.count {
             carryOut(out[next], by: at, packet, &out)
             next += 1
@@ -111,7 +126,7 @@ struct Cluster {
         members[at].raft.checkInvariants()
         precondition(
             members[at].payloads.count == Int(members[at].raft.log.lastIndex.rawValue),
-            "the outputs must cover every entry: after \(input) came \(out)")
+            "the outputs must cover every entry: after \(input()) came \(out)")
         invariants.compareConfiguration(of: members[at])
     }
 

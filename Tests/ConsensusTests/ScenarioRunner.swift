@@ -9,7 +9,7 @@ import RaftCore
 /// - `leader N`: elects N, without outputs.
 /// - Inputs: `tick N 100ms`, `timeout N` (one second), `propose N "a" "b"`, `read N`, `ask N` (a read on a
 ///   follower), `transfer 1→2`, `transfer N`, `retire N`, `state N diverged`, `disk N plenty`, `low` or
-///   `none`, `lost 1→2`.
+///   `none`, `lost 1→2`, `announce N` (its commit index), `ended N` (its leader has ended).
 /// - `restart N`; `corrupt N after 3`: restarts with a corrupted log; `show N`: prints the state.
 /// - Membership: `change N learner 4 rising`, `promote 4`, `demote 3`, `remove 3`, `readmit 3 incarnation 7`;
 ///   `members N`.
@@ -177,6 +177,8 @@ struct ScenarioRunner {
         case "read": record(id, cluster.read(id))
         case "ask": record(id, cluster.read(id, isAsked: true))
         case "transfer": record(id, cluster.step(id, .transfer(to: to)))
+        case "announce": record(id, cluster.call(id) { $0.announceCommit(into: &$1) })
+        case "ended": record(id, cluster.call(id) { $0.leaderEnded(into: &$1) })
         case "retire": record(id, cluster.step(id, .retire))
         case "state": record(id, cluster.step(id, .stateTrusted(try tokens.isTrusted())))
         case "disk": record(id, cluster.step(id, .diskSpace(try tokens.diskSpace())))

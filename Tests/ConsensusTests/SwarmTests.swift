@@ -42,7 +42,10 @@ private struct Swarm {
         guard draw < 965 || hasFrequentFaults || chance(150) else { return }
         switch draw {
         case 0..<170: cluster.tick(anyNode, 1 + random.next(below: 60), endsIteration: endsIteration)
-        case 170..<700:
+        case 170..<180: cluster.call(cluster.leader ?? anyNode) { $0.announceCommit(into: &$1) }
+        case 180..<183:
+            for id in cluster.all where chance(700) { cluster.call(id) { $0.leaderEnded(into: &$1) } }
+        case 183..<700:
             deliver(endsIteration)
             deliver(endsIteration)
         case 700..<850: persist(anyNode, endsIteration)

@@ -164,7 +164,12 @@ extension Failures {
                 let log = folder.path + "/bench"
                 var child = try begin(cluster, leader, keys: 10_000, "6s", "b/", log: log)
                 defer { child.killNow() }
+                // A paused follower delays the election, so that it shows in the latencies.
+                let paused = try #require(cluster.ids.first { $0 != leader })
+                cluster.signal(paused, SIGSTOP)
                 cluster.kill(leader)
+                usleep(400_000)
+                cluster.signal(paused, SIGCONT)
                 try #require(child.wait(seconds: 30) == 0)
                 let output = try String(contentsOfFile: log, encoding: .utf8)
                 let line = try #require(

@@ -40,6 +40,19 @@ extension Failures {
             }
         }
 
+        @Test("a killed leader is replaced without an election timeout, in one term")
+        func withoutTimeout() throws {
+            try withCluster(electionTimeout: "60s") { cluster in
+                try cluster.store(1, "before")
+                try #require(try cluster.newLeader() == 1)
+                let term = try #require(cluster.status(2, "cluster", "term") as? Int)
+                cluster.kill(1)
+                try cluster.store(3, "after?redirect=no")
+                #expect(cluster.status(3, "cluster", "term") as? Int == term + 1)
+                #expect(cluster.logs(2, "leader 1 has closed its connections, and refuses new ones"))
+            }
+        }
+
         @Test("acknowledged writes survive a kill of all nodes")
         func all() throws {
             try withCluster { cluster in

@@ -5,7 +5,7 @@ import RastWire
 import Testing
 
 @Suite struct DeferredAppendTests {
-    /// A leader that has just sent its log to all peers, and has committed it with the fastest ones.
+    /// A busy leader that has just sent its log to all peers, and has committed it with the fastest ones.
     private func leader(of nodes: UInt64 = 3, fastest: UInt64...) -> Member {
         var member = Member(1, of: Array(1...nodes)) { $0.appendDelay = .milliseconds(20) }
         while member.replica.raft.role != .leader {
@@ -15,8 +15,11 @@ import Testing
             for peer in 2...nodes { member.response(by: peer, term: term + 1, .voted(granted: true)) }
         }
         for peer in 2...nodes { member.acknowledge(by: peer) }
-        member.put("first", "1", ticket: 1)
-        for peer in fastest + (2...nodes).filter({ !fastest.contains($0) }) { member.acknowledge(by: peer) }
+        let order = fastest + (2...nodes).filter { !fastest.contains($0) }
+        for _ in 1...17 {
+            member.put("first", "1", ticket: 1)
+            for peer in order { member.acknowledge(by: peer) }
+        }
         _ = member.takeEffects()
         return member
     }
@@ -24,6 +27,15 @@ import Testing
     /// The number of entries in each append to a peer.
     private func appends(_ member: Member, to peer: UInt64) throws -> [UInt64] {
         try member.effects.appends(to: peer).map(\.append.count)
+    }
+
+    /// The commit indexes in the heartbeats to a peer.
+    private func commits(_ member: Member, to peer: UInt64) throws -> [LogIndex] {
+        try member.effects.peerRequests(to: peer, .heartbeat).compactMap { request in
+            let body = try Envelope.request(.heartbeat, request.head.span).0.message.body
+            if case .heartbeat(let commit, _) = body { return commit }
+            return nil
+        }
     }
 
     @Test("the quorum gets each batch, and the other peers get them together after the delay")
@@ -36,11 +48,12 @@ import Testing
             member.acknowledge(by: 5)
             #expect(member.effects.answers(to: ticket) == ["written"])
         }
+        member.put("k", "v", ticket: 5)
         #expect(member.replica.appendDeadline == member.later(20))
         member.advance(10)
-        #expect(try (2...5).map { try appends(member, to: $0) } == [[], [1, 1, 1], [], [1, 1, 1]])
+        #expect(try (2...5).map { try appends(member, to: $0) } == [[], [1, 1, 1, 1], [], [1, 1, 1, 1]])
         member.advance(10)
-        #expect(try (2...5).map { try appends(member, to: $0) } == [[3], [1, 1, 1], [3], [1, 1, 1]])
+        #expect(try (2...5).map { try appends(member, to: $0) } == [[4], [1, 1, 1, 1], [4], [1, 1, 1, 1]])
         #expect(member.replica.appendDeadline == nil)
     }
 
@@ -50,6 +63,46 @@ import Testing
         member.advance(20)
         member.put("k", "v", ticket: 2)
         #expect(try appends(member, to: 2) == [1] && appends(member, to: 3) == [1])
+    }
+
+    @Test("a pause of a millisecond brings all peers their entries and the commit index")
+    func pause() throws {
+        var member = leader(fastest: 2)
+        member.put("k", "v", ticket: 2)
+        member.acknowledge(by: 2)
+        #expect(try commits(member, to: 2) == [] && appends(member, to: 3) == [])
+        #expect(member.replica.appendDeadline == member.later(1))
+        member.replica.tick(member.later(1))
+        member.endIteration()
+        #expect(try commits(member, to: 2) == [member.replica.raft.commit])
+        #expect(try member.effects.appends(to: 3).map(\.append.commit) == [member.replica.raft.commit])
+        #expect(member.replica.appendDeadline == nil)
+    }
+
+    @Test("a leader that is not busy defers nothing, though one write follows the other")
+    func notBusy() throws {
+        var member = leader(fastest: 2)
+        member.advance(10)
+        for ticket: UInt64 in 2...17 {
+            _ = member.takeEffects()
+            member.put("k", "v", ticket: ticket)
+            for peer: UInt64 in [2, 3] {
+                member.acknowledge(by: peer)
+                #expect(try appends(member, to: peer) == [1])
+                #expect(try commits(member, to: peer) == [member.replica.raft.commit])
+            }
+        }
+    }
+
+    @Test("a peer that forwards writes gets each batch and each commit index")
+    func forwarding() throws {
+        var member = leader(fastest: 2)
+        member.replica.noteClient(on: NodeID(3))
+        member.endIteration()
+        _ = member.takeEffects()
+        member.put("k", "v", ticket: 2)
+        for peer: UInt64 in [2, 3] { member.acknowledge(by: peer) }
+        #expect(try commits(member, to: 2) == [] && commits(member, to: 3) == [member.replica.raft.commit])
     }
 
     @Test("a silent peer of the quorum delays one commit, and then the other peer takes its place")
@@ -118,16 +171,19 @@ import Testing
     func changedMembers() throws {
         var network = try TestNetwork.led(3) { $0.appendDelay = .milliseconds(400) }
         network.advance(400)
-        // Node 2 answers first, so it makes the commits.
-        for key in ["a", "b"] {
-            try network.put(key)
-            network.advance(10)
+        func write(for milliseconds: Int) throws {
+            for _ in 0..<milliseconds / 10 {
+                try network.put("a")
+                network.advance(10)
+            }
         }
+        // Node 2 answers first, so it makes the commits.
+        try write(for: 250)
         let logs = network.members.map(\.replica.raft.log.lastIndex)
         try #require(logs[1] == logs[0] && logs[2] < logs[0])
         network.members[0].replica.changeMembers(
             .remove(NodeID(2)), isForced: true, for: Ticket(9), until: network.members[0].later(1_000))
-        network.advance(100)
+        try write(for: 100)
         #expect(network.membership.voters == [NodeID(1), NodeID(3)] && network.membership.outgoing.isEmpty)
     }
 }

@@ -274,6 +274,18 @@ struct MemberRequestTests {
         #expect(network.membership.roster[three]?.urls == urls(3))
     }
 
+    @Test("a follower that a successor does not need counts the time in which one may have been elected")
+    func freshnessOfMinority() throws {
+        for (count, isFresh) in [(3 as UInt64, true), (4, true), (5, false)] {
+            var network = try TestNetwork.led(count)
+            for _ in 0..<10 {
+                network.advance(10)
+                #expect(network.members[1].replica.isFresh(within: .milliseconds(240)) == isFresh)
+                #expect(network.members[1].replica.isFresh(within: .milliseconds(360)))
+            }
+        }
+    }
+
     @Test("a state is fresh only while the leader is heard and its commits are applied")
     func freshness() throws {
         var network = try TestNetwork.led(3)

@@ -205,9 +205,9 @@ import Testing
         #expect(try caller.ask("PUT", "/kv/a", [1]).status == 201)
         #expect(try caller.ask("GET", "/kv/a").status == 200)
         // With the third node, the follower would wait for the next leader.
-        for node in [place, (place + 2) % 3] { _ = cluster.nodes[node].end(SIGKILL) }
+        for node in [(place + 2) % 3, place] { _ = cluster.nodes[node].end(SIGKILL) }
         let refused = try caller.ask("PUT", "/kv/a", [2])
-        #expect(refused.status == 503 && refused.text.contains("leader_unreachable"))
+        #expect(refused.status == 503 && refused.text.contains("no_leader"), "\(refused.text)")
         #expect(refused.has("Retry-After: "))
         #expect(try caller.ask("GET", "/kv/a?consistency=local").content == [1])
     }

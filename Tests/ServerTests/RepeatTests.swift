@@ -89,7 +89,9 @@ private func expecting(_ line: String, _ fields: String) -> String {
 
     @Test("without a leader, a client that expects 100 Continue gets it before the error")
     func noLeader() throws {
-        for node in cluster.nodes where node !== follower { _ = node.end(SIGKILL) }
+        // The leader is last, or the follower might succeed it.
+        for node in cluster.nodes where node !== follower && node !== leader { _ = node.end(SIGKILL) }
+        _ = leader.end(SIGKILL)
         let caller = try TestClient(follower.port)
         try until { try caller.ask("PUT", "/kv/a?redirect=no", [1]).text.contains("no_quorum") }
         for fields in ["Content-Length: 5\r\n", "Transfer-Encoding: chunked\r\n"] {

@@ -12,7 +12,8 @@ internal import RastWire
 /// Owns the calls that wait for a leader: for its response, or for its election.
 final class LeaderForwarder {
     /// Calls that were certainly not applied, each with the client's answer if no leader comes in time.
-    private var held: [(id: CallID, failure: ServiceFailure, retryAt: UInt64)] = []
+    /// `ledTerm` is the term if it had a leader then. The leader of another term ends the pause.
+    private var held: [(id: CallID, failure: ServiceFailure, retryAt: UInt64, ledTerm: UInt64?)] = []
 
     /// The pause before a request is tried again. A leader that transfers leadership refuses it until then.
     private static let pause: ClosedRange<UInt64> = 5_000_000...40_000_000
@@ -156,7 +157,8 @@ final class LeaderForwarder {
             return false
         }
         calls[id].phase.wait()
-        held.append((id, failure.cause, now + min(max(age, Self.pause.lowerBound), Self.pause.upperBound)))
+        let retryAt = now + min(max(age, Self.pause.lowerBound), Self.pause.upperBound)
+        held.append((id, failure.cause, retryAt, calls.service.hasLeader ? calls.service.term : nil))
         return true
     }
 
@@ -164,7 +166,7 @@ final class LeaderForwarder {
     func resumeHeld(_ calls: inout CallTable) {
         if held.isEmpty { return }
         for call in exchange(&held, with: []) where calls.isOpen(call.id) && calls[call.id].phase.isWaiting {
-            if calls.now < call.retryAt {
+            if calls.now < call.retryAt, !calls.service.hasLeader || calls.service.term == call.ledTerm {
                 held.append(call)
             } else if calls.service.hasLeader || calls.service.isRemoved {
                 calls.redispatch(call.id)

@@ -28,6 +28,7 @@ public struct PeerExchanges: ~Copyable {
     /// When the service last got ``presence``, and whether that has changed since.
     var describedAt: UInt64 = 0
     var hasNews = false
+    var probe: LeaderProbe?
     private var timers = Timers()
     /// Forwarded requests whose connection was lost, until the service learns of it.
     private var lostRequests: [(ticket: SlotToken, wasSent: Bool)] = []
@@ -54,7 +55,7 @@ public struct PeerExchanges: ~Copyable {
 
     /// Whether there is something to do though no event comes.
     public var hasWork: Bool { !lostRequests.isEmpty || !events.isEmpty || !touched.isEmpty }
-    public var wakeAt: UInt64 { timers.next ?? .max }
+    public var wakeAt: UInt64 { min(timers.next ?? .max, nextProbeAt) }
 
     // Peers -----------------------------------------------------------------------------------------------
 
@@ -90,7 +91,7 @@ public struct PeerExchanges: ~Copyable {
 
     func place(of peer: NodeID) -> Int? { peers.firstIndex(of: peer) }
 
-    private func link(to peer: NodeID, _ purpose: PeerLink.Purpose) -> Int? {
+    func link(to peer: NodeID, _ purpose: PeerLink.Purpose) -> Int? {
         place(of: peer).map { link(at: $0, purpose) }
     }
 
@@ -128,6 +129,10 @@ public struct PeerExchanges: ~Copyable {
 
     private mutating func connectIfDue(_ link: Int) {
         guard case .disconnected(let until) = links[link].state, until <= now else { return }
+        connect(link)
+    }
+
+    mutating func connect(_ link: Int) {
         links[link].beginConnecting()
         events.append(.connect(LinkAttempt(link: link, number: links[link].attempt)))
     }
@@ -150,8 +155,9 @@ public struct PeerExchanges: ~Copyable {
         return true
     }
 
-    /// The connection could not be made.
-    public mutating func failed(_ attempt: LinkAttempt) {
+    /// The connection could not be made. `isRefused`: the peer's machine has reported that nothing listens.
+    public mutating func failed(_ attempt: LinkAttempt, isRefused: Bool) {
+        if isRefused, isAwaited(attempt), probe?.link == attempt.link { probe?.isRefused = true }
         if isLatest(attempt) { note(on: attempt.link) { ($0.isAccepting, $0.muteSince) = (false, nil) } }
         if isAwaited(attempt) { disconnect(attempt.link) }
     }
@@ -344,7 +350,7 @@ public struct LinkAttempt: Hashable, Sendable {
 
 /// A request of ``PeerExchanges`` to its host, or news about a peer.
 public enum LinkEvent: Sendable {
-    /// Answered by ``PeerExchanges/opened(_:_:_:)`` or ``PeerExchanges/failed(_:)``.
+    /// Answered by ``PeerExchanges/opened(_:_:_:)`` or ``PeerExchanges/failed(_:isRefused:)``.
     case connect(LinkAttempt)
     /// Another node than the peer has responded. `isNew`: it was not the last one to respond there.
     case stranger(link: Int, NodeID, isNew: Bool)

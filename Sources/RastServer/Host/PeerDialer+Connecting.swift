@@ -65,7 +65,7 @@ extension PeerDialer {
 
     private mutating func dial(_ link: Int, _ exchanges: inout PeerExchanges) {
         let place = place(ofLink: link)
-        dials[link].untried = locations[place].addresses
+        (dials[link].untried, dials[link].isRefused) = (locations[place].addresses, false)
         dialNext(link, locations[place].failure ?? "its address is not known", &exchanges)
     }
 
@@ -85,12 +85,20 @@ extension PeerDialer {
                 return timers.set(deadline, for: UInt64(link))
             } catch {
                 log.debug("node \(members[place(ofLink: link)].id) cannot be dialed: \(error)")
+                note(error, of: address, on: link)
                 reason = error.reason
             }
         }
         locations[place(ofLink: link)].failed(reason)
         dials[link].phase = .idle
-        if let attempt = dials[link].attempt { exchanges.failed(attempt) }
+        if let attempt = dials[link].attempt { exchanges.failed(attempt, isRefused: dials[link].isRefused) }
+    }
+
+    private mutating func note(_ failure: SystemError, of address: SocketAddress?, on link: Int) {
+        guard failure.isConnectionRefused, address == locations[place(ofLink: link)].addresses.first else {
+            return
+        }
+        dials[link].isRefused = true
     }
 
     /// The connection to one address could not be made.
@@ -108,6 +116,7 @@ extension PeerDialer {
         guard let failure = transport.socket.connectFailure() else {
             return secure(link, transport, &exchanges)
         }
+        note(failure, of: dials[link].address, on: link)
         connectionFailed(link, failure.reason, &exchanges)
         return false
     }

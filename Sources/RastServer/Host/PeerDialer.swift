@@ -37,6 +37,8 @@ struct PeerDialer: ~Copyable {
         /// The address of this connection, and those to be tried next if it cannot be made.
         var address: SocketAddress?
         var untried: [SocketAddress] = []
+        /// Whether the first address, which was reached last, has refused the connection.
+        var isRefused = false
     }
 
     var members: [PeerAddress] = []

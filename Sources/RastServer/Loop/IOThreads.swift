@@ -87,7 +87,7 @@ struct IOThreads: ~Copyable {
     }
 
     /// Gives each thread its replies, its new connections and the service's state. A new state alone wakes
-    /// only threads with watchers.
+    /// only threads with watchers, unless it has a new leader, for which requests may wait.
     mutating func deliver(from host: inout ServiceHost, _ accepted: inout [[Moved<Connection>]]) {
         for index in threads.indices {
             let (channel, needs) = (threads[index].channel, threads[index].needs)
@@ -98,7 +98,9 @@ struct IOThreads: ~Copyable {
             threads[index].told = (host.service.state.revision, needs)
             threads[index].connectionsSent += accepted[index].count
             var history = needs.history ? host.service.replica.store.history : nil
+            var hasNewLeader = false
             channel.toFrontend.withLock {
+                hasNewLeader = host.service.state.hasLeader && !$0.state.hasLeader
                 $0.replies.append(moving: &host.service.replies[index + 1])
                 $0.connections.append(moving: &accepted[index])
                 if needs.newEvents { $0.events += host.service.replica.progress.newEvents }
@@ -107,7 +109,7 @@ struct IOThreads: ~Copyable {
                 swap(&$0.history, &history)
                 if let reason = host.service.state.endOfStreams { $0.endOfStreams = reason }
             }
-            if hasWork || needs.newEvents && hasEvents { channel.frontendBell.ring() }
+            if hasWork || hasNewLeader || needs.newEvents && hasEvents { channel.frontendBell.ring() }
         }
     }
 

@@ -106,6 +106,7 @@ struct Node: ~Copyable {
         frontend.respond(after: &host.service)
         meter.note(.responses)
         frontend.serveWatchers()
+        host.exchanges.checkLeader(of: &host.service, connectedTo: frontend)
         registerConnections()
         if shutdown.hasBegun { continueShutdown() }
         if let message = meter.end(with: .watchers, applying: host.service.meters.applying) {

@@ -61,6 +61,8 @@ enum ProcessEvent {
     case open
     /// A part of a file has been read for the scrub.
     case scrub(ScrubRead)
+    /// The node concludes that its leader has ended.
+    case leaderEnded
 }
 
 /// A request to a peer in transit.

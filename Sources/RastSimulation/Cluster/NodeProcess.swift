@@ -94,6 +94,8 @@ final class NodeProcess {
         }
     }
 
+    func checkLeader() { exchanges.checkLeader(of: &service, connectedTo: frontend) }
+
     /// When the next iteration is due though nothing happens, by the node's clock.
     var wakeAt: Instant {
         if frontend.hasWork || frontend.hasHistoryWork || service.hasWork || exchanges.hasWork

@@ -83,6 +83,7 @@ extension SimulatedCluster {
         network.flushLinks(of: node)
         process.frontend.respond(after: &process.service)
         process.frontend.serveWatchers()
+        if network.hasPeerConnections { process.checkLeader() }
         network.sendOutput(of: process)
         startDisk(node)
         tickLater(node)

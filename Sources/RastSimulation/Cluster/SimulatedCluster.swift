@@ -177,6 +177,11 @@ final class SimulatedCluster {
             try complete(.snapshotChunk(bytes, of: id, offset: offset, for: peer), node)
         case .open: try complete(.opened(node.disk.incomingSnapshot, reason: "a fault"), node)
         case .scrub(let read): try complete(.scrubbed(read.carryOut(on: node.disk)), node)
+        case .leaderEnded:
+            updateClock(of: node)
+            line(node, "concludes that its leader has ended")
+            node.process?.replica.leaderEnded()
+            try endIterationSoon(node)
         }
     }
 

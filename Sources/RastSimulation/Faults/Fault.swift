@@ -53,6 +53,8 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case staleName
     /// A proxy passes forwarded requests on, and answers with an error in place of the leader.
     case proxyFailed
+    /// Followers see signs of the leader's end, whether or not it has ended.
+    case leaderSuspected
     /// An operator restarts a node with an empty volume, for a time, or with an earlier copy.
     case volumeLost, volumeUnmounted, volumeOutdated
     /// A node with `--join` has no entries left, and starts before the others.

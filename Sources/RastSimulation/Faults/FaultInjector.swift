@@ -59,6 +59,17 @@ final class FaultInjector: SimulationPart {
         case .leadershipTransferred: transfer()
         default: preconditionFailure("only faults of whole nodes are drawn")
         }
+        if plan.faults.contains(.leaderSuspected), random.happens(200_000) { suspectLeader() }
+    }
+
+    /// Most nodes conclude within moments that their leader has ended. No guarantee may depend on their being
+    /// right (rule 44).
+    private func suspectLeader() {
+        counts.count(.leaderSuspected)
+        let spread = random.longTailed(4 * millisecond)
+        for node in nodes where node.isUp && random.happens(800_000) {
+            cluster.schedule(.leaderEnded, on: node, after: random.draw(0...spread))
+        }
     }
 
     /// Ends all faults: links and clocks are repaired, and paused processes continue.

@@ -15,6 +15,7 @@ public final class LocalNode {
     public let host: MemoryHost
     /// Requests to peers that the owner has not delivered yet.
     public var peerRequests: [PeerRequest] = []
+    public var forwardedRequests: [ForwardedRequest] = []
     private let hasCallers: Bool
 
     private struct EmptyStorage: Storage {
@@ -82,6 +83,7 @@ public final class LocalNode {
             service.finishIteration()
             for task in service.tasks {
                 if case .send(let request) = task { peerRequests.append(request) }
+                if case .forward(let request) = task { forwardedRequests.append(request) }
                 if case .completeMetrics(let metrics, let ticket) = task {
                     service.reply(.metrics(metrics), to: ticket)
                 }

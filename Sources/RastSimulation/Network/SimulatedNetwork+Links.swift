@@ -70,7 +70,7 @@ extension SimulatedNetwork {
         }
         cluster.updateClock(of: node)
         if isSilent || !peer.isUp || faults.changesMembers && process.peerURL(of: peer.id) != peer.url {
-            process.exchanges.failed(link.attempt)
+            process.exchanges.failed(link.attempt, isRefused: !isSilent)
         } else if process.exchanges.opened(link.attempt, link.pipe.transport, nil) {
             process.links.append(connection)
         }

@@ -136,7 +136,7 @@ final class Machine {
         (options.isJoining, options.joinedMembers) = (!flags.join.isEmpty, joined)
         options.electionTimeout = .milliseconds(random.draw(450...700))
         (options.snapshotEntries, options.chunkBytes) = (site.snapshotEntries, 64 << 10)
-        options.store.historyEvents = 50
+        (options.store.historyEvents, options.appendDelay) = (50, .milliseconds(10))
         var frontend = FrontendSettings(node: node)
         (frontend.electionTimeout, frontend.valueBytesMax) = (options.electionTimeout, flags.valueBytesMax)
         let service = Service(
@@ -172,6 +172,7 @@ final class Machine {
             }
             process.frontend.respond(after: &process.service)
             process.frontend.serveWatchers()
+            process.checkLeader()
             shutdown.proceed(
                 &process.frontend, &process.service, process.exchanges,
                 Shutdown.Surroundings(acceptedAt: acceptedAt))

@@ -22,14 +22,16 @@ final class Operator {
     /// No protocol could keep the promises from now on, so a failed check only ends the run.
     var isBeyondLimit = false
 
+    let plan: SimulationPlan
     /// Every second run has one.
     private let goClient: GoClient?
-    private let plan: SimulationPlan
     private var steps: [ScriptStep] = []
     private var added: [ScriptStep] = []
     private var stepBegan: UInt64 = 0
     /// The end of the last fault of the network or a process. Time limits count from then.
     private var calmFrom: UInt64 = 0
+    /// The time that the checks of reactions have taken. It does not shorten the time for mistakes.
+    private var reactionTime: UInt64 = 0
 
     init(_ plan: SimulationPlan, trace: Trace) {
         self.plan = plan
@@ -46,7 +48,14 @@ final class Operator {
         if plan.faults.contains(.proxyFailed), happens(300_000) { site.proxyErrors = 50_000 }
         setUp()
         heal()
-        then { [self] in makeMistakes() }
+        then { [self] in
+            let began = site.now
+            checkReactions()
+            then { [self] in
+                reactionTime = site.now - began
+                makeMistakes()
+            }
+        }
         steps = exchange(&added, with: [])
         proceed()
         var committed = 0
@@ -65,7 +74,7 @@ final class Operator {
 
     private func makeMistakes() {
         let mistakes = Fault.mistakes.filter { plan.faults.contains($0) && $0 != .valueLimitRaised }
-        guard site.now < plan.milliseconds * millisecond, !mistakes.isEmpty else {
+        guard site.now - reactionTime < plan.milliseconds * millisecond, !mistakes.isEmpty else {
             // Its large value would slow down everything after it.
             if plan.faults.contains(.valueLimitRaised), happens(40_000) { make(.valueLimitRaised) }
             return

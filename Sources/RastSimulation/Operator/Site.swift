@@ -43,11 +43,16 @@ final class Site {
     var bytesPerSecond = Site.fullBandwidth
     /// Of a million forwarded requests, a proxy answers this many with an error after it has passed them on.
     var proxyErrors: UInt64 = 0
+    /// Decides whether a connection from one running machine to another fails.
+    var dialFailure: (_ from: Machine, _ to: Machine) -> DialFailure? = { _, _ in nil }
+
+    enum DialFailure { case refused, reset }
 
     static let fullBandwidth: UInt64 = 100 << 20
     private static let windowBytes = 256 << 10
     private var queue = EventQueue<() -> Void>()
-    private let latency: UInt64
+    /// The time that a message takes.
+    let latency: UInt64
 
     init(seed: UInt64, machines count: Int, trace: Trace) {
         (random, self.trace) = (Random(seed: seed), trace)
@@ -101,7 +106,10 @@ final class Site {
             guard generation == machine.generation else { return }
             machine.iterate { process in
                 guard !isSilent, let target, target.isListening else {
-                    return process.exchanges.failed(attempt)
+                    return process.exchanges.failed(attempt, isRefused: !isSilent && target != nil)
+                }
+                if let failure = dialFailure(machine, target) {
+                    return process.exchanges.failed(attempt, isRefused: failure == .refused)
                 }
                 let connection = TCPConnection(from: machine, to: target)
                 guard process.exchanges.opened(attempt, connection.ends[0].transport, nil) else { return }
@@ -109,6 +117,19 @@ final class Site {
                 connection.ends[0].capacity = Self.windowBytes
                 machine.connections.append(connection)
                 accept(connection)
+            }
+        }
+    }
+
+    /// Ends connections between machines at both ends, as a proxy or a firewall does.
+    func breakConnections(where isBroken: (_ from: Machine, _ to: Machine) -> Bool) {
+        for machine in machines {
+            for connection in machine.connections
+            where connection.dialer === machine && isBroken(machine, connection.acceptor) {
+                for end in 0...1 {
+                    connection.ends[end].hasClientEnded = true
+                    notify(end, of: connection)
+                }
             }
         }
     }

@@ -21,6 +21,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case corruptedNodeVotes
     /// A corrupted node is healthy again after the first append that it takes (rule 12).
     case healthyTooEarly
+    /// A follower waits for its election timeout although its leader has ended (rule 44).
+    case endedLeaderAwaited
+    /// All followers of an ended leader campaign at once (rule 44).
+    case successorsNotOrdered
+    /// A refused connection is evidence of the leader's end, although its own connections stay (rule 44).
+    case refusalAloneEndsLeader
+    /// A connection that fails for any reason counts as refused (rule 44).
+    case anyFailureEndsLeader
     /// A node starts an election without a pre-vote (thesis §9.6).
     case preVoteOff
     /// A leader that hears no majority keeps leading (thesis §6.2).
@@ -312,6 +320,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case canceledCallReused
     /// A blocked stream does not continue when its window opens.
     case windowIgnored
+    /// Followers learn of a commit only with the next append or regular heartbeat (rule 32).
+    case commitNotAnnounced
+    /// A busy leader does not wake up to send its last commit index (rule 32).
+    case pauseNotNoticed
+    /// A follower answers a forwarded write before it has applied it (rule 32).
+    case respondsBeforeApplying
     /// A peer that refuses connections still counts as reachable (rule 16).
     case endedPeerReachable
     /// A leader stops without a transfer of leadership (rule 43).

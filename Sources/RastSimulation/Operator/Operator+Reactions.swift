@@ -1,0 +1,131 @@
+// A healthy cluster reacts within a few message delays, and keeps a leader that works (rules 32, 44).
+internal import RaftCore
+internal import RastKeyValue
+internal import RastReplica
+internal import RastService
+
+extension Operator {
+    /// From the response to a write until every watcher has its event: a pause of the leader, a deferred
+    /// append, its acknowledgement and the commit index. Each may wait for an earlier message, or a timer.
+    private var eventTimeMax: UInt64 { 8 * site.latency + 5 * millisecond }
+    /// From the leader's end until a write is acknowledged: a dozen round trips, with those for new
+    /// connections.
+    private var failoverTimeMax: UInt64 { 32 * site.latency + 5 * millisecond }
+
+    func checkReactions() {
+        let proxyErrors = exchange(&site.proxyErrors, with: 0)
+        // Links may still pause after their attempts to reach a node that had not started.
+        wait(1_000...1_100)
+        checkEvents()
+        if plan.faults.contains(.leaderSuspected) { then { [self] in misleadFollowers() } }
+        if plan.faults.contains(.processKilled) { then { [self] in killLeader() } }
+        then { [site] in site.proxyErrors = proxyErrors }
+    }
+
+    /// Writes `count` keys one after the other. Passes on the number of the last one.
+    private func write(_ count: UInt64, at machine: Machine, _ onEnd: @escaping (Int) -> Void) {
+        checker.increment(at: machine) { [self] number, status in
+            guard status == 200 || status == 201 else {
+                return site.fail("promptness: n\(machine.number) answers w\(number) with \(status ?? 0)")
+            }
+            if machine.process?.replica.store.record(Array("w\(number)".utf8).span) == nil {
+                site.fail("promptness: n\(machine.number) has acknowledged w\(number), and lacks it")
+            }
+            if count > 1 { write(count - 1, at: machine, onEnd) } else { onEnd(number) }
+        }
+    }
+
+    /// Makes the leader busy, so that it defers appends and commit indexes.
+    private func writeBurst(at machine: Machine) {
+        for _ in 0..<40 {
+            site.after(site.random.draw(0...2 * millisecond)) { [checker] in
+                checker.increment(at: machine) { _, _ in }
+            }
+        }
+    }
+
+    private func checkEvents() {
+        var watches: [MemoryPipe] = []
+        then { [self] in watches = members.map { checker.open("/watch?prefix=w", at: $0) } }
+        expect("the watches are open") { _ in
+            watches.allSatisfy { $0.written.starts(with: "HTTP/1.1 200".utf8) }
+        }
+        for _ in 0..<4 {
+            var isDone = false
+            then { [self] in
+                let machine = anyMember()
+                if happens(500_000) { writeBurst(at: machine) }
+                write(site.random.draw(1...3), at: machine) { [self] number in
+                    site.after(eventTimeMax) { [self] in
+                        isDone = true
+                        for (member, watch) in zip(members, watches)
+                        where !watch.written.contains(text: "\"w\(number)\"") {
+                            site.fail("promptness: a watch on n\(member.number) still lacks w\(number)")
+                        }
+                    }
+                }
+            }
+            expect("the watches have the event") { _ in isDone }
+        }
+        then { for watch in watches { watch.capacity = 0 } }
+    }
+
+    /// Shows followers some of the signs of the leader's end, but no majority all of them.
+    private func misleadFollowers() {
+        guard let leader = checker.leader, let term = leader.process?.service.state.term else { return }
+        let follower = anyMember(besides: leader)
+        let (kind, time) = (site.random.index(3), site.random.draw(20...200) * millisecond)
+        site.counts.count(.leaderSuspected)
+        site.note(leader, ["has a proxy that restarts", "has one cut link", "has a full accept queue"][kind])
+        switch kind {
+        case 0:
+            site.dialFailure = { $1 === leader ? .refused : nil }
+            site.breakConnections { $1 === leader }
+        case 1:
+            func isCut(_ from: Machine, _ to: Machine) -> Bool {
+                from === leader && to === follower || from === follower && to === leader
+            }
+            site.dialFailure = { isCut($0, $1) ? .refused : nil }
+            site.breakConnections(where: isCut)
+        default:
+            site.dialFailure = { $1 === leader ? .reset : nil }
+            site.breakConnections { $0 === leader || $1 === leader }
+        }
+        site.after(time) { [site] in site.dialFailure = { _, _ in nil } }
+        wait(1_500...1_600)
+        then { [self] in
+            if members.allSatisfy({ $0.process?.service.state.term == term }) { return }
+            site.fail("unseated: n\(leader.number) has worked all the time, and lost its term \(term)")
+        }
+    }
+
+    private func killLeader() {
+        guard let leader = checker.leader, let term = leader.process?.service.state.term else { return }
+        let follower = anyMember(besides: leader)
+        var isDone = false
+        // The followers' logs then differ.
+        if happens(700_000) { writeBurst(at: leader) }
+        site.after(site.random.draw(0...4 * site.latency + 3 * millisecond)) { [self] in
+            let killedAt = site.now
+            site.counts.count(.processKilled)
+            site.note(leader, "is killed")
+            leader.kill()
+            // An earlier write could be lost with the connection to the leader.
+            site.after(2 * site.latency) { [self] in
+                write(1, at: follower) { [self] _ in
+                    isDone = true
+                    let (time, terms) = (
+                        site.now - killedAt, (follower.process?.service.state.term ?? 0) - term
+                    )
+                    if time <= failoverTimeMax, terms == 1 { return }
+                    site.fail(
+                        "failover: it takes \(time / millisecond) ms and \(terms) terms, with a message "
+                            + "delay of \(site.latency / 1_000) µs")
+                }
+            }
+        }
+        expect("the killed leader is replaced") { _ in isDone }
+        then { leader.start() }
+        heal()
+    }
+}

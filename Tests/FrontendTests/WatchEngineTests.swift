@@ -81,6 +81,26 @@ struct WatchEngineTests {
         #expect(http.node.frontend.turnCount == 1)
     }
 
+    @Test("watches that catch up across a large revision get what their filters want, in order")
+    func largeRevision() throws {
+        let keys = (1_000..<1_900).map { "k\($0)" }
+        for written in [["k"], keys, ["k"]] { put(written) }
+        http.call("KV/DeleteRange", [1: "k1", 2: "k2"])
+        let filters: [ProtobufMessage] = [
+            [1: "k", 2: "l", 3: 2], [1: "k", 2: "l", 3: 3], [1: "k", 2: "l", 3: 2, 5: 0],
+            [1: "k", 2: "l", 3: 2, 5: 1],
+        ]
+        let stream = http.call("Watch/Watch")
+        let messages = try http.send(filters.map { [1: .bytes(Array($0.framed.dropFirst(5)))] }, on: stream)
+        let counts = (0..<4).map { id in
+            messages.filter { $0.number(2) == id }.flatMap { $0.messages(11) }.map {
+                $0.message(2)?.number(3)
+            }
+        }
+        let all: [UInt64?] = [2] + keys.map { _ in 3 } + [4] + keys.map { _ in 5 }
+        #expect(counts == [all, Array(all[1...]), Array(all[902...]), Array(all[..<902])])
+    }
+
     @Test("live watchers get the events that a purge of the same iteration drops")
     func purge() throws {
         let stream = http.call("Watch/Watch")

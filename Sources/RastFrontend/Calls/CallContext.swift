@@ -216,7 +216,9 @@ internal import RastWire
 
     /// Waits for a ``CallChange``, at most until this moment. The subscriptions of a call without an open
     /// stream end with that.
-    func listen(until deadline: UInt64) { calls.listen(id, until: deadline) }
+    func listen(until deadline: UInt64, takesMessages: Bool = true) {
+        calls.listen(id, until: deadline, takesMessages: takesMessages)
+    }
 }
 
 extension CallTable {

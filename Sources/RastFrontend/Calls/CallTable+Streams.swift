@@ -106,10 +106,12 @@ extension CallTable {
 
     // Waiting for changes ---------------------------------------------------------------------------------
 
-    mutating func listen(_ id: CallID, until deadline: UInt64) {
+    mutating func listen(_ id: CallID, until deadline: UInt64, takesMessages: Bool) {
         if calls[id].hasOpenStream { calls[id].phase.listen() } else { calls[id].phase.poll() }
         setDeadline(id, at: deadline)
-        if calls[id].isDuplex, calls[id].stream?.hasMessages == true, hasRoomForReplies(id) { wake(id) }
+        if takesMessages, calls[id].isDuplex, calls[id].stream?.hasMessages == true, hasRoomForReplies(id) {
+            wake(id)
+        }
         if calls[id].isWoken { makeRunnable(id) }
     }
 
@@ -139,7 +141,8 @@ extension CallTable {
     mutating func noteSent(to waiter: Waiter) {
         let id = waiter.id
         if !waiter.stalled.isEmpty { makeRunnable(id) }
-        if calls[id].isDuplex, calls[id].stream?.hasMessages == true { wake(id) }
+        // Without a subscription, it may have waited for just that.
+        if calls[id].isDuplex ? calls[id].stream?.hasMessages == true : waiter.openCount == 0 { wake(id) }
     }
 
     // Messages of a duplex call ---------------------------------------------------------------------------

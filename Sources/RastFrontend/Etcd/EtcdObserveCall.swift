@@ -47,9 +47,10 @@ final class EtcdObserveCall: CallHandler, EventReceiver {
         case .streamEnds, .progress: return
         case .clientEnded, .woken, .timeIsOver:
             if call.hasClientEnded { return call.close() }
-            guard subscription?.mode == .ended else { return call.listen(until: call.now + etcdReviewTime) }
             // A client that does not read gets no further leaders meanwhile.
-            if call.hasUnsentBytes { return call.listen(until: call.now + 10_000_000) }
+            guard subscription?.mode == .ended, !call.hasUnsentBytes else {
+                return call.listen(until: call.now + etcdReviewTime)
+            }
             call.restartTimeout()
             begin(call)
         }

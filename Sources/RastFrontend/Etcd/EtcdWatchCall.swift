@@ -26,8 +26,7 @@ final class EtcdWatchCall: CallHandler {
     /// The messages of all its watches are written one after the other.
     @safe @exclusivity(unchecked) fileprivate var envelope = EtcdEnvelope()
 
-    /// While a stream needs a leader and has none, it looks for one this often. (In nanoseconds.)
-    private static let retryTime: UInt64 = 5_000_000
+    /// In nanoseconds.
     private static let sharedReadTime: UInt64 = 20_000_000
 
     init(_ commands: [EtcdWatchCommand]) { self.commands = commands }
@@ -103,7 +102,7 @@ final class EtcdWatchCall: CallHandler {
             return call.listen(until: notifiesAt)
         }
         awaitsLeader = call.service.hasLeader
-        if call.needsLeader, !awaitsLeader { return call.listen(until: call.now + Self.retryTime) }
+        if call.needsLeader, !awaitsLeader { return call.listen(until: notifiesAt, takesMessages: false) }
         call.restartTimeout()
         call.ask(.read(.events(after: nil), nextGuarantee(at: call.now)))
     }

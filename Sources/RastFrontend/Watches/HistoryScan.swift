@@ -75,47 +75,86 @@ struct HistoryScan {
         scanningCount += 1
     }
 
-    /// Stops only between revisions. Returns the subscribers whose backlog is full.
+    /// Stops only between revisions. Returns the subscribers that have left.
     private mutating func walk(
         _ history: EventHistory, through end: Revision, _ index: TopicIndex, _ effort: inout Int
     ) -> [Subscription] {
-        var (left, full, isStopped) = ([Subscription](), [Subscription](), false)
+        var (left, touched, isStopped) = ([Subscription](), [Topic](), false)
         var current = position
         history.forEach(after: .end(of: position)) { event in
             if event.revision != current {
-                position = current
-                for subscription in full { remove(subscription) }
-                left += exchange(&full, with: [])
+                effort -= pass(current, to: exchange(&touched, with: []), &left)
                 isStopped = position >= end || effort <= 0 || scanningCount == 0
                 if isStopped { return false }
                 current = event.revision
             }
-            effort -= 1 + match(event, index, &full)
-            return true
-        }
-        if !isStopped { position = max(position, end) }
-        for subscription in full { remove(subscription) }
-        return left + full
-    }
-
-    /// Adds an event to the backlogs of its subscribers. Returns the effort.
-    private func match(_ event: Event, _ index: TopicIndex, _ full: inout [Subscription]) -> Int {
-        var (matched, effort) = (MatchedEvent?.none, 0)
-        event.record.withKey { key in
-            index.forEachTopic(of: key) { topic in
-                for subscription in topic.scanning.all where subscription.wants(event) {
+            effort -= 1
+            var matched: MatchedEvent?
+            event.record.withKey { key in
+                index.forEachTopic(of: key) { topic in
+                    if topic.scanning.all.isEmpty { return }
                     let shared = matched ?? MatchedEvent(event)
                     matched = shared
-                    subscription.backlog.append(shared)
-                    effort += 8
-                    guard subscription.backlogBytes < Self.backlogBytesMax else { continue }
-                    // One event ends a long poll.
-                    subscription.backlogBytes +=
-                        subscription.delivery == nil ? Self.backlogBytesMax : event.waitingBytes
-                    if subscription.backlogBytes >= Self.backlogBytesMax { full.append(subscription) }
+                    if topic.scanned.isEmpty { touched.append(topic) }
+                    topic.scanned.append(shared)
+                }
+            }
+            return true
+        }
+        guard !isStopped else { return left }
+        effort -= pass(current, to: touched, &left)
+        position = max(position, end)
+        return left
+    }
+
+    /// Gives the events of a revision to their subscribers, and moves past it. Returns the effort.
+    ///
+    /// Subscribers share a large revision. One that has a backlog already leaves before it.
+    private mutating func pass(_ revision: Revision, to topics: [Topic], _ left: inout [Subscription]) -> Int
+    {
+        var (full, effort) = ([Subscription](), 0)
+        for topic in topics {
+            var events = SharedEvents(exchange(&topic.scanned, with: [])[...])
+            let bytes = events.all.reduce(0) { $0 + $1.event.waitingBytes }
+            for subscription in topic.scanning.all {
+                let wanted = events.wanted(by: subscription)
+                effort += 8
+                if wanted.isEmpty { continue }
+                if subscription.backlog.isEmpty {
+                    subscription.backlog = wanted
+                } else if bytes < Self.backlogBytesMax {
+                    subscription.backlog += wanted
+                    effort += wanted.count
+                } else {
+                    remove(subscription)
+                    left.append(subscription)
+                    continue
+                }
+                subscription.backlogBytes += bytes
+                // One event ends a long poll.
+                if subscription.backlogBytes >= Self.backlogBytesMax || subscription.delivery == nil {
+                    full.append(subscription)
                 }
             }
         }
+        position = revision
+        for subscription in full { remove(subscription) }
+        left += full
         return effort
+    }
+}
+
+/// Events of one topic. Subscribers with the same filter get the same array.
+private struct SharedEvents {
+    let all: ArraySlice<MatchedEvent>
+    private lazy var puts = all.filter { $0.event.kind == .put }[...]
+    private lazy var others = all.filter { $0.event.kind != .put }[...]
+
+    init(_ all: ArraySlice<MatchedEvent>) { self.all = all }
+
+    mutating func wanted(by subscription: Subscription) -> ArraySlice<MatchedEvent> {
+        let omits = (subscription.delivery?.omitsPuts == true, subscription.delivery?.omitsDeletes == true)
+        let events = omits.0 ? (omits.1 ? [] : others) : omits.1 ? puts : all
+        return events.drop { $0.event.id <= subscription.cursor }
     }
 }

@@ -10,6 +10,8 @@ final class Topic {
     /// The new events that not all live subscribers have taken, and the number of those before them.
     @safe @exclusivity(unchecked) var events: [MatchedEvent] = []
     @safe @exclusivity(unchecked) var takenCount = 0
+    /// Its events in the revision that the scan is reading.
+    var scanned: [MatchedEvent] = []
     /// It has events that came after the present round of turns began.
     var isTouched = false
 

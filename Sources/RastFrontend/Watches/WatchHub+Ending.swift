@@ -19,6 +19,8 @@ struct StreamHealth {
     private var reason: NoLeaderReason?
     /// The facts, or the waiters, have changed since they were last compared.
     fileprivate var needsReview = false
+    /// A leader has come, for which streams may have waited.
+    fileprivate var hasNewLeader = false
 
     /// etcd waits for three election timeouts of 1 s.
     private static let patience: UInt64 = 3_000_000_000
@@ -28,6 +30,7 @@ struct StreamHealth {
     mutating func noteNewWaiter() { if reason != nil { needsReview = true } }
 
     mutating func follow(_ service: ServiceState, at now: UInt64) {
+        if service.hasLeader, leaderlessSince != nil { hasNewLeader = true }
         leaderlessSince = service.hasLeader ? nil : leaderlessSince ?? now
         let isLong = now >= (leaderlessSince ?? now) + Self.patience
         if isLong != isLeaderlessForLong || service.endOfStreams?.reason != reason { needsReview = true }
@@ -63,6 +66,10 @@ extension WatchHub {
     func endUnserved(_ calls: inout CallTable) {
         if exchange(&health.needsReview, with: false) {
             endUnserved(after: calls.service.endOfStreams, &calls)
+        }
+        guard exchange(&health.hasNewLeader, with: false) else { return }
+        for waiter in waiters where !waiter.isEnded {
+            if case .sound(needsLeader: true) = waiter.terms { calls.wake(waiter.id) }
         }
     }
 

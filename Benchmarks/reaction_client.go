@@ -211,6 +211,12 @@ func main() {
 		times = failover(nodes[0], syscall.SIGKILL)
 	case "stop":
 		times = failover(nodes[0], syscall.SIGSTOP)
+	case "spread":
+		times = spread(nodes)
+	case "fanout":
+		times = fanOut(nodes)
+	case "beside":
+		times = beside(nodes)
 	case "create", "update":
 		times = objects(nodes, command == "update")
 	default:

@@ -94,7 +94,7 @@ enum KeySelection {
     /// Why no revert can go back to a state; nil if one can, or if the cluster does not tell. Without a
     /// moment, it is the present state after a deletion of these keys.
     func obstacle(toUndo moment: PastMoment?, with client: inout ClusterClient) -> String? {
-        let status = (try? client.send(.read(Array("/status".utf8)))).flatMap { JSONValue($0.body) }
+        let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
         if let cluster = status?["cluster"], cluster["format"]?["active"]?.number ?? 1 < 4 {
             return "a revert needs format 4, which is not active. See `rast status`."
         }

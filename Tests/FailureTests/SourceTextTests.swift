@@ -150,6 +150,7 @@ struct SourceTextTests {
             ("a = 1\n[db]\nb = 2", "TOML or INI"), ("\n[db]\nb = 2", "TOML or INI"), ("\n<a/>", "XML"),
             ("\n```yaml\na: 1\n```", "Markdown"),
             ("\nError: context deadline exceeded", "a program's message"),
+            ("\n404: Not Found", "a program's message"), ("\nfatal: bad revision", "a program's message"),
             ("{\n// c\n\"a\":1}", "no comments"), ("{\"a\":[1,\n]}", "no trailing comma"),
             ("{\"a\":{\"b\":1},\n\"a/b\":2}", "twice"), ("{\"a\":{\"b\":1},\n\"a\":{\"c\":1}}", "twice"),
             ("{\n\"a\":null}", "is null"), ("{\n\"\":1}", "empty"), ("{\"a\":1,\n}", "column 1"),

@@ -47,9 +47,7 @@ struct FormatGuess {
     func contents() throws(EntryError) -> SourceContents {
         let first = lines.first { _ in true } ?? ([], 1)
         if first.text.begins("```") { throw source.error("remove the fence of Markdown", line: first.number) }
-        if first.text.begins("rast: ", "curl: (", "Error: ", "HTTP/1.1 ", "HTTP/2 "),
-            !hasExtension("yaml", "yml")
-        {
+        if isMessage(first.text) {
             throw source.error(
                 "this looks like a program's message. If it is not, add --format", line: first.number)
         }
@@ -70,10 +68,23 @@ struct FormatGuess {
             return try variables(orElse: nil)
         }
         if hasExtension("toml", "ini") { return try variables(orElse: hasExtension("toml") ? .toml : .ini) }
-        if Self.isYAML(first.text), !hasOnlyDottedNames || !lines.contains(where: Self.isAssignment) {
+        let opensBlock = first.text.split(separator: 0x20).last?.begins("|", ">") == true
+        if Self.isYAML(first.text),
+            opensBlock || !hasOnlyDottedNames || !lines.contains(where: Self.isAssignment)
+        {
             return try source.contents(as: .yaml)
         }
         return try variablesOrProperties()
+    }
+
+    /// Whether the first line is an error that was saved or piped instead of a file. It would be valid YAML.
+    private func isMessage(_ text: ArraySlice<UInt8>) -> Bool {
+        let status = text.prefix { $0 &- 0x30 < 10 }
+        if status.count == 3, text.begins("4", "5"), text.dropFirst(3).begins(": ") {
+            return Array(lines.prefix(2)).count == 1
+        }
+        return !hasExtension("yaml", "yml")
+            && text.begins("rast: ", "curl: (", "Error: ", "error: ", "fatal: ", "HTTP/1.1 ", "HTTP/2 ")
     }
 
     private func json() throws(EntryError) -> SourceContents {
@@ -118,7 +129,8 @@ struct FormatGuess {
         // The further lines of a quoted value are no evidence.
         let starts = env.map { Set($0.entries.map(\.line)) }
         let hasEscapes = lines.contains { starts?.contains($0.number) != false && Self.hasJavaEscape($0) }
-        if hasEscapes && hasLowerCase || env == nil && hasOnlyDottedNames {
+        let hasQuotes = lines.contains { $0.text.drop { $0 != 0x3D }.begins("='", "=\"") }
+        if hasEscapes && hasLowerCase && (env == nil || !hasQuotes) || env == nil && hasOnlyDottedNames {
             properties.warnings.append(
                 "\(source.name) is read as Java's .properties. --format names another format.")
             return properties

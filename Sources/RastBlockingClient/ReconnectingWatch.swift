@@ -43,8 +43,8 @@ public struct ReconnectingWatch {
     public var comparesClusters = false
     /// Is called before the watch starts again.
     public var onRestart: (WatchRestart) -> Void = { _ in }
-    /// If it is set, a watch that has begun outlasts outages, and turns to other members of the cluster. It
-    /// is called with each error, and with nil when the watch has a node again.
+    /// If it is set, a watch that has begun turns to other members of the cluster. It is called with each
+    /// error, and with nil when the watch has a node again.
     public var onOutage: ((ClientError?) -> Void)?
     private let members: MemberNotes
     private var hasBegun = false
@@ -83,8 +83,10 @@ public struct ReconnectingWatch {
                 return try follow(&agreement, body)
             } catch {
                 guard hasBegun, let onOutage else { throw error }
+                let usable = members.known.usableEndpoints()
+                guard !usable.allSatisfy(endpoints.contains) else { throw error }
                 onOutage(error)
-                (endpoints, first) = (members.known.usableEndpoints(), 0)
+                (endpoints, first) = (usable, 0)
                 sleep(until: MonotonicTime.now.advanced(by: Self.reconnectDelayNanoseconds))
             }
         }

@@ -89,7 +89,7 @@ struct WatchCommand: ParsableCommand {
         var outage = OutageReport()
         watch.onOutage = { error in
             guard let error else { return outage.succeeded("the watch continues.") }
-            outage.failed("the watch has no node, and rast keeps trying: \(error)")
+            outage.failed("the watch has no node, and turns to other members: \(error)")
         }
         var left = count ?? .max
         var errorText: (any Error)?

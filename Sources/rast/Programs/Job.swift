@@ -181,7 +181,9 @@ struct Job: Sendable {
         // No shell controls the group of a session's leader, so Linux discards Ctrl-Z for it. Here it has
         // not, because the command's parent is in another group.
         if signal == SIGTSTP, let group = signals.group, group == getsid(0) {
-            kill(-group, SIGCONT)
+            // For the group of process 1, `kill` has no name: -1 means all processes.
+            let members = group > 1 ? [-group] : (ProcessTree.descendants { $0.group == 1 } ?? []).map(\.id)
+            for member in members { kill(member, SIGCONT) }
             if let command, !isInJobGroup(command) { kill(command, SIGCONT) }
             return
         }

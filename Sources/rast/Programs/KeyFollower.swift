@@ -75,6 +75,9 @@ final class KeyFollower: Sendable {
         }
     }
 
+    /// The nodes that it uses since its last ``refresh()``.
+    var endpoints: [Endpoint] { source.withLock { $0.client.endpoints } }
+
     /// When the changed keys will have settled; nil if no change is waiting.
     var settlesAt: UInt64? { state.withLock { settlingTime(of: $0) } }
 
@@ -141,7 +144,7 @@ final class KeyFollower: Sendable {
 
 /// A client that names the cluster of each state, and turns to other members if its endpoints fail.
 private struct KeySource: Sendable {
-    private var client: ClusterClient
+    private(set) var client: ClusterClient
     private var members: KnownMembers
 
     init(client: ClusterClient) {

@@ -55,6 +55,8 @@ final class RestartTurns {
         } catch {
             if !(error is TurnCancelled) {
                 outage.failed("\(service.runner.name) cannot take its turn, and rast keeps trying: \(error)")
+                try? service.follower.refresh()
+                client.endpoints = service.follower.endpoints
             }
             holder.release()
             service.runner.wait(until: bootNanoseconds() + Self.retryNanoseconds)

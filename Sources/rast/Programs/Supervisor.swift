@@ -30,6 +30,8 @@ struct Supervisor {
         let witness = try fork(named: "signal-witness")
         if witness == 0 {
             toWitness.close()
+            // So `killall PATH` does not find it, unless root runs that. It would mean "all have the signal".
+            rast_forbid_core_dump()
             while !witnessEnd.isClosed { _ = report(signals, to: &witnessEnd, exceptFrom: nil) }
             _exit(0)
         }

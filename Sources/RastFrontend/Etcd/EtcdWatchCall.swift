@@ -210,9 +210,9 @@ private final class EtcdWatcher: EventReceiver {
         createdAt = call.service.revision
         reported = request.lastOmitted(
             at: createdAt, floor: call.service.historyFloor, isCompacted: call.service.isCompacted)
-        // Over gRPC, the revisions before its creation share their messages, as in etcd.
+        // Over gRPC, the revisions that wait for it share a message, as for a watcher of etcd that is behind.
         let grouping = EventGrouping.revisions(
-            joinedThrough: call.isDuplex ? createdAt : Revision(0),
+            areJoined: call.isDuplex,
             fragmentBytes: request.mayFragment ? EtcdWatch.fragmentBytesMax : .max)
         let delivery = EventDelivery(
             receiver: self,

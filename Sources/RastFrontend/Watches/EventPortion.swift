@@ -12,13 +12,13 @@ protocol EventCoding: Sendable {
 }
 
 /// The events that a subscriber gets at a time.
-enum EventGrouping {
+enum EventGrouping: Equatable {
     /// Any number of them.
     case any
     case single
-    /// All events of a revision. Small revisions up to `joinedThrough` are joined, and one of more than
-    /// `fragmentBytes` is split.
-    case revisions(joinedThrough: Revision, fragmentBytes: Int)
+    /// All events of a revision. Small revisions may be joined, and one of more than `fragmentBytes` is
+    /// split.
+    case revisions(areJoined: Bool, fragmentBytes: Int)
 }
 
 /// An event that has subscribers. It is encoded once for each coding, when the first of them needs that.

@@ -94,7 +94,7 @@ final class Subscription {
                 end += 1
             }
             return portion(upTo: end, isMessage: false, isLarge: false)
-        case .revisions(let joinedThrough, let fragmentBytes):
+        case .revisions(let areJoined, let fragmentBytes):
             (end, bytes) = (first, 0)
             repeat {
                 let revision = backlog[end].event.revision
@@ -103,7 +103,7 @@ final class Subscription {
                 if delivery.needsPrevious, events.contains(where: { $0.event.lacksPrevious }) { break }
                 if end > first, bytes + count >= LargePortion.bytesMin { break }
                 (end, bytes) = (events.endIndex, bytes + count)
-            } while end < backlog.endIndex && backlog[end].event.revision <= joinedThrough
+            } while areJoined && end < backlog.endIndex
             if end == first { return nil }
             while bytes > fragmentBytes, end > first + 1 {
                 end -= 1

@@ -136,23 +136,19 @@ extension WatchHub {
         of subscription: Subscription, _ delivery: EventDelivery, _ time: ClusterTime
     ) -> EventPortion? {
         let backlog = subscription.backlog
-        guard case .any = delivery.grouping, backlog.count > 1 else {
-            var portion = subscription.nextPortion(delivery)
-            if let small = portion, !small.isLarge {
-                portion?.bytes = small.encoded(in: delivery.coding, now: time)
-            }
-            return portion
-        }
-        let coding = delivery.coding.number
-        if let last = lastPortion, last.topic === subscription.topic, last.coding == coding,
-            last.backlogCount == backlog.count, last.portion.events.first === backlog.first,
-            last.portion.events.startIndex == backlog.startIndex
+        let isShared = backlog.count > 1 && delivery.grouping != .single
+        let coding = isShared ? 2 * delivery.coding.number + (delivery.needsPrevious ? 1 : 0) : 0
+        // Of two backlogs with the same ends, one is a part of the other.
+        if isShared, let last = lastPortion, last.topic === subscription.topic, last.coding == coding,
+            last.backlog.indices == backlog.indices, last.backlog.first === backlog.first,
+            last.backlog.last === backlog.last
         {
             return last.portion
         }
         guard var portion = subscription.nextPortion(delivery) else { return nil }
-        if !portion.isLarge { portion.bytes = portion.encoded(in: delivery.coding, now: time) }
-        lastPortion = (portion, subscription.topic, coding, backlog.count)
+        if portion.isLarge { return portion }
+        portion.bytes = portion.encoded(in: delivery.coding, now: time)
+        if isShared { lastPortion = (portion, subscription.topic, coding, backlog) }
         return portion
     }
 

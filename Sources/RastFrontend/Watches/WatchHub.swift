@@ -20,8 +20,8 @@ final class WatchHub {
     var expiring: Deque<(subscription: Subscription, at: UInt64)> = []
     /// The waiters with unflushed events of the present slice.
     @safe @exclusivity(unchecked) var unflushed: [Waiter] = []
-    /// The last portion of any number of events. The next subscriber of its topic mostly needs the same.
-    var lastPortion: (portion: EventPortion, topic: Topic, coding: Int, backlogCount: Int)?
+    /// The last small portion of a longer backlog. The next subscriber of its topic mostly needs the same.
+    var lastPortion: (portion: EventPortion, topic: Topic, coding: Int, backlog: ArraySlice<MatchedEvent>)?
     var health = StreamHealth()
 
     /// Subscriptions refer to their topics and waiters, and these to them.

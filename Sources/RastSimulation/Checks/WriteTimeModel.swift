@@ -73,6 +73,13 @@ struct WriteTimeModel {
         return wasClockBehind || isRepeated(UInt64(time))
     }
 
+    /// Whether a clock has gone back so far that this point, the time of a version, lies in its future.
+    func hasBecomeFuture(_ point: PastPoint) -> Bool {
+        guard case .time(let time) = point else { return false }
+        let second = UInt64(time) / 1_000
+        return repeated.contains { second > $0.lowerBound / 1_000 + 5 && second <= $0.upperBound / 1_000 }
+    }
+
     /// Whether a write after this point precedes one before it, so that the point names no state.
     func isAmbiguous(_ point: PastPoint, latest: Revision) -> Bool {
         guard case .time(let time) = point else { return false }

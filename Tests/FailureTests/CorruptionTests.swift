@@ -87,7 +87,8 @@ extension Failures {
                 // Longer than an election takes.
                 let isServed = Clock.poll(seconds: 4, every: 100_000) {
                     cluster.ids.contains { cluster.isReady($0) }
-                        || cluster.follow(.put(cluster.url(3, "/kv/a?timeout=300ms"), "1")).status < 300
+                        || (200..<300).contains(
+                            cluster.follow(.put(cluster.url(3, "/kv/a?timeout=300ms"), "1")).status)
                 }
                 try #require(!isServed, "a majority of corrupted nodes serves requests")
                 let refusal = cluster.ask(.put(cluster.url(1, "/kv/a"), "1"))

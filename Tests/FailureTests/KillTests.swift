@@ -43,13 +43,15 @@ extension Failures {
         @Test("a killed leader is replaced without an election timeout, in one term")
         func withoutTimeout() throws {
             try withCluster(electionTimeout: "60s") { cluster in
-                try cluster.store(1, "before")
-                try #require(try cluster.newLeader() == 1)
-                let term = try #require(cluster.status(2, "cluster", "term") as? Int)
-                cluster.kill(1)
-                try cluster.store(3, "after?redirect=no")
-                #expect(cluster.status(3, "cluster", "term") as? Int == term + 1)
-                #expect(cluster.logs(2, "leader 1 has closed its connections, and refuses new ones"))
+                let leader = try cluster.newLeader()
+                let followers = cluster.ids.filter { $0 != leader }
+                for id in followers { try cluster.store(id, "before?redirect=no") }
+                let term = try #require(cluster.status(leader, "cluster", "term") as? Int)
+                cluster.kill(leader)
+                try cluster.store(followers[1], "after?redirect=no")
+                #expect(cluster.status(followers[1], "cluster", "term") as? Int == term + 1)
+                let evidence = "leader \(leader) has closed its connections, and refuses new ones"
+                #expect(cluster.logs(followers[0], evidence))
             }
         }
 

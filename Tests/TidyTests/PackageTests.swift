@@ -116,6 +116,7 @@ struct PackageTests {
     func leaks() {
         let harmless: Set = [
             "security?.token", "key?.key", "stream?.end", "stream?.owesHead", "stream?.isBlocked",
+            "probe?.nextAttemptAt", "probe?.isRefused",
         ]
         expectNone(Rules.leakingAssignments(sources, except: harmless))
     }

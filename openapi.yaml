@@ -373,10 +373,10 @@ paths:
                   value:
                     changes:
                       - { revision: 3, time: '2027-01-04T09:31:12Z', put: 0, deleted: 1, keys: [app/a] }
+                      - { revision: 2, time: '2027-01-04T09:30:05Z', put: 1, deleted: 0, keys: [app/a] }
                     earliest:
                       revert: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no states from before it was created, restored or upgraded.' }
                       read: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no states from before it was created, restored or upgraded.' }
-                      - { revision: 2, time: '2027-01-04T09:30:05Z', put: 1, deleted: 0, keys: [app/a] }
             application/x-ndjson:
               schema: { type: string }
               example: |

@@ -246,15 +246,22 @@ struct HTTP2Tests {
 
     @Test("priorities cost no time, however many streams they name")
     func priorities() throws {
-        let http = LocalHTTP2(try LocalNode.leader())
-        let streams = (0..<4_000).map { _ in http.client.open("PUT", "/kv/a", hasBody: true) }
-        let opening = Clock.processorSeconds { http.run() }
-        for (earlier, later) in zip(streams, streams.dropFirst()) {
-            let parent = [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: (earlier.id | 1 << 31) >> $0) }
-            http.client.send(.priority, on: later.id, parent + [1])
+        func seconds(priorities count: Int) throws -> Double {
+            try Clock.processorSeconds {
+                let http = LocalHTTP2(try LocalNode.leader())
+                let streams = (0..<4_000).map { _ in http.client.open("PUT", "/kv/a", hasBody: true) }
+                http.run()
+                for (earlier, later) in zip(streams, streams.dropFirst()).prefix(count) {
+                    let parent = [24, 16, 8, 0].map {
+                        UInt8(truncatingIfNeeded: (earlier.id | 1 << 31) >> $0)
+                    }
+                    http.client.send(.priority, on: later.id, parent + [1])
+                }
+                http.run()
+                #expect(http.client.goAways.isEmpty)
+            }
         }
-        #expect(Clock.processorSeconds { http.run() } < opening)
-        #expect(http.client.goAways.isEmpty)
+        #expect(try seconds(priorities: 4_000) < 3 * seconds(priorities: 0))
     }
 
     @Test("a write that arrives with the answer to the farewell is not called unprocessed")

@@ -73,7 +73,8 @@ struct SignalCollector: Sendable {
     }
 
     private mutating func note(_ signal: Int32, _ change: (inout SignalArrival) -> Void) {
-        // As in the kernel, which may have discarded them at the witness. They would stop the command again.
+        // Each discards the other in the kernel, maybe only at the witness. The command would get it twice.
+        if Signals.suspending.contains(signal) { arrivals.removeAll { $0.signal == SIGCONT } }
         if signal == SIGCONT { arrivals.removeAll { Signals.suspending.contains($0.signal) } }
         let index = arrivals.firstIndex { $0.signal == signal } ?? arrivals.count
         if index == arrivals.count { arrivals.append(SignalArrival(signal: signal)) }

@@ -213,7 +213,7 @@ public struct JournalSettings: Hashable, Sendable {
     public var firstSegmentBytes: UInt64 = 4 << 20
     /// The number of bytes of the next segment that are prepared at a time. Batches wait for them.
     public var prepareBytes: UInt64 = 1 << 20
-    /// After a recent batch of this size, the next segment is allocated instead of written (decision 25).
+    /// After a recent batch of this size, the next segment is allocated instead of written (write-path.md).
     public var largeBatchBytes = 32 << 10
     /// The maximum total size of the former segments that wait for reuse.
     public var reusableBytesMax: UInt64 = 512 << 20

@@ -1,4 +1,4 @@
-// A real node whose large batches go to allocated blocks (decision 25).
+// A real node whose large batches go to allocated blocks (write-path.md).
 import Foundation
 import Testing
 

@@ -74,7 +74,7 @@ struct TimeBudget {
     static let sendingTime: UInt64 = 2_000_000
     private static let time: UInt64 = 10_000_000
     /// A client of HTTP/2 sends its next requests when it gets responses. If one iteration took all of them,
-    /// client, leader and disks would only take turns (decision 31).
+    /// client, leader and disks would only take turns (write-path.md).
     private static let streamRequestsMax = 128
     /// A request takes about three steps.
     private static let stepsPerCheck = 8

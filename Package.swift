@@ -47,6 +47,7 @@ let package = Package(
     name: "rast",
     products: [
         .executable(name: "rast", targets: ["rast"]),
+        .executable(name: "rast-simulate", targets: ["rast-simulate"]),
         .library(name: "RaftCore", targets: ["RaftCore"]),
         .library(name: "RastNode", targets: ["RastNode"]),
     ],
@@ -141,11 +142,17 @@ let package = Package(
         .executableTarget(
             name: "rast",
             dependencies: [
-                "RastServer", "RastBlockingClient", "RastLoad", "RastSimulation", "RastSnapshot",
+                "RastServer", "RastBlockingClient", "RastLoad", "RastSnapshot",
                 "RastJournal", "RastNetwork", "RastWire", "RastImport", "RastService", "RastJSON",
                 "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
+            ], swiftSettings: common, plugins: [commitStamp]),
+        .executableTarget(
+            name: "rast-simulate",
+            dependencies: [
+                "RastSimulation", "RastJSON",
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], swiftSettings: common, plugins: [commitStamp]),
         .plugin(name: "RastCommitStamp", capability: .buildTool(), path: "packaging/CommitStamp"),
         tests("Consensus", ["RaftCore"], exclude: ["Scenarios"], .optimised),

@@ -29,7 +29,7 @@ LABEL org.opencontainers.image.title="rast" \
     org.opencontainers.image.description="A small, replicated, strongly consistent key-value store over HTTP" \
     org.opencontainers.image.licenses="Apache-2.0"
 
-COPY --from=build /out/rast /usr/local/bin/rast
+COPY --from=build /out/ /usr/local/bin/
 # Client commands trust the public CAs unless they get --cacert. OpenSSL looks for them here.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /usr/lib/ssl/cert.pem
 

@@ -5,6 +5,7 @@ import pathlib
 import re
 import subprocess
 import sys
+from typing import Any
 
 FILES = {
     "/etc/rast/rast.json": "The options of rast.service.",
@@ -88,10 +89,16 @@ def page(path, command, version, date):
     return "\n".join(lines) + "\n"
 
 
+def described(*command: str) -> Any:
+    return json.loads(subprocess.check_output([*command, "--experimental-dump-help"]))["command"]
+
+
 def main(rast, folder, date):
     version = subprocess.check_output([rast, "--version"], text=True).split()[0]
-    waiting = [(["rast"], json.loads(subprocess.check_output([rast, "--experimental-dump-help"]))["command"])]
+    waiting = [(["rast"], described(rast))]
     for path, command in waiting:
+        if path == ["rast", "simulate"]:  # a program of its own, which alone knows its options
+            command = described(rast, "simulate")
         pathlib.Path(folder, "-".join(path) + ".1").write_text(page(path, command, version, date))
         waiting += [([*path, each["commandName"]], each) for each in subcommands(command)]
 

@@ -88,7 +88,7 @@ struct Rast: ParsableCommand {
                 name: "Testing",
                 subcommands: [
                     BenchCommand.self,
-                    SimulateCommand.self,
+                    SimulatorLauncher.self,
                 ]),
         ])
 
@@ -99,6 +99,7 @@ struct Rast: ParsableCommand {
     static func main() {
         do {
             var arguments = HelpText.replacingLongOption(in: words)
+            try SimulatorLauncher.launchIfNamed(in: arguments)
             if arguments.first == "serve" { arguments = try ServeOptions.completed(arguments) }
             arguments = try CommandLineWords.prepared(
                 arguments, commands: configuration.subcommands.compactMap { $0.configuration.commandName })

@@ -1,12 +1,14 @@
 // `rast simulate`: runs simulated clusters under injected faults, and checks their guarantees.
 internal import ArgumentParser
 internal import Glibc
+internal import RastJSON
 internal import RastSimulation
 internal import Synchronization
 
 struct SimulateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulate",
+        _superCommandName: "rast",
         abstract: "Test simulated clusters under faults.",
         discussion: """
             Runs a cluster in one thread, with the production code for members, logs and messages. A run \
@@ -20,7 +22,8 @@ struct SimulateCommand: ParsableCommand {
               rast simulate --seed 42 --nodes 3 --trace  print every event of one run
               rast simulate --seed 42 --shrink           find a shorter run that fails
               rast simulate --seeds 100 --fault syncFailed --fault powerLost
-            """)
+            """,
+        version: "commit \(buildCommit)")
 
     @Option(help: "The first seed.")
     var seed: UInt64 = 1
@@ -62,10 +65,16 @@ struct SimulateCommand: ParsableCommand {
     @Flag(help: "Print the hash of each trace. It is equal in every process.")
     var traceHash = false
 
+    enum SummaryFormat: String, ExpressibleByArgument, CaseIterable { case text, json }
+
+    @Option(name: .shortAndLong, help: "The format of hashes and totals.")
+    var output = SummaryFormat.text
+
     private static let bugs = InjectedBug.allCases.map(\.rawValue).joined(separator: ", ")
     private static let faults = Fault.injected.map { "\($0)" }.joined(separator: ", ")
 
     func validate() throws {
+        if trace, output == .json { throw ValidationError("--trace prints only text, not --output json") }
         if let nodes, !(1...9).contains(nodes) {
             throw ValidationError("--nodes expects 1 to 9, not \(nodes)")
         }
@@ -91,7 +100,7 @@ struct SimulateCommand: ParsableCommand {
             if isTerminal, !trace { say("\r\u{1B}[K\(summary.progress(of: seeds))") }
             let report = plan.run(onLine: trace ? { say($0 + "\n", on: STDOUT_FILENO) } : nil)
             summary.add(report)
-            if traceHash { print("seed \(seed) nodes \(plan.nodes) trace \(hexadecimal(report.traceHash))") }
+            if traceHash { print(hashLine(of: report)) }
             guard let violation = report.violation else { continue }
             if isTerminal { say("\r\u{1B}[K") }
             say(Self.failureReport(of: violation, in: report))
@@ -99,7 +108,7 @@ struct SimulateCommand: ParsableCommand {
             if untilFailure { break }
         }
         if isTerminal { say("\r\u{1B}[K") }
-        print(summary.text)
+        print(output == .json ? summary.json : summary.text)
         if !summary.failed.isEmpty { throw ExitCode.failure }
     }
 
@@ -139,9 +148,18 @@ struct SimulateCommand: ParsableCommand {
         say("shorter:\n" + Self.failureReport(of: violation, in: shorter))
     }
 
-    private func hexadecimal(_ number: UInt64) -> String {
-        let digits = String(number, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
+    private func hashLine(of report: SimulationReport) -> String {
+        let digits = String(report.traceHash, radix: 16)
+        let hash = String(repeating: "0", count: 16 - digits.count) + digits
+        guard output == .json else {
+            return "seed \(report.plan.seed) nodes \(report.plan.nodes) trace \(hash)"
+        }
+        let line = JSONWriter.object {
+            $0.field("seed", report.plan.seed)
+            $0.field("nodes", report.plan.nodes)
+            $0.field("trace", hash)
+        }
+        return String(decoding: line, as: UTF8.self)
     }
 }
 
@@ -192,6 +210,23 @@ private struct Summary {
             + "\(speed) a second; \(faults.reduce(0, +)) faults"
     }
 
+    var json: String {
+        let line = JSONWriter.object { json in
+            json.field("runs", runs)
+            json.array("failed_seeds", failed) { $0.field(nil, $1) }
+            json.field("simulated_seconds", milliseconds / 1_000)
+            json.field("events", events)
+            json.field("committed_entries", committed)
+            json.field("requests", calls)
+            json.field("inconclusive_searches", undecided)
+            json.objects("faults", Array(Fault.allCases)) { entry, fault in
+                entry.field("name", "\(fault)")
+                entry.field("count", faults[fault.rawValue])
+            }
+        }
+        return String(decoding: line, as: UTF8.self)
+    }
+
     var text: String {
         var lines = [
             "\(runs) runs, \(failed.count) failed; \(milliseconds / 1_000) simulated s, \(speed) a second",
@@ -215,9 +250,6 @@ private struct Summary {
         return lines.joined(separator: "\n")
     }
 }
-
-/// Writes text without buffering, so that nothing is lost if a run traps.
-private func say(_ text: String, on descriptor: Int32 = STDERR_FILENO) { writeText(text, to: descriptor) }
 
 /// The seed of the current run, for ``printSeedOnTrap()``.
 private let currentSeed = Atomic<UInt64>(0)

@@ -1443,7 +1443,7 @@ paths:
       responses:
         '200':
           description: rast's own version is in `/status`.
-          content: { application/json: { schema: { type: object }, example: { etcdserver: '3.5.16', etcdcluster: '3.5.0' } } }
+          content: { application/json: { schema: { type: object }, example: { etcdserver: '3.5.30', etcdcluster: '3.5.0' } } }
     head: *headOfText
   /health:
     get:

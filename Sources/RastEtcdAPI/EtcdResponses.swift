@@ -65,14 +65,10 @@ public struct EtcdResponses: Equatable, Sendable {
         EtcdWriter.message(.protobuf) { $0.field(1, "status", isServing ? 1 : 2) }
     }
 
-    /// The release of etcd whose answers are matched. Clients choose their paths by it. From 3.5.13 on,
-    /// Kubernetes relies on requests for progress.
-    private static let serverVersion = "3.5.16"
-
-    public static var version: [UInt8] {
+    public static func version(_ server: String, cluster: String) -> [UInt8] {
         EtcdWriter.message(.json) {
-            $0.field(1, "etcdserver", text: serverVersion)
-            $0.field(2, "etcdcluster", text: "3.5.0")
+            $0.field(1, "etcdserver", text: server)
+            $0.field(2, "etcdcluster", text: cluster)
         }
     }
 
@@ -131,11 +127,11 @@ public struct EtcdResponses: Equatable, Sendable {
         }
     }
 
-    public func status(_ status: Status) -> [UInt8] {
+    public func status(_ status: Status, version: String) -> [UInt8] {
         // An empty database of etcd has a size too, and clients expect the fields.
         let bytes = max(status.memoryBytes ?? 0, 1)
         return message {
-            $0.field(2, "version", text: Self.serverVersion)
+            $0.field(2, "version", text: version)
             $0.field(3, "dbSize", bytes)
             $0.field(4, "leader", status.leader?.id ?? 0)
             $0.field(5, "raftIndex", status.commitIndex)

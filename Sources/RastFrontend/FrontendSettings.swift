@@ -38,6 +38,7 @@ public struct FrontendSettings: Sendable {
     /// Whether every port serves etcd's API. Otherwise only ``etcdPort`` does.
     public var servesEtcdEverywhere = true
     public var etcdPort: UInt16?
+    public var etcdVersion = EtcdVersion()
     public var access = AccessSettings()
 
     /// The connections beyond ``connectionsMax``, which serve peers and probes.

@@ -58,7 +58,7 @@ struct GRPCTests {
         ]
         let stream = http.client.open(fields, hasBody: true)
         http.client.send([0, 0, 0, 0, 0], on: stream, isLast: true)
-        #expect(try http.send([], on: stream).map { $0.text(2) } == ["3.5.16"])
+        #expect(try http.send([], on: stream).map { $0.text(2) } == ["3.5.30"])
     }
 
     @Test("watches are created and canceled at any time, also after the client's half of the stream")

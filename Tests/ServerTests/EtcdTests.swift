@@ -147,9 +147,12 @@ extension TestClient {
         let port = try TestCluster.freePorts(1)[0]
         let node = try TestNode([
             "--etcd-api", "no", "--etcd-listen", "127.0.0.1:\(port)", "--hold-format", "2",
+            "--etcd-version", "3.6.7",
         ])
         let (normal, etcd) = (try TestClient(node.port), try TestClient(port))
         #expect(try normal.ask("GET", "/version").status == 404)
+        #expect(try etcd.ask("GET", "/version").text == #"{"etcdserver":"3.6.7","etcdcluster":"3.6.0"}"#)
+        #expect(try etcd.call("maintenance/status", "{}").text.contains(#""version":"3.6.7""#))
         #expect(try etcd.ask("GET", "/health").text == #"{"health":"true"}"#)
         #expect(try etcd.ask("POST", "/v3alpha/cluster/member/list", []).text.contains(#":\#(port)"]"#))
         #expect(try etcd.ask("GET", "/v3/kv/range").status == 405)

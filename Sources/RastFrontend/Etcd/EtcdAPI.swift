@@ -11,7 +11,9 @@ enum EtcdAPI {
     static func begin(_ call: borrowing CallContext) {
         guard let procedure = call.request.etcdCall else {
             guard call.request.route == .health else {
-                return call.respond(Response(message: EtcdResponses.version))
+                let version = call.settings.etcdVersion
+                return call.respond(
+                    Response(message: EtcdResponses.version(version.description, cluster: version.ofCluster)))
             }
             return start(EtcdHealthCheck(), call)
         }

@@ -83,7 +83,7 @@ final class EtcdUnaryCall: CallHandler {
                 switch procedure {
                 case .members: header.members(call.host.etcdMembers(status.members))
                 case .alarm: header.alarms(status)
-                default: header.status(status)
+                default: header.status(status, version: call.settings.etcdVersion.description)
                 }
             call.respond(Response(message: message))
         case .leaderResponse(let response):

@@ -1,5 +1,6 @@
-// The ports of etcd's API.
+// The ports and the version of etcd's API.
 internal import RastAPI
+internal import RastFrontend
 public import RastNetwork
 
 /// Where a node serves etcd's API.
@@ -8,6 +9,18 @@ public struct EtcdSettings: Hashable, Sendable {
     public var isOnNormalPort = true
     /// A further address, which always has it.
     public var listen: HostPort?
+    var version = EtcdVersion()
+
+    public static let defaultVersion = EtcdVersion().description
+
+    public mutating func setVersion(_ text: String) throws(UsageError) {
+        guard let parsed = EtcdVersion(text) else {
+            throw UsageError(
+                "--etcd-version expects X.Y.Z from 3.0.0 on, such as \(Self.defaultVersion), not \"\(text)\"."
+            )
+        }
+        version = parsed
+    }
 
     /// The members with the URLs at which etcd's clients reach them.
     ///

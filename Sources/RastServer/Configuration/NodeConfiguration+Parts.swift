@@ -42,6 +42,7 @@ extension NodeConfiguration {
         (settings.headTime, settings.idleTime) = (headTime, idleTime)
         (settings.mayRedirect, settings.originPolicy, settings.http2) = (mayRedirect, acceptedPlaces, http2)
         (settings.servesEtcdEverywhere, settings.etcdPort) = (etcd.isOnNormalPort, etcd.listen?.port)
+        settings.etcdVersion = etcd.version
         settings.access.requiresTLS = security.requiresTLS
         settings.access.verifiesClients = security.clientTLS.authority != nil
         settings.access.areMetricsOpen = security.areMetricsOpen

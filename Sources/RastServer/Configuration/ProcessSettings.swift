@@ -72,6 +72,7 @@ extension NodeConfiguration {
         Flag("--listen", \.listen),
         Flag("--http2", \.http2),
         Flag("--etcd-api", \.etcd.isOnNormalPort),
+        Flag("--etcd-version", \.etcd.version),
         Flag("--etcd-listen", \.etcd.listen),
         Flag("--advertise", \.advertise),
         Flag("--peers", \.peers),

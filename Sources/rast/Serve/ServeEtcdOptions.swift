@@ -7,11 +7,14 @@ struct ServeEtcdOptions: ParsableArguments {
     var etcdApi = "yes"
     @Option(help: .value("address", "A further address that serves it, such as :2379."))
     var etcdListen: String?
+    @Option(help: .value("x.y.z", "The version that it reports, for installers that check it."))
+    var etcdVersion = EtcdSettings.defaultVersion
 
     func apply(to settings: inout EtcdSettings) throws(UsageError) {
         settings.isOnNormalPort = try isOn(etcdApi, for: "--etcd-api")
         if let etcdListen {
             settings.listen = try ServeCommand.listenAddress(etcdListen, for: "--etcd-listen")
         }
+        try settings.setVersion(etcdVersion)
     }
 }

@@ -15,7 +15,7 @@ from client_load import Load
 from cluster import ENVIRONMENT, SMALL_FILES, Cluster, Secrets, free_ports, wait_until
 from proxies import certificate, start_caddy, start_haproxy, start_nginx
 
-CLIENTS = ["curl", "requests", "httpx", "urllib", "node", "java", "browser"]
+CLIENTS = ["curl", "requests", "httpx", "urllib", "grpc", "node", "java", "browser"]
 WAYS = ["leader", "follower", "nginx", "nginx-default", "haproxy", "haproxy-leader", "caddy"]
 STEPS = {name: ["write", "stream", "read", "list", "watch"] for name in CLIENTS}
 STEPS["node"] = [*STEPS["node"], "events"]
@@ -29,6 +29,7 @@ ONLY_HTTP2 = ("Failed to fetch", "browsers stream request bodies only over HTTP/
 OTHER_HOST = ("403", "nginx replaces Host by default, so a page has another origin: docs/operations/proxies.md")
 OWN_ERROR = ("given up", "nginx answers 502 by default if no node runs, and EventSource never reconnects after it")
 REFUSED = ("not tried", "the EventSource of Node 20 and 22 stops after a refused connection; 24 works")
+NO_HTTP2 = ("UNAVAILABLE", "gRPC needs `grpc_pass`")
 IMPOSSIBLE = {
     ("browser", "leader", "stream"): ONLY_HTTP2,
     ("browser", "follower", "stream"): ONLY_HTTP2,
@@ -37,7 +38,7 @@ IMPOSSIBLE = {
     ("browser", "nginx-default", "dashboard"): ("Origin", OTHER_HOST[1]),
     ("browser", "nginx-default", "restart"): OWN_ERROR,
     ("node", "nginx-default", "restart"): OWN_ERROR,
-}
+} | {("grpc", "nginx-default", step): NO_HTTP2 for step in [*STEPS["grpc"], "idle"]}
 
 # command, Debian package, clients and ways that need it
 NEEDS = [
@@ -102,7 +103,8 @@ def commands(scratch):
     here = pathlib.Path(__file__).parent / "clients"
     java = ["java", f"-Djavax.net.ssl.trustStore={scratch}/trust.p12", "-Djavax.net.ssl.trustStorePassword=changeit",
             "-cp", scratch, "JavaClient"]
-    python = {name: [sys.executable, "-B", here / f"python-{name}.py"] for name in ["requests", "httpx", "urllib"]}
+    python = {name: [sys.executable, "-B", here / f"python-{name}.py"]
+              for name in ["requests", "httpx", "urllib", "grpc"]}
     return python | {
         "curl": [here / "curl"],
         "node": ["node", "--no-warnings", "--experimental-eventsource", here / "node.mjs"],
@@ -295,8 +297,13 @@ def main():
             results[name, way] = {step: found.get(step, error) for step in steps[name]}
             print(".", end="", file=sys.stderr, flush=True)
 
+        idle = {way: start(clients["grpc"], urls[way][0], f"idle/{way}/", environment, "idle")
+                for way in ways if "grpc" in clients and not secrets}
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             list(pool.map(lambda each: attempt(*each), [(name, way) for name in names for way in ways]))
+        for way, process in idle.items():
+            found, error = output_of(process, 120)
+            results["grpc", way]["idle"] = found.get("idle", error)
         print("" if secrets else " restarting the nodes …", file=sys.stderr)
         restarts, failures = ({}, {}) if secrets else try_restart(clients, urls, clusters, environment)
         for each, result in restarts.items():

@@ -37,4 +37,4 @@ def run(**steps):
             step()
             print(name, "ok", flush=True)
         except Exception as error:
-            print(name, f"{type(error).__name__}: {error}".splitlines()[0][:300], flush=True)
+            print(name, " ".join(f"{type(error).__name__}: {error}".split())[:300], flush=True)

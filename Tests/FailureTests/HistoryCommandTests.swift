@@ -130,10 +130,45 @@ extension Failures {
             }
         }
 
+        @Test(
+            "the dry run of an import says what no revert can undo",
+            arguments: [
+                ("--versions-bytes 1000 --history-bytes 1000", "too large to undo"),
+                ("--hold-format 3", "cannot be undone: a revert needs format 4"),
+            ])
+        func noImportUndo(flags: String, warning: String) throws {
+            let shell = try session(flags)
+            try shell.run("seq 1000 | rast put app/old; mkdir new; echo 2 >new/b")
+            try shell.run("rast import new --prefix app/ --prune --dry-run", 0, warning)
+        }
+
+        @Test("an undo that could not be tried is not promised")
+        func untriedUndo() throws {
+            let shell = try session("--tokens tokens")
+            shell.profile += "; export RAST_TOKEN=$(cat 'my token')"
+            try shell.run("rast token create writer --grant a/:w --to writer && rast put a/b 1")
+            let text = try shell.run(
+                "rast delete --prefix a/ --token-file writer", 0, "not known whether", "may not read",
+                "--dry-run --to"
+            )
+            #expect(!text.contains("to undo this"))
+        }
+
+        @Test("a transaction that changes several keys prints the command that undoes it")
+        func transactionUndo() throws {
+            let shell = try session()
+            let one = #"{"then":[{"put":{"key":"a/b/1","value":"x"}},{"delete":{"prefix":"none/"}}]}"#
+            #expect(try shell.run("rast txn - <<<'\(one)'") == "2\n")
+            let two =
+                #"{"then":[{"delete":{"prefix":"a/b/"}},{"add":{"key":"a/n","by":1}},{"get":{"key":"z"}}]}"#
+            try shell.run("rast txn - <<<'\(two)'", 0, "to undo this: rast revert --prefix a/ --to 2\n")
+        }
+
         @Test("an import prints the command that undoes it, and an export has a past state")
         func importUndo() throws {
             let shell = try session()
             try shell.run("rast put app/old 1; mkdir new; echo 2 >new/b")
+            #expect(try !shell.run("rast import new --prefix app/ --prune --dry-run").contains("undo"))
             try shell.run("rast import new --prefix app/ --prune", 0, "rast revert --prefix app/ --to 2")
             #expect(try shell.run("rast export app/ --at 2 --format env") == "old='1'\n")
             try shell.run("rast export app/ --at 2001-01-01", 1, "earliest state that works is revision 1")

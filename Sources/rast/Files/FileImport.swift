@@ -102,6 +102,12 @@ struct FileImport: ParsableArguments {
             }
         }
         try carryOut(plan, in: &store)
+        if dryRun, !plan.changes.isEmpty, prune || plan.changes.count > 1 {
+            var client = try options.client()
+            KeySelection(folderOf: plan.changes.map(\.entry.key), below: target).warnOfChange(
+                of: plan.changes.count, replacesValues: plan.changes.contains { $0.kind != .add },
+                with: &client)
+        }
         if exitCode, !plan.changes.isEmpty { throw ExitCode(1) }
     }
 

@@ -31,7 +31,10 @@ enum KeySelection {
         let shared = keys.reduce(first.count) { count, key in
             zip(first.prefix(count), key).prefix { $0 == $1 }.count
         }
-        let folder = first.prefix(shared).lastIndex(of: UInt8(ascii: "/")).map { Array(first[...$0]) } ?? []
+        // A command line has only text.
+        let text = zip(first.prefix(shared), String(decoding: first, as: UTF8.self).utf8).prefix { $0 == $1 }
+        let end = first.prefix(text.count).lastIndex(of: UInt8(ascii: "/"))
+        let folder = end.map { Array(first[...$0]) } ?? []
         self = .prefix(folder.count > prefix.count ? folder : prefix)
     }
 
@@ -89,45 +92,6 @@ enum KeySelection {
                 "afterDelete": flag(moment == nil),
             ]))
         return request
-    }
-
-    /// Why no revert can go back to a state; nil if one can, or if the cluster does not tell. Without a
-    /// moment, it is the present state after a deletion of these keys.
-    func obstacle(toUndo moment: PastMoment?, with client: inout ClusterClient) -> String? {
-        let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
-        if let cluster = status?["cluster"], cluster["format"]?["active"]?.number ?? 1 < 4 {
-            return "a revert needs format 4, which is not active. See `rast status`."
-        }
-        guard let response = try? client.send(revertRequest(to: moment, isDryRun: true)) else { return nil }
-        switch response.problem?.code {
-        case "compacted": return "the old values do not fit into the kept versions (--versions-bytes)."
-        case "too_many_keys":
-            return "one revert changes at most 100,000 keys. Smaller folders can be reverted."
-        case nil:
-            let plan = JSONValue(response.body)
-            let counts = ["restored", "deleted", "skipped"].map { plan?[$0]?.number ?? 0 }
-            return counts[0] == 0 && counts[1] == 0 && counts[2] > 0
-                ? "no revert restores locks, or keys with a TTL or lease." : nil
-        default: return nil
-        }
-    }
-
-    /// Prints the command that undoes the changes of these keys from a revision on, if a dry run of it works.
-    func printUndo(of revision: UInt64, _ cluster: ClientOptions, with client: inout ClusterClient) {
-        if let obstacle = obstacle(toUndo: .revision(max(revision, 2) - 1), with: &client) {
-            return printError("this cannot be undone: \(obstacle)")
-        }
-        let credentials = cluster.credentials
-        let given: KeyValuePairs = [
-            "--endpoints": cluster.endpoints, "--token-file": credentials.tokenFile,
-            "--cacert": credentials.cacert, "--cert": credentials.cert, "--cert-key": credentials.certKey,
-            // The user may switch to another context before pasting the command.
-            "--context": (try? credentials.context(for: cluster.endpoints))?.name,
-        ]
-        let options = given.flatMap { name, value -> [String] in
-            value.map { $0.hasPrefix("-") ? ["\(name)=\($0)"] : [name, $0] } ?? []
-        }
-        printError("to undo this: \(command("revert", ["--to", "\(max(revision, 2) - 1)"] + options))")
     }
 
     /// Quotes a word for a shell. Characters that a terminal would interpret need the form `$'\n'`.

@@ -142,9 +142,7 @@ struct DeleteCommand: ParsableCommand {
         } while cursor != nil
         let warning = expiring > 0 ? ", \(expiring) with a TTL or lease, which no revert restores" : ""
         printError("would delete \(keyCount(count))\(warning). Nothing was changed.")
-        if count > expiring, let obstacle = KeySelection.prefix(prefix).obstacle(toUndo: nil, with: &client) {
-            printError("that cannot be undone: \(obstacle)")
-        }
+        if count > expiring { KeySelection.prefix(prefix).warnOfDelete(with: &client) }
     }
 
     private func deleteAll(

@@ -66,6 +66,7 @@ struct ImportCommand: ParsableCommand {
             let importer = try Importer(
                 from: etcd, to: rast, replaces: source.replace, skipsOversized: source.skipOversized,
                 report: progress.show)
+            printError("this cannot be undone: an import from etcd ends the past of the keys that it writes.")
             if !source.finish { try importer.follow() }
             let (revision, leases) = try importer.finish()
             printLine(

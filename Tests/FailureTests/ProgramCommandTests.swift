@@ -16,7 +16,7 @@ extension Failures {
                         jq -c "[length, .[\"a/1\"]]" >>runs
                         until [ -e go ]; do sleep 0.03; done; rmdir running' &
                     await test -s runs; await test ! -e running; rm go
-                    jq -n '{then: [range(50) | {put: {key: "a/\(.)", value: "x"}}]}' | rast txn - >/dev/null
+                    jq -n '{then: [range(50) | {put: {key: "a/\(.)", value: "x"}}]}' | rast txn - &>/dev/null
                     await grep 50 runs
                     put b 1; put a/1 y; touch go; wait $!; cat runs
                     """#)

@@ -39,7 +39,7 @@ extension Failures {
                 let starts = try shell.run(
                     #"""
                     echo '{"then":[{"put":{"key":"e/A","value":"x"}},{"put":{"key":"f/B","value":"y"}}]}' |
-                        rast txn - >/dev/null
+                        rast txn - &>/dev/null
                     await grep xy starts; await grep xy output-1; grep -c restarted output-1
                     for value in {1..10}; do
                         curl -s -X PUT $RAST_ENDPOINTS/kv/e/A -d $value >/dev/null; sleep 0.06

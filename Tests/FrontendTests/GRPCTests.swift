@@ -17,25 +17,26 @@ struct GRPCTests {
     func parts() throws {
         for number in 0..<9 {
             _ = try http.response(
-                to: "KV/Put", [1: .bytes([0x6B, UInt8(number)]), 2: value(40_000 + number)])
+                to: "KV/Put", .put(.bytes([0x6B, UInt8(number)]), value(40_000 + number)))
         }
-        let transaction = try http.response(to: "KV/Txn", [2: [4: [2: [1: [1: "k", 2: "l"]]]]])
-        let nested = transaction.message(3)?.message(4)?.message(3)?.message(1)
-        for range in [try http.response(to: "KV/Range", [1: "k", 2: "l"]), try #require(nested)] {
-            #expect(range.messages(2).map { $0.bytes(5).count } == Array(40_000..<40_009))
-            #expect(range.number(4) == 9 && range.revision == 10)
+        let inner = ProtobufMessage.txn(success: .operation(range: .range("k", end: "l")))
+        let transaction = try http.response(to: "KV/Txn", .txn(success: .operation(txn: inner)))
+        let nested = transaction.lastResponse?.responseTxn?.lastResponse?.responseRange
+        for range in [try http.response(to: "KV/Range", .range("k", end: "l")), try #require(nested)] {
+            #expect(range.kvs.map { $0.valueBytes.count } == Array(40_000..<40_009))
+            #expect(range.keyCount == 9 && range.revision == 10)
         }
     }
 
     @Test("a failed call has its status and its text, and leaves the connection usable")
     func errors() throws {
-        let future = http.call("KV/Range", [1: "a", 4: 99])
+        let future = http.call("KV/Range", .range("a", revision: 99))
         #expect(future.status == 200 && future.grpcStatus == 11 && future.body.isEmpty)
         #expect(future["grpc-message"] == "etcdserver: mvcc: required revision is a future revision")
-        #expect(http.call("KV/RangeStream", [:]).grpcStatus == 12)
-        #expect(http.call("/kv/a", [:]).grpcStatus == 12)
-        #expect(http.call("Maintenance/Snapshot", [:])["grpc-message"]?.contains("rast backup") == true)
-        #expect(http.call("KV/Put", [1: 5]).grpcStatus == 3)
+        #expect(http.call("KV/RangeStream", .empty).grpcStatus == 12)
+        #expect(http.call("/kv/a", .empty).grpcStatus == 12)
+        #expect(http.call("Maintenance/Snapshot", .empty)["grpc-message"]?.contains("rast backup") == true)
+        #expect(http.call("KV/Put", .put(.number(5))).grpcStatus == 3)
         for (bytes, status) in [
             ([1, 0, 0, 0, 0], 12), ([0, 0, 0, 0, 2, 8], 3), ([0, 0, 0, 0, 1, 8], 3), ([], 3),
         ] {
@@ -44,7 +45,7 @@ struct GRPCTests {
             http.run()
             #expect(stream.grpcStatus == status)
         }
-        #expect(try http.response(to: "/grpc.health.v1.Health/Check", [:]).number(1) == 1)
+        #expect(try http.response(to: "/grpc.health.v1.Health/Check", .empty).isServing)
         #expect(try LocalClient(http.node).ask("POST /etcdserverpb.KV/Range", "").status == 404)
     }
 
@@ -58,7 +59,7 @@ struct GRPCTests {
         ]
         let stream = http.client.open(fields, hasBody: true)
         http.client.send([0, 0, 0, 0, 0], on: stream, isLast: true)
-        #expect(try http.send([], on: stream).map { $0.text(2) } == ["3.5.30"])
+        #expect(try http.send([], on: stream).map { $0.serverVersion } == ["3.5.30"])
     }
 
     @Test("watches are created and canceled at any time, also after the client's half of the stream")
@@ -66,89 +67,96 @@ struct GRPCTests {
         let stream = http.call("Watch/Watch")
         #expect(stream.status == 200)
         let created = try http.send(
-            [[1: [1: "a"]], [1: [1: "b", 2: "a"]], [1: [1: "b", 5: .bytes([0])]]], on: stream)
+            [
+                .createWatch("a"), .createWatch("b", end: "a"),
+                .createWatch("b", filters: EtcdFilter.packedNoPut),
+            ], on: stream)
         #expect(
-            created.map { [$0.number(2), $0.number(3), $0.number(4)] } == [
+            created.map { [$0.watchID, $0.created, $0.canceled] } == [
                 [0, 1, 0], [.max, 1, 1], [1, 1, 0],
             ])
-        http.call("KV/Put", [1: "a", 2: "1"])
-        http.call("KV/Put", [1: "b", 2: "1"])
-        #expect(try http.send([], on: stream).map { $0.messages(11).count } == [1])
-        let answers = try http.send([[2: [1: 0]], [2: [1: 9]], [3: [:]]], on: stream)
-        #expect(answers.map { [$0.number(2), $0.number(4), $0.revision] } == [[0, 1, 3], [.max, 0, 3]])
+        http.call("KV/Put", .put("a", "1"))
+        http.call("KV/Put", .put("b", "1"))
+        #expect(try http.send([], on: stream).map { $0.events.count } == [1])
+        let answers = try http.send([.cancelWatch(id: 0), .cancelWatch(id: 9), .watchProgress], on: stream)
+        #expect(answers.map { [$0.watchID, $0.canceled, $0.revision] } == [[0, 1, 3], [.max, 0, 3]])
         http.client.send([], on: stream, isLast: true)
         http.node.wait(for: .milliseconds(12_000), step: .milliseconds(500))
-        http.call("KV/DeleteRange", [1: "b"])
-        #expect(try http.send([], on: stream).map { $0.message(11)?.number(1) } == [1] && !stream.isOver)
+        http.call("KV/DeleteRange", .deleteRange("b"))
+        #expect(try http.send([], on: stream).map { $0.events.last?.isDelete } == [true] && !stream.isOver)
     }
 
     @Test("progress waits for a watch that starts later, and past revisions share a message")
     func progress() throws {
-        for _ in 0..<3 { http.call("KV/Put", [1: "a"]) }
+        for _ in 0..<3 { http.call("KV/Put", .put("a")) }
         let stream = http.call("Watch/Watch")
-        let first = try http.send([[1: [1: "a", 3: 2]], [1: [1: "x", 3: 6]], [3: [:]]], on: stream)
-        #expect(first.map { $0.messages(11).count } == [0, 0, 3])
-        http.call("KV/Put", [1: "a"])
-        #expect(try http.send([], on: stream).map { [$0.number(2), $0.revision] } == [[0, 5], [.max, 5]])
+        let first = try http.send(
+            [.createWatch("a", startRevision: 2), .createWatch("x", startRevision: 6), .watchProgress],
+            on: stream)
+        #expect(first.map { $0.events.count } == [0, 0, 3])
+        http.call("KV/Put", .put("a"))
+        #expect(try http.send([], on: stream).map { [$0.watchID, $0.revision] } == [[0, 5], [.max, 5]])
     }
 
     @Test("an event has its previous record, or the watch is canceled as compacted")
     func previous() throws {
-        for _ in 0..<3 { http.call("KV/Put", [1: "a"]) }
-        http.call("KV/Compact", [1: 3])
+        for _ in 0..<3 { http.call("KV/Put", .put("a")) }
+        http.call("KV/Compact", .compaction(revision: 3))
         let stream = http.call("Watch/Watch")
-        let lost = try http.send([[1: [1: "a", 3: 3, 6: 1]]], on: stream)
+        let lost = try http.send([.createWatch("a", startRevision: 3, prevKV: true)], on: stream)
         #expect(
-            lost.map { [$0.number(4), $0.number(5), UInt64($0.messages(11).count)] } == [
+            lost.map { [$0.canceled, $0.compactRevision, UInt64($0.events.count)] } == [
                 [0, 0, 0], [1, 4, 0],
             ])
-        let found = try http.send([[1: [1: "a", 3: 4, 6: 1]]], on: stream)
-        #expect(found.last?.message(11)?.message(3)?.number(3) == 3)
+        let found = try http.send([.createWatch("a", startRevision: 4, prevKV: true)], on: stream)
+        #expect(found.last?.events.last?.prevKV?.modRevision == 3)
     }
 
     @Test("a watch that resumes after an import is canceled as compacted")
     func imported() throws {
-        for _ in 0..<4 { http.call("KV/Put", [1: "a"]) }
+        for _ in 0..<4 { http.call("KV/Put", .put("a")) }
         let key = #"{"key":"a","value":"new","createdRevision":2,"revision":3,"version":1}"#
         #expect(http.ask("POST", "/import", #"{"after":3,"put":[\#(key)]}"#).status == 200)
         #expect(
-            try http.send([[1: [1: "a", 3: 6]]], on: http.call("Watch/Watch")).map { $0.number(5) } == [0, 8])
+            try http.send([.createWatch("a", startRevision: 6)], on: http.call("Watch/Watch")).map {
+                $0.compactRevision
+            } == [0, 8])
     }
 
     @Test("each keepalive gets one response, and the stream ends with the client's half")
     func keepAlives() throws {
-        http.call("Lease/LeaseGrant", [1: 100, 2: 7])
+        http.call("Lease/LeaseGrant", .leaseGrant(id: 7, ttl: 100))
         let stream = http.call("Lease/LeaseKeepAlive")
-        let answers = try http.send([[1: 7], [1: 8], [1: 7]], on: stream)
-        #expect(answers.map { [$0.number(2), $0.number(3)] } == [[7, 100], [8, 0], [7, 100]])
+        let answers = try http.send([.keepAlive(id: 7), .keepAlive(id: 8), .keepAlive(id: 7)], on: stream)
+        #expect(answers.map { [$0.leaseID, $0.ttl] } == [[7, 100], [8, 0], [7, 100]])
         http.node.wait(for: .milliseconds(80_000), step: .milliseconds(2_000))
-        let bytes = ([1: 7] as ProtobufMessage).framed
+        let bytes = ProtobufMessage.keepAlive(id: 7).framed
         http.client.send(Array(bytes[..<3]), on: stream, isLast: false)
         #expect(try http.send([], on: stream).isEmpty)
         http.client.send(Array(bytes[3...]), on: stream, isLast: true)
-        #expect(try http.send([], on: stream).map { $0.number(3) } == [100] && stream.grpcStatus == 0)
+        #expect(try http.send([], on: stream).map { $0.ttl } == [100] && stream.grpcStatus == 0)
     }
 
     @Test("a waiter loses its key when it is canceled, or when its deadline comes", arguments: [true, false])
     func waiters(isCanceled: Bool) throws {
-        for id: UInt64 in [1, 2] { http.call("Lease/LeaseGrant", [1: 100, 2: .number(id)]) }
-        #expect(try http.response(to: "/v3lockpb.Lock/Lock", [1: "l", 2: 1]).text(2) == "l/1")
-        let waiter = http.call("/v3lockpb.Lock/Lock", [1: "l", 2: 2], [("grpc-timeout", "2S")])
-        #expect(try http.response(to: "KV/Range", [1: "l/2"]).number(4) == 1)
+        for id: UInt64 in [1, 2] { http.call("Lease/LeaseGrant", .leaseGrant(id: id, ttl: 100)) }
+        #expect(try http.response(to: "/v3lockpb.Lock/Lock", .lock("l", lease: 1)).lockKey == "l/1")
+        let waiter = http.call("/v3lockpb.Lock/Lock", .lock("l", lease: 2), [("grpc-timeout", "2S")])
+        #expect(try http.response(to: "KV/Range", .range("l/2")).keyCount == 1)
         if isCanceled { http.client.cancel(waiter) } else { http.node.wait(for: .milliseconds(2_000)) }
         http.run()
-        #expect(try http.response(to: "KV/Range", [1: "l/2"]).number(4) == 0)
+        #expect(try http.response(to: "KV/Range", .range("l/2")).keyCount == 0)
         #expect(waiter.grpcStatus == (isCanceled ? nil : 4))
     }
 
     @Test("a waiter that is canceled before its key exists leaves none behind")
     func earlyCancellation() throws {
-        for id: UInt64 in [1, 2] { http.call("Lease/LeaseGrant", [1: 100, 2: .number(id)]) }
-        http.call("/v3lockpb.Lock/Lock", [1: "l", 2: 1])
-        http.client.cancel(http.client.call("/v3lockpb.Lock/Lock", [1: "l", 2: 2]))
+        for id: UInt64 in [1, 2] { http.call("Lease/LeaseGrant", .leaseGrant(id: id, ttl: 100)) }
+        http.call("/v3lockpb.Lock/Lock", .lock("l", lease: 1))
+        http.client.cancel(http.client.call("/v3lockpb.Lock/Lock", .lock("l", lease: 2)))
         http.run()
-        let range = try http.response(to: "KV/Range", [1: "l/2"])
-        #expect(range.number(4) == 0 && range.revision == 4)
+        let range = try http.response(to: "KV/Range", .range("l/2"))
+        #expect(range.keyCount == 0 && range.revision == 4)
     }
 
     @Test("incomplete messages lose their memory to other clients, and do not delay keepalives")
@@ -158,30 +166,33 @@ struct GRPCTests {
         let http = LocalHTTP2(try LocalNode.leader(settings))
         let stream = http.call("Watch/Watch")
         http.client.send([0, 0, 16, 0, 0] + [UInt8](repeating: 0, count: 250_000), on: stream, isLast: false)
-        #expect(try http.send([[1: 7]], on: http.call("Lease/LeaseKeepAlive")).count == 1 && !stream.isOver)
+        #expect(
+            try http.send([.keepAlive(id: 7)], on: http.call("Lease/LeaseKeepAlive")).count == 1
+                && !stream.isOver)
         http.node.wait(for: .milliseconds(2_000))
-        #expect(http.call("KV/Put", [1: "a", 2: value(60_000)]).grpcStatus == 0 && stream.grpcStatus == 14)
+        #expect(http.call("KV/Put", .put("a", value(60_000))).grpcStatus == 0 && stream.grpcStatus == 14)
     }
 
     @Test("a node without a leader refuses only the calls that need one, and streams only after 3 s")
     func noLeader() throws {
         let lonely = LocalHTTP2(try LocalNode(of: 3))
         let early = lonely.call("Watch/Watch", nil, [("hasleader", "true")])
-        #expect(lonely.call("KV/Range", [1: "a"], [("hasleader", "true")]).grpcStatus == 14 && !early.isOver)
+        #expect(
+            lonely.call("KV/Range", .range("a"), [("hasleader", "true")]).grpcStatus == 14 && !early.isOver)
         lonely.node.wait(for: .milliseconds(3_100))
         for stream in [early, lonely.call("Watch/Watch", nil, [("hasleader", "true")])] {
             #expect(stream.grpcStatus == 14 && stream["grpc-message"] == "etcdserver: no leader")
         }
         let stream = lonely.call("Watch/Watch")
-        #expect(try lonely.send([[1: [1: "a"]]], on: stream).count == 1)
+        #expect(try lonely.send([.createWatch("a")], on: stream).count == 1)
     }
 
     @Test("without a leader, a stream that needs one ends though its last messages are unread")
     func unreadWithoutLeader() throws {
         let slow = LocalHTTP2(http.node, window: 4)
         let stream = slow.call("Lease/LeaseKeepAlive", nil, [("hasleader", "true")])
-        _ = try slow.send([[1: 7]], on: stream)
-        let range = slow.call("KV/Range", [1: "a"], [("hasleader", "true")])
+        _ = try slow.send([.keepAlive(id: 7)], on: stream)
+        let range = slow.call("KV/Range", .range("a"), [("hasleader", "true")])
         let lonely = try LocalNode(of: 3)
         swap(&http.node.service, &lonely.service)
         http.node.wait(for: .milliseconds(2_500))

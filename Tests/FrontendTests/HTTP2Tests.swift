@@ -176,9 +176,9 @@ struct HTTP2Tests {
         #expect(http.ask("PUT", "/kv/a", "1", [("authorization", "Bearer root")]).status == 201)
         #expect(http.ask("GET", "/kv/a").status == 401)
         #expect(http.ask("GET", "/kv/a", nil, [("authorization", "Bearer guest")]).status == 403)
-        #expect(http.call("KV/Range", [1: "a"], [("token", "root")]).grpcStatus == 0)
-        #expect(http.call("KV/Range", [1: "a"])["grpc-message"] == "etcdserver: user name is empty")
-        #expect(http.call("KV/Range", [1: "a"], [("token", "guest")]).grpcStatus == 7)
+        #expect(http.call("KV/Range", .range("a"), [("token", "root")]).grpcStatus == 0)
+        #expect(http.call("KV/Range", .range("a"))["grpc-message"] == "etcdserver: user name is empty")
+        #expect(http.call("KV/Range", .range("a"), [("token", "guest")]).grpcStatus == 7)
         #expect(http.call("Watch/Watch", nil, [("token", "none")]).grpcStatus == 16)
     }
 

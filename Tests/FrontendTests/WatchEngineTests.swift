@@ -12,14 +12,12 @@ struct WatchEngineTests {
 
     init() throws { http = LocalHTTP2(try LocalNode.leader()) }
 
-    private func bytes(_ text: String) -> ProtobufMessage.Value { .bytes(Array(text.utf8)) }
-
     /// The messages of a watch of one key or, with `end`, of a range.
     private func creation(
         _ key: String, _ end: String = "", from start: UInt64 = 0, previous: Bool = false,
         fragments: Bool = false
     ) -> ProtobufMessage {
-        [1: [1: bytes(key), 2: bytes(end), 3: .number(start), 6: previous ? 1 : 0, 8: fragments ? 1 : 0]]
+        .createWatch(.text(key), end: .text(end), startRevision: start, prevKV: previous, fragment: fragments)
     }
 
     private func put(_ keys: [String], value: String = "") {
@@ -28,7 +26,7 @@ struct WatchEngineTests {
     }
 
     private func events(_ message: ProtobufMessage) -> [String] {
-        message.messages(11).compactMap { $0.message(2) }.map { "\($0.text(1))@\($0.number(3))" }
+        message.events.compactMap { $0.kv }.map { "\($0.key)@\($0.modRevision)" }
     }
 
     @Test("random ranges get exactly their events, from any start, through a narrow window", arguments: 1...4)
@@ -41,7 +39,7 @@ struct WatchEngineTests {
         var (written, received) = ([(key: String, revision: UInt64)](), [UInt64: [String]]())
         func read(_ messages: [ProtobufMessage]) throws {
             for message in try reader.send(messages, on: stream) {
-                received[message.number(2), default: []] += events(message)
+                received[message.watchID, default: []] += events(message)
             }
             reader.client.widen(stream, by: 300)
         }
@@ -52,7 +50,7 @@ struct WatchEngineTests {
             if random.next(below: 3) == 0 {
                 let id = random.next(below: UInt64(watches.count))
                 watches[Int(id)].isCanceled = true
-                try read([[2: [1: .number(id)]]])
+                try read([.cancelWatch(id: id)])
             }
             let keys = Set((0...random.next(below: 3)).map { _ in key() }).sorted()
             put(keys)
@@ -77,7 +75,7 @@ struct WatchEngineTests {
         put((0..<900).map { "w/\($0)/status" })
         #expect(http.node.frontend.turnCount == 0)
         put(["w/7/config"])
-        #expect(try http.send([], on: stream).map { $0.number(2) } == [7])
+        #expect(try http.send([], on: stream).map { $0.watchID } == [7])
         #expect(http.node.frontend.turnCount == 1)
     }
 
@@ -85,16 +83,17 @@ struct WatchEngineTests {
     func largeRevision() throws {
         let keys = (1_000..<1_900).map { "k\($0)" }
         for written in [["k"], keys, ["k"]] { put(written) }
-        http.call("KV/DeleteRange", [1: "k1", 2: "k2"])
+        http.call("KV/DeleteRange", .deleteRange("k1", end: "k2"))
         let filters: [ProtobufMessage] = [
-            [1: "k", 2: "l", 3: 2], [1: "k", 2: "l", 3: 3], [1: "k", 2: "l", 3: 2, 5: 0],
-            [1: "k", 2: "l", 3: 2, 5: 1],
+            .createWatch("k", end: "l", startRevision: 2), .createWatch("k", end: "l", startRevision: 3),
+            .createWatch("k", end: "l", startRevision: 2, filters: EtcdFilter.noPut),
+            .createWatch("k", end: "l", startRevision: 2, filters: EtcdFilter.noDelete),
         ]
         let stream = http.call("Watch/Watch")
-        let messages = try http.send(filters.map { [1: .bytes(Array($0.framed.dropFirst(5)))] }, on: stream)
+        let messages = try http.send(filters, on: stream)
         let counts = (0..<4).map { id in
-            messages.filter { $0.number(2) == id }.flatMap { $0.messages(11) }.map {
-                $0.message(2)?.number(3)
+            messages.filter { $0.watchID == id }.flatMap { $0.events }.map {
+                $0.kv?.modRevision
             }
         }
         let all: [UInt64?] = [2] + keys.map { _ in 3 } + [4] + keys.map { _ in 5 }
@@ -106,12 +105,12 @@ struct WatchEngineTests {
         let stream = http.call("Watch/Watch")
         _ = try http.send([creation("a"), creation("quiet")], on: stream)
         let rest = http.ask("GET", "/watch?key=a", nil, [("accept", "application/x-ndjson")])
-        for key in ["a", "secret"] { _ = http.client.call("KV/Put", [1: bytes(key)]) }
+        for key in ["a", "secret"] { _ = http.client.call("KV/Put", .put(.text(key))) }
         http.ask("DELETE", "/kv/secret?history")
         #expect(http.node.service.state.historyFloor == Revision(2))
         #expect(try http.send([], on: stream).map(events) == [["a@2"]])
         #expect(rest.text.contains(#""event":"put""#) && !rest.isOver)
-        #expect(try http.send([creation("a", from: 2)], on: stream).last?.number(5) == 3)
+        #expect(try http.send([creation("a", from: 2)], on: stream).last?.compactRevision == 3)
     }
 
     @Test("a revision is one message, unless its watch takes fragments", arguments: [true, false])
@@ -119,14 +118,14 @@ struct WatchEngineTests {
         for key in ["a", "b", "c"] { http.ask("PUT", "/kv/\(key)", String(repeating: "x", count: 900_000)) }
         let stream = http.call("Watch/Watch")
         _ = try http.send([creation("a", "d", previous: true, fragments: isAllowed)], on: stream)
-        http.call("KV/DeleteRange", [1: "a", 2: "d"])
-        let shapes = try http.send([], on: stream).map { [UInt64($0.messages(11).count), $0.number(7)] }
+        http.call("KV/DeleteRange", .deleteRange("a", end: "d"))
+        let shapes = try http.send([], on: stream).map { [UInt64($0.events.count), $0.fragment] }
         #expect(shapes == (isAllowed ? [[2, 1], [1, 0]] : [[3, 0]]))
     }
 
     @Test("a long past comes with one line a revision in JSON, and progress only after it")
     func pastInJSON() throws {
-        for _ in 0..<400 { _ = http.client.call("KV/Put", [1: "a"]) }
+        for _ in 0..<400 { _ = http.client.call("KV/Put", .put("a")) }
         http.run()
         let client = LocalClient(http.node)
         client.send(
@@ -141,27 +140,29 @@ struct WatchEngineTests {
         let stream = http.call("Watch/Watch")
         _ = try http.send([creation("quiet"), creation("a")], on: stream)
         for _ in 0..<3 { put(["a"]) }
-        http.call("KV/Compact", [1: 4])
-        #expect(try http.send([], on: stream).map { $0.number(2) } == [1, 1, 1])
+        http.call("KV/Compact", .compaction(revision: 4))
+        #expect(try http.send([], on: stream).map { $0.watchID } == [1, 1, 1])
         http.node.frontend.phase.isStopping = true
         http.node.frontend.phase.lastStreamedRevision = Revision(4)
-        #expect(try http.send([], on: stream).map { [$0.number(2), $0.revision] } == [[0, 4]])
+        #expect(try http.send([], on: stream).map { [$0.watchID, $0.revision] } == [[0, 4]])
         #expect(stream["grpc-message"] == "etcdserver: server stopped")
     }
 
     @Test("an observer gets each value of the leader, and then the next leader")
     func observer() throws {
-        let stream = http.call("/v3electionpb.Election/Observe", [1: "e"])
+        let stream = http.call("/v3electionpb.Election/Observe", .observe(election: "e"))
         func leaders() throws -> [String] {
             http.node.wait(for: .milliseconds(50), step: .milliseconds(10))
-            return try http.send([], on: stream).compactMap { $0.message(2) }.map {
-                "\($0.text(1))@\($0.number(3))"
+            return try http.send([], on: stream).compactMap { $0.kv }.map {
+                "\($0.key)@\($0.modRevision)"
             }
         }
         #expect(try leaders().isEmpty)
         for key in ["e/9", "e/1"] { put([key]) }
         #expect(try leaders() == ["e/9@2"])
-        for method in ["Put", "DeleteRange", "Put"] { _ = http.client.call("KV/\(method)", [1: "e/9"]) }
+        _ = http.client.call("KV/Put", .put("e/9"))
+        _ = http.client.call("KV/DeleteRange", .deleteRange("e/9"))
+        _ = http.client.call("KV/Put", .put("e/9"))
         http.run()
         #expect(try leaders() == ["e/9@4", "e/1@3"])
     }
@@ -182,7 +183,7 @@ struct WatchEngineTests {
         let three = try ThreeNodes()
         let leader = LocalHTTP2(try #require(three.leader))
         let stream = leader.call("Lease/LeaseKeepAlive")
-        _ = try leader.send((1...500).map { [1: .number($0)] }, on: stream)
+        _ = try leader.send((1...500).map { .keepAlive(id: $0) }, on: stream)
         let before = three.deliveredCount
         three.run(milliseconds: 20)
         #expect(try leader.send([], on: stream).count == 500)
@@ -201,8 +202,8 @@ struct WatchEngineTests {
             return early == 0
         }
         #expect(try (0..<4).map { try needsRound(creation("w\($0)")) } == [true, false, false, false])
-        #expect(try needsRound([3: .bytes([])]))
-        _ = leader.call("KV/Put", [1: "a"])
+        #expect(try needsRound(.watchProgress))
+        _ = leader.call("KV/Put", .put("a"))
         #expect(try needsRound(creation("a")))
         three.run(milliseconds: 20)
         #expect(try needsRound(creation("b")))
@@ -213,7 +214,7 @@ struct WatchEngineTests {
         let three = try ThreeNodes()
         let leader = LocalHTTP2(try #require(three.leader))
         let calls = [[], [("grpc-timeout", "30S")], [("grpc-timeout", "1H")]].map {
-            leader.call("KV/Put", [1: "a"], $0)
+            leader.call("KV/Put", .put("a"), $0)
         }
         leader.node.wait(for: .milliseconds(4_000), step: .milliseconds(500))
         leader.run()

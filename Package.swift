@@ -15,9 +15,13 @@ let common: [SwiftSetting] = [
 /// Settings of deterministic modules: unsafe constructs must be marked with `unsafe`.
 let deterministic: [SwiftSetting] = common + [.strictMemorySafety()]
 
+/// scripts/fuzz builds libFuzzer's driver.
+let isFuzzing = Context.environment["FUZZ_DRIVER"] != nil
+
 /// Disables exclusivity checks in release builds of the simulator and of HTTP/2, where they cost a tenth of
-/// the time. Each is one object in one thread. Debug builds keep the checks.
-let unchecked = SwiftSetting.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))
+/// the time. Each is one object in one thread. Debug builds and the fuzzer keep the checks.
+let unchecked = SwiftSetting.unsafeFlags(
+    ["-enforce-exclusivity=\(isFuzzing ? "checked" : "unchecked")"], .when(configuration: .release))
 
 func target(
     _ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = common
@@ -134,7 +138,7 @@ let package = Package(
         target(
             "RastLoad",
             [
-                "RastBlockingClient", "RastHTTP", "RastIO", "RastNetwork", "RastTLS",
+                "RaftCore", "RastBlockingClient", "RastHTTP", "RastIO", "RastNetwork", "RastTLS",
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
         // Embedded files.
@@ -158,11 +162,15 @@ let package = Package(
         tests("Consensus", ["RaftCore"], exclude: ["Scenarios"], .optimised),
         tests("JSON", ["RastJSON"]),
         tests("HTTP", ["RastHTTP"]),
-        tests("Wire", ["RastWire", "RaftCore"]),
+        tests("Wire", ["RastWire", "RaftCore", "TestSupport"]),
         tests("KeyValue", ["RastKeyValue", "RastJSON", "TestSupport"]),
-        tests("Journal", ["RastJournal", "RastWire", "RaftCore"], .optimised),
+        tests("Journal", ["RastJournal", "RastWire", "RaftCore", "TestSupport"], .optimised),
         tests(
-            "Snapshot", ["RastSnapshot", "RastWire", "RastKeyValue", "RaftCore", "RastJournal", "CRastZlib"],
+            "Snapshot",
+            [
+                "RastSnapshot", "RastWire", "RastKeyValue", "RaftCore", "RastJournal", "CRastZlib",
+                "TestSupport",
+            ],
             .optimised),
         tests(
             "Replica", ["RastReplica", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastJSON"]),
@@ -185,31 +193,36 @@ let package = Package(
         tests("Network", ["RastNetwork", "RastIO", "CRastLinux"]),
         tests("TLS", ["RastTLS"]),
         tests("Client", ["RastBlockingClient", "RastTLS"]),
-        tests("Load", ["RastLoad"]),
+        tests("Load", ["RastLoad", "RaftCore", "TestSupport"]),
+        tests("Import", ["RastImport", "TestSupport"]),
         tests(
             "Server",
             [
                 "RastServer",
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
-                "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib", "TestSupport",
+                "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib", "CRastYAML", "ClusterSupport",
             ],
             exclude: ["malformed.requests"]),
         tests("Simulation", ["RastSimulation", "RastKeyValue", "RaftCore"]),
         .testTarget(
             name: "PageTests", dependencies: ["CRastAssets"], swiftSettings: common + [unoptimised]),
         .testTarget(name: "TidyTests", swiftSettings: common),
-        .target(name: "TestSupport", path: "Tests/Support", swiftSettings: common + [unoptimised]),
+        .target(
+            name: "TestSupport", dependencies: ["RaftCore"], path: "Tests/Support", exclude: ["Cluster"],
+            swiftSettings: common + [unoptimised]),
         // Tests with real processes.
         .target(name: "CCurl", path: "Tests/CCurl", linkerSettings: [.linkedLibrary("curl")]),
-        .testTarget(
-            name: "FailureTests",
-            dependencies: [
-                "CCurl", "RastSimulation", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastTLS",
-                "RastImport", "TestSupport",
-            ],
+        .target(
+            name: "ClusterSupport", dependencies: ["TestSupport", "CCurl"], path: "Tests/Support/Cluster",
             swiftSettings: common + [unoptimised]),
-        // Fuzzing targets, and their corpus as a test. Fuzz/Package.swift builds the fuzzer.
+        tests(
+            "Failure",
+            ["ClusterSupport", "RastSimulation", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue"]),
+        tests(
+            "CommandLine",
+            ["ClusterSupport", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastTLS"]),
+        // Fuzzing targets, and their corpus as a test.
         .target(
             name: "FuzzTargets",
             dependencies: [
@@ -218,7 +231,7 @@ let package = Package(
                 "RastSimulation", "RastImport",
             ],
             path: "Fuzz/Targets", swiftSettings: common),
-        .testTarget(name: "FuzzTests", dependencies: ["FuzzTargets"], swiftSettings: common),
+        .testTarget(name: "FuzzTests", dependencies: ["FuzzTargets", "TestSupport"], swiftSettings: common),
         // Instruction counts (Benchmarks/instructions).
         .target(name: "CCallgrind", path: "Benchmarks/CCallgrind"),
         .executableTarget(
@@ -247,6 +260,14 @@ if Context.environment["RAST_SERVER_ONLY", default: ""].isEmpty {
             ]),
         .executableTarget(name: "CounterExample", dependencies: ["RaftCore"], path: "Examples/Counter"),
     ]
+}
+
+// It links only with libFuzzer.
+if isFuzzing {
+    package.targets.append(
+        .executableTarget(
+            name: "Driver", dependencies: ["FuzzTargets"], path: "Fuzz/Driver", swiftSettings: common,
+            linkerSettings: [.linkedLibrary("stdc++")]))
 }
 
 // scripts/test-one builds a single test target, and nothing that only the others need.

@@ -1,25 +1,8 @@
 // Draws keys from a seeded generator, by a uniform or Zipfian distribution.
 internal import Glibc
+public import RaftCore
 
-/// The SplitMix64 generator (Steele, Lea and Flood, 2014). Equal seeds give equal sequences.
-public struct SplitMix64: RandomNumberGenerator, Sendable {
-    private var state: UInt64
-
-    /// Creates the sequence of this seed.
-    public init(seed: UInt64) { state = seed }
-
-    /// The next 64-bit number.
-    public mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var mixed = state
-        mixed = (mixed ^ mixed >> 30) &* 0xBF58_476D_1CE4_E5B9
-        mixed = (mixed ^ mixed >> 27) &* 0x94D0_49BB_1331_11EB
-        return mixed ^ mixed >> 31
-    }
-
-    /// A number below `bound`. The multiplication has a bias of less than one in 2⁶⁴ / bound.
-    mutating func below(_ bound: UInt64) -> UInt64 { next().multipliedFullWidth(by: bound).high }
-
+extension Random {
     /// A number in 0..<1.
     mutating func fraction() -> Double { Double(next() >> 11) * 0x1p-53 }
 }
@@ -50,9 +33,9 @@ public struct KeySampler: Sendable {
     }
 
     /// The next key number, from 0.
-    public func next(_ random: inout SplitMix64) -> Int {
+    public func next(_ random: inout Random) -> Int {
         switch distribution {
-        case .uniform: Int(random.below(count))
+        case .uniform: Int(random.next(below: count))
         case .zipfian: key(ofRank: zipfian.next(&random))
         }
     }
@@ -95,7 +78,7 @@ struct ZipfianSampler: Sendable {
     }
 
     /// The next rank, from 0.
-    func next(_ random: inout SplitMix64) -> UInt64 {
+    func next(_ random: inout Random) -> UInt64 {
         while true {
             let area = areaLast + random.fraction() * (areaFirst - areaLast)
             let position = Self.position(of: area)

@@ -1,5 +1,6 @@
 // The load of one thread: its clients, their connections, and the event loop.
 internal import DequeModule
+internal import RaftCore
 internal import RastBlockingClient
 internal import RastIO
 internal import RastNetwork
@@ -55,7 +56,7 @@ struct LoadGenerator: ~Copyable {
 
     /// Clients with a free slot in their pipeline; a client appears once for each slot.
     var idleClients: Deque<UInt32>
-    var random: SplitMix64
+    var random: Random
     let sampler: KeySampler
     var nextKey = 0
     var retries: [UInt32] = []
@@ -111,7 +112,7 @@ struct LoadGenerator: ~Copyable {
             + context.readTargets.map { Destination($0, version: 0, isLeader: false, plan) }
         idleClients = Deque(minimumCapacity: clients * plan.pipeline)
         for _ in 0..<plan.pipeline { for client in 0..<clients { idleClients.append(UInt32(client)) } }
-        random = SplitMix64(seed: plan.seed &+ UInt64(threadIndex) &* 0x1_0000_0001)
+        random = Random(seed: plan.seed &+ UInt64(threadIndex) &* 0x1_0000_0001)
         sampler = KeySampler(plan.distribution, count: plan.keys)
         connectionsCount = clients * (plan.hasSeparateReadConnections ? 2 : 1)
         pending = [PendingRequest](repeating: PendingRequest(), count: connectionsCount * plan.pipeline)

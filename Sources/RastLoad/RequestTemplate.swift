@@ -1,5 +1,6 @@
 // Preformatted requests, in which only the key's digits and the value change.
 internal import Glibc
+internal import RaftCore
 internal import RastBlockingClient
 internal import RastHTTP
 
@@ -75,10 +76,10 @@ final class ValuePool: @unchecked Sendable {
     private static let offsets = 4_096
 
     init(bytes: Int, seed: UInt64) {
-        var random = SplitMix64(seed: seed)
+        var random = Random(seed: seed)
         start = .allocate(capacity: bytes + Self.offsets)
         for index in 0..<bytes + Self.offsets {
-            (start + index).initialize(to: UInt8(0x61 + random.below(26)))
+            (start + index).initialize(to: UInt8(0x61 + random.next(below: 26)))
         }
     }
 
@@ -87,7 +88,7 @@ final class ValuePool: @unchecked Sendable {
     var first: UnsafePointer<UInt8> { UnsafePointer(start) }
 
     /// The bytes of a random value.
-    func next(_ random: inout SplitMix64) -> UnsafePointer<UInt8> {
-        UnsafePointer(start + Int(random.below(UInt64(Self.offsets))))
+    func next(_ random: inout Random) -> UnsafePointer<UInt8> {
+        UnsafePointer(start + Int(random.next(below: UInt64(Self.offsets))))
     }
 }

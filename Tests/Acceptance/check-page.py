@@ -179,7 +179,7 @@ def run(visitor):
     if shutil.disk_usage(data.name).free < 1 << 40:
         lost_data(visitor, [page, phone], first, urls[leader])
     else:
-        print("check-page: skipped the test of a full disk, because this disk is too large")
+        print("skipped: the page with a full disk: this disk is too large")
     unreachable(visitor, page, phone, leader, follower)
 
 

@@ -4,7 +4,7 @@ import Testing
 
 extension Failures {
     @Suite(
-        "Allocated segments", .serialized, .enabled(if: TestCluster.canTrace, "needs strace that may attach"))
+        "Allocated segments", .serialized, .needsAttaching)
     struct AllocatedSegments {
         @Test("large values cause an allocation, and a kill at that moment loses no acknowledged one")
         func interrupted() throws {

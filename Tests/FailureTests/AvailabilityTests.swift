@@ -101,7 +101,7 @@ extension Failures {
                     return false
                 }
                 try #require(seen == [term], "terms \(seen.sorted()), expected \(term)")
-                try #require(cluster.leader() == leader)
+                try #require(cluster.currentLeader() == leader)
                 try clients.verify(cluster)
             }
         }

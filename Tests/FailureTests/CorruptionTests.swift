@@ -99,7 +99,7 @@ extension Failures {
 
         @Test(
             "after a failed sync, a node stops writing and steps down, and no acknowledged write is lost",
-            .enabled(if: canTrace, "needs strace that may trace"))
+            .needsStrace)
         func sync() throws {
             try withCluster(isStarted: false) { cluster in
                 // The error occurs once: the next sync would report success. With small segments, few syncs
@@ -126,7 +126,7 @@ extension Failures {
                 try #require(hasFailed, "node 1 continues after a failed sync")
                 try #require(cluster.get(1, "/livez")?.status == 200)
                 try #require(load.waitFor(writes: 100), "the other two nodes serve no writes")
-                try #require(cluster.leader() != 1)
+                try #require(cluster.currentLeader() != 1)
                 let term = try #require(cluster.status(2, "cluster", "term") as? Int)
                 // Longer than its own election timeout.
                 let start = Clock.now
@@ -141,10 +141,6 @@ extension Failures {
                 try cluster.ready()
                 try history.verify(cluster)
             }
-        }
-
-        static var canTrace: Bool {
-            (try? ProgramRun("strace", ["-D", "-f", "-o", "/dev/null", "true"]))?.end == 0
         }
     }
 }

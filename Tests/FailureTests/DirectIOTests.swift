@@ -22,12 +22,9 @@ extension Failures {
             return descriptor >= 0
         }()
 
-        private static let canMount: Bool =
-            (try? ProgramRun("unshare", ["-rm", "mount", "-t", "ramfs", "none", "/mnt"]))?.end == 0
-
         /// For each open log file of node 1: whether it uses direct I/O.
         private func logFiles(_ cluster: TestCluster) throws -> [Bool] {
-            let process = try #require(cluster[1].process?.id)
+            let process = try #require(cluster[1].child?.id)
             let names = try FileManager.default.contentsOfDirectory(atPath: "/proc/\(process)/fd")
             return names.compactMap { name in
                 let target = try? FileManager.default.destinationOfSymbolicLink(
@@ -63,7 +60,7 @@ extension Failures {
             for number in 0..<4 { #expect(cluster.get(1, "/kv/t\(number)")?.body.count == 900_000) }
         }
 
-        @Test("the log uses direct I/O, and is complete after a kill", .enabled(if: isPossible))
+        @Test("the log uses direct I/O, and is complete after a kill", .needsDirectIO)
         func isUsed() throws {
             try withCluster(of: 1) { cluster in
                 fill(cluster)
@@ -76,7 +73,7 @@ extension Failures {
             }
         }
 
-        @Test("the log uses buffered I/O on a file system without direct I/O", .enabled(if: canMount))
+        @Test("the log uses buffered I/O on a file system without direct I/O", .needsMounts)
         func impossible() throws {
             try withCluster(of: 1, isStarted: false) { cluster in
                 let data = cluster[1].data
@@ -94,7 +91,7 @@ extension Failures {
 
         @Test(
             "the log falls back to buffered I/O if the disk rejects a direct write",
-            .enabled(if: isPossible && TestCluster.canTrace))
+            .needsDirectIO, .needsAttaching)
         func refused() throws {
             try withCluster(of: 1) { cluster in
                 try cluster.withInjectedFault(1, "pwrite64:error=EINVAL:when=1") {

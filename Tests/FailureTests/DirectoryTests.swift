@@ -23,7 +23,7 @@ extension Failures {
             "a second process on the same directory is refused with the id of the first")
         func inUse() throws {
             try withCluster(of: 1) { cluster in
-                let holder = try #require(cluster[1].process?.id)
+                let holder = try #require(cluster[1].child?.id)
                 try refusal(
                     cluster, 1, data: cluster[1].data,
                     words: ["in use by process \(holder)", cluster[1].data])
@@ -76,7 +76,7 @@ extension Failures {
             }
         }
 
-        @Test("a read-only file system is reported", .enabled(if: canUnshare, "needs user namespaces"))
+        @Test("a read-only file system is reported", .needsMounts)
         func readOnly() throws {
             try withCluster(of: 1) { cluster in
                 cluster.kill(1)
@@ -93,10 +93,6 @@ extension Failures {
                 try #require(run.end == 1, "\(run.output)")
                 try #require(run.output.contains("read-only"), "\(run.output)")
             }
-        }
-
-        static var canUnshare: Bool {
-            (try? ProgramRun("unshare", ["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]))?.end == 0
         }
 
         @Test("after an interrupted first start, the reason for no_leader is starting, and not election")

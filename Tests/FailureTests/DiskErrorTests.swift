@@ -15,7 +15,7 @@ extension Failures {
 
         @Test(
             "a write or sync without disk space is repeated, and writes are refused until it succeeds",
-            .enabled(if: TestCluster.canTrace, "needs strace that may attach"),
+            .needsAttaching,
             arguments: ["pwrite64:error=ENOSPC", "fdatasync:error=ENOSPC", "fdatasync:error=EDQUOT"])
         func noSpace(injection: String) throws {
             try withCluster(of: 1) { cluster in
@@ -82,7 +82,7 @@ extension Failures {
 
         @Test(
             "a start ignores directories without sync support, and fails if a sync fails",
-            .enabled(if: Corruption.canTrace, "needs strace that may trace"))
+            .needsStrace)
         func folders() throws {
             try withCluster(of: 1, isStarted: false) { cluster in
                 func start(_ error: String) throws {
@@ -109,7 +109,7 @@ extension Failures {
 
         @Test(
             "a node starts on a completely full disk, and serves reads",
-            .enabled(if: Directories.canUnshare, "needs user namespaces"))
+            .needsMounts)
         func fullAtStart() throws {
             try withCluster(of: 1, isStarted: false) { cluster in
                 let data = cluster[1].data
@@ -132,7 +132,7 @@ extension Failures {
                 try #require(cluster.logs(1, "No space left on device", seconds: 30))
                 let serves = Clock.poll(seconds: 20) { cluster.get(1, "/kv/a")?.text == "here" }
                 try #require(serves, "no reads")
-                let process = try #require(cluster[1].process?.id)
+                let process = try #require(cluster[1].child?.id)
                 try FileManager.default.removeItem(atPath: "/proc/\(process)/root\(data)/ballast")
                 let isTaken = Clock.poll(seconds: 20) { [200, 201].contains(put(cluster, "b")) }
                 try #require(isTaken)
@@ -141,13 +141,13 @@ extension Failures {
 
         /// The number of bytes that the node has read from disks, as the kernel counts them.
         private func bytesRead(_ cluster: TestCluster) throws -> Int {
-            let process = try #require(cluster[1].process?.id)
+            let process = try #require(cluster[1].child?.id)
             let text = try String(contentsOfFile: "/proc/\(process)/io", encoding: .utf8)
             let line = text.split(separator: "\n").first { $0.hasPrefix("read_bytes: ") }
             return try #require(line.flatMap { Int($0.dropFirst(12)) })
         }
 
-        @Test("a snapshot is verified by reading it from the disk", .enabled(if: DirectIO.isPossible))
+        @Test("a snapshot is verified by reading it from the disk", .needsDirectIO)
         func verified() throws {
             try withCluster(of: 1) { cluster in
                 for number in 0..<8 { try #require(put(cluster, "\(number)", 1 << 20) == 201) }

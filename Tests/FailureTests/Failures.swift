@@ -1,4 +1,4 @@
-// The suite of all tests with real processes.
+// The suite of all tests that inject faults into real processes.
 import Testing
 
 /// One process runs these suites one after the other. `scripts/run-suites` decides which share the machine.

@@ -5,10 +5,6 @@ import Testing
 extension Failures {
     @Suite("Full disks", .serialized)
     struct FullDisks {
-        /// Whether a process may create its own mounts.
-        private static let canMount: Bool =
-            (try? ProgramRun("unshare", ["-rm", "mount", "-t", "tmpfs", "none", "/mnt"]))?.end == 0
-
         /// A longer election timeout: the tests expect a change of leader only because of a full disk.
         private static let options = [
             "--segment-size", "1048576", "--disk-reserve", "16777216", "--election-timeout", "1500ms",
@@ -24,7 +20,7 @@ extension Failures {
 
         /// The path of a file that fills the node's disk up to its reserve.
         private func ballast(_ cluster: TestCluster, _ id: Int) throws -> String {
-            let process = try #require(cluster[id].process?.id)
+            let process = try #require(cluster[id].child?.id)
             return "/proc/\(process)/root\(cluster[id].data)/ballast"
         }
 
@@ -58,7 +54,7 @@ extension Failures {
 
         @Test(
             "rast status shows full disks and learners until they have caught up",
-            .enabled(if: canMount))
+            .needsMounts)
         func table() throws {
             try withCluster { cluster in
                 let leader = try cluster.newLeader()
@@ -92,7 +88,7 @@ extension Failures {
             }
         }
 
-        @Test("a leader that starts with a full disk refuses writes", .enabled(if: canMount))
+        @Test("a leader that starts with a full disk refuses writes", .needsMounts)
         func fullFromTheStart() throws {
             try withCluster(of: 1, isStarted: false) { cluster in
                 try startSmall(cluster, 1, ["--segment-size", "1048576", "--disk-reserve", "\(1 << 40)"])
@@ -105,7 +101,7 @@ extension Failures {
 
         @Test(
             "deletes through both APIs work on disks that data have filled, and end that state",
-            .enabled(if: canMount), arguments: [1, 3])
+            .needsMounts, arguments: [1, 3])
         func deletes(count: Int) throws {
             try withCluster(of: count, isStarted: false) { cluster in
                 for id in cluster.ids { try startSmall(cluster, id) }
@@ -150,7 +146,7 @@ extension Failures {
 
         @Test(
             "a leader with a full disk transfers leadership, and a full majority serves only reads",
-            .enabled(if: canMount))
+            .needsMounts)
         func fillUp() throws {
             try withCluster(isStarted: false) { cluster in
                 for id in cluster.ids { try startSmall(cluster, id) }

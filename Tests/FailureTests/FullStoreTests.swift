@@ -89,7 +89,9 @@ extension Failures {
         /// Sanitizers reserve more address space than such a limit allows.
         private static let mayLimitAddresses = ProcessInfo.processInfo.environment["RAST_SANITIZER"] == nil
 
-        @Test("resident memory falls after large deletes", .enabled(if: mayLimitAddresses))
+        @Test(
+            "resident memory falls after large deletes",
+            .enabled(if: mayLimitAddresses, "a sanitizer needs too much memory"))
         func shrinking() throws {
             try withCluster(of: 1, isStarted: false) { cluster in
                 cluster.options = ["--history-bytes", "1000000", "--versions-bytes", "1000000"]
@@ -111,7 +113,7 @@ extension Failures {
 
         @Test(
             "a node with little memory derives its own limit, and survives a client that writes too much",
-            .enabled(if: mayLimitAddresses))
+            .enabled(if: mayLimitAddresses, "a sanitizer needs too much memory"))
         func limitedAddresses() throws {
             try withCluster(of: 1, isStarted: false) { cluster in
                 let limit = ["-c", "ulimit -v 500000; exec \"$@\"", "bash"]

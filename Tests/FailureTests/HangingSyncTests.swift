@@ -4,7 +4,7 @@ import Testing
 
 extension Failures {
     @Suite(
-        "A sync that hangs", .serialized, .enabled(if: TestCluster.canTrace, "needs strace that may attach"))
+        "A sync that hangs", .serialized, .needsAttaching)
     struct HangingSyncs {
         private static let hang = "fdatasync:delay_enter=60000000"
 

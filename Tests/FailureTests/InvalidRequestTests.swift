@@ -78,7 +78,7 @@ extension Failures {
                     let page = try post(cluster, route, head() + beat, type: "text/plain")
                     try #require((400..<500).contains(page.status), "/raft/\(route) from a page: \(page)")
                 }
-                try #require(cluster.leader() == leader)
+                try #require(cluster.currentLeader() == leader)
                 try #require(
                     cluster.status(leader, "cluster", "term") as? Int == term, "the term has changed")
                 try #require(cluster.follow(.put(cluster.url(1, "/kv/a"), "1")).status == 201)
@@ -88,8 +88,8 @@ extension Failures {
         @Test("random bytes and incomplete requests neither end a node nor block other clients")
         func noise() throws {
             try withCluster(of: 1) { cluster in
-                let process = try #require(cluster[1].process?.id)
-                var random = SplitMix64(state: 7)
+                let process = try #require(cluster[1].child?.id)
+                var random = SplitMix64(seed: 7)
                 let beginnings = [
                     "", "GET /kv/a HTTP/1.1\r\nHost: a\r\n",
                     "PUT /kv/a HTTP/1.1\r\nHost: a\r\nContent-Length: 100\r\n\r\nhalf",
@@ -111,7 +111,7 @@ extension Failures {
                     }
                 }
                 try #require(cluster.ask(.put(cluster.url(1, "/kv/after"), "1")).status == 201)
-                try #require(cluster[1].process?.id == process && Glibc.kill(process, 0) == 0)
+                try #require(cluster[1].child?.id == process && Glibc.kill(process, 0) == 0)
             }
         }
 

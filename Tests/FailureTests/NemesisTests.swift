@@ -20,6 +20,11 @@ extension Failures {
                 let clients = ContendingClients(cluster, seed: seed)
                 clients.start()
                 let nemesis = Nemesis(cluster, clients, seed: seed, kinds: kinds)
+                for fault in kinds {
+                    if let need = fault.unmetNeed(on: cluster) {
+                        print("skipped: the nemesis' \(fault): \(need)")
+                    }
+                }
                 var lastPrinted = 0.0
                 var printedCount = 0
                 do {
@@ -57,9 +62,9 @@ extension Failures {
 
         @Test(
             "histories of three and five nodes under random faults are linearizable",
+            .disabled(if: EnvironmentSetting.isSet("NEMESIS_MINUTES"), "the long run takes its place"),
             arguments: [3, 5])
         func bounded(nodes: Int) throws {
-            guard !EnvironmentSetting.isSet("NEMESIS_MINUTES") else { return }
             // Faults with a long recovery are left to `scripts/nemesis`.
             let long: [NemesisFault] = [
                 .corruptLog, .corruptSnapshot, .divergeState, .loseData, .fullDisk, .end,
@@ -71,7 +76,7 @@ extension Failures {
 
         @Test(
             "histories of a long run are linearizable",
-            .enabled(if: EnvironmentSetting.isSet("NEMESIS_MINUTES"), "scripts/nemesis"))
+            .enabled(if: EnvironmentSetting.isSet("NEMESIS_MINUTES"), "only scripts/nemesis runs it"))
         func long() throws {
             let chosen = ProcessInfo.processInfo.environment["NEMESIS_FAULTS"]?.split(separator: ",").map {
                 NemesisFault(rawValue: String($0))

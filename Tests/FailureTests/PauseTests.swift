@@ -53,7 +53,7 @@ extension Failures {
                     try cluster.ready()
                 }
                 let history = load.stop()
-                try #require(cluster.leader() == leader)
+                try #require(cluster.currentLeader() == leader)
                 try #require(cluster.status(leader, "cluster", "term") as? Int == term)
                 try history.verify(cluster)
             }

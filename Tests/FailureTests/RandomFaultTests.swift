@@ -15,7 +15,7 @@ extension Failures {
         func randomFaults() throws {
             let seconds = Self.setting("FAILURE_SECONDS", 15)
             let seed = Self.setting("FAILURE_SEED", Int.random(in: 1...1_000_000))
-            var random = SplitMix64(state: UInt64(seed))
+            var random = SplitMix64(seed: UInt64(seed))
             var faults: [String] = []
             try withCluster { cluster in
                 let load = ClientLoad(cluster, milliseconds: 700)

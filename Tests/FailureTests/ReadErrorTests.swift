@@ -58,7 +58,7 @@ extension Failures {
 
         @Test(
             "a node refuses to start if it cannot read a file, names it, and changes nothing",
-            .enabled(if: Corruption.canTrace, "needs strace that may trace"))
+            .needsStrace)
         func refused() throws {
             try withStoppedNode { cluster in
                 var before = try sums(cluster)
@@ -131,7 +131,7 @@ extension Failures {
                 let snapshot = try SnapshotFile.newest(in: data)
                 let path = "\(data)/snapshot/\(snapshot.name)"
                 let good = try Data(contentsOf: URL(fileURLWithPath: path))
-                var random = SplitMix64(state: 5)
+                var random = SplitMix64(seed: 5)
                 _ = try snapshot.flip(&random)
                 try refuses("put back a good copy")
                 try good.write(to: URL(fileURLWithPath: path))
@@ -141,7 +141,7 @@ extension Failures {
 
         @Test(
             "SIGTERM during a start ends the node with status 0, and changes nothing",
-            .enabled(if: Corruption.canTrace, "needs strace that may trace"))
+            .needsStrace)
         func signalled() throws {
             try withStoppedNode { cluster in
                 let before = try sums(cluster)
@@ -164,7 +164,7 @@ extension Failures {
         func kept() throws {
             // The log has all entries, so the node needs no snapshot.
             try withStoppedNode(logTail: 1 << 30) { cluster in
-                var random = SplitMix64(state: 3)
+                var random = SplitMix64(seed: 3)
                 let data = cluster[1].data
                 for count in 1...12 {
                     let file = try SnapshotFile.newest(in: data)
@@ -201,7 +201,7 @@ extension Failures {
                 try cluster.ready()
                 try #require(try open() == "")
                 try #require(cluster.logs(1, LogMessage.wasOpenToOthers))
-                let holder = try #require(cluster[1].process?.id)
+                let holder = try #require(cluster[1].child?.id)
                 try #require(try String(contentsOfFile: data + "/lock", encoding: .utf8) == "\(holder)\n")
                 // A directory that is shared with a group stays shared.
                 try stop(cluster)

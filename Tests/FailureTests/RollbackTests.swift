@@ -47,7 +47,7 @@ extension Failures {
                 }
                 try #require(cluster.logs(leader, LogMessage.olderDisk))
                 try #require(Clock.poll(seconds: 20) { cluster.isVoter(victim) })
-                try #require(cluster.leader() == leader, "there was an election")
+                try #require(cluster.currentLeader() == leader, "there was an election")
                 // A joint configuration needs the previous voters too.
                 try #require(
                     Clock.poll(seconds: 20) {

@@ -90,7 +90,7 @@ extension Failures {
                 }
                 #expect(hasTwo)
                 try snapshot(cluster)
-                let folder = "/proc/\(try #require(cluster[1].process?.id))/fd"
+                let folder = "/proc/\(try #require(cluster[1].child?.id))/fd"
                 var open: [String] = []
                 let isFreed = Clock.poll(seconds: 10) {
                     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []

@@ -45,7 +45,7 @@ extension Failures {
 
         @Test(
             "a failed write or sync is detected, and not acknowledged",
-            .enabled(if: TestCluster.canTrace, "needs strace that may attach"),
+            .needsAttaching,
             arguments: ["pwrite64:error=EIO", "fdatasync:error=EIO"])
         func failed(injection: String) throws {
             try withCluster(of: 1, isStarted: false) { cluster in

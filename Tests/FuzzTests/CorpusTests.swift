@@ -42,7 +42,7 @@ struct CorpusTests {
     @Test("all properties hold for thousands of variations", arguments: FuzzTarget.allCases)
     func changed(target: FuzzTarget) throws {
         let inputs = try inputs(target)
-        var random = SplitMix64(state: 1)
+        var random = SplitMix64(seed: 1)
         let changes = Self.setting("FUZZ_CHANGES") ?? max(1, 2_000 / inputs.count)
         for input in inputs {
             for _ in 0..<changes {
@@ -67,17 +67,5 @@ struct CorpusTests {
             }
         }
         return bytes
-    }
-}
-
-/// A random number generator with a seed.
-private struct SplitMix64: RandomNumberGenerator {
-    var state: UInt64
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var z = state
-        z = (z ^ (z >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        z = (z ^ (z >> 27)) &* 0x94D0_49BB_1331_11EB
-        return z ^ (z >> 31)
     }
 }

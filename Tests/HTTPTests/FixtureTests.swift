@@ -58,7 +58,7 @@ private func flawWithHost(_ bytes: [UInt8]) -> Flaw? {
 
 @Test(
     "llhttp's cases have the same results here, with named exceptions",
-    .enabled(if: fixtureFile != nil, "../shared/data/llhttp is absent"))
+    .enabled(if: fixtureFile != nil, "needs ../shared/data/llhttp: see testing.md"))
 func fixtures() throws {
     let file = try #require(fixtureFile)
     let lines = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")

@@ -16,7 +16,7 @@ private let suiteFolder: URL? = {
 
 @Test(
     "files of JSONTestSuite are accepted (y_), refused (n_), or either (i_)",
-    .enabled(if: suiteFolder != nil, "../shared/data/JSONTestSuite is absent"))
+    .enabled(if: suiteFolder != nil, "needs ../shared/data/JSONTestSuite: see testing.md"))
 func suite() throws {
     let folder = try #require(suiteFolder)
     let files = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
@@ -45,7 +45,7 @@ func suite() throws {
 
 @Test(
     "truncated and changed files of JSONTestSuite never trap",
-    .enabled(if: suiteFolder != nil, "../shared/data/JSONTestSuite is absent"))
+    .enabled(if: suiteFolder != nil, "needs ../shared/data/JSONTestSuite: see testing.md"))
 func corrupted() throws {
     let folder = try #require(suiteFolder)
     let files = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)

@@ -2,21 +2,6 @@
 import RastJournal
 import RastWire
 
-/// A seeded random number generator.
-struct SplitMix64: RandomNumberGenerator {
-    private var state: UInt64
-    init(seed: UInt64) { state = seed }
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var value = state
-        value = (value ^ (value >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        value = (value ^ (value >> 27)) &* 0x94D0_49BB_1331_11EB
-        return value ^ (value >> 31)
-    }
-    mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(bound)) }
-    mutating func happens(_ one: Int, in all: Int) -> Bool { below(all) < one }
-}
-
 /// A data directory with value semantics: a copy is another disk with the same content.
 struct MemoryDisk: Storage {
     static let sectorBytes = 512

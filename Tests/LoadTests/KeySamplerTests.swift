@@ -1,5 +1,6 @@
 // The frequencies of keys match their distributions.
 import Glibc
+import RaftCore
 import RastLoad
 import Testing
 
@@ -9,7 +10,7 @@ struct KeySamplerTests {
 
     private func counts(_ distribution: KeyDistribution, _ keys: Int) -> [Int] {
         let sampler = KeySampler(distribution, count: keys)
-        var random = SplitMix64(seed: 7)
+        var random = Random(seed: 7)
         var counts = [Int](repeating: 0, count: keys)
         for _ in 0..<Self.draws { counts[sampler.next(&random)] += 1 }
         return counts
@@ -49,7 +50,7 @@ struct KeySamplerTests {
 
     @Test("repeats the sequence of a seed")
     func seeds() {
-        var (one, same, other) = (SplitMix64(seed: 3), SplitMix64(seed: 3), SplitMix64(seed: 4))
+        var (one, same, other) = (Random(seed: 3), Random(seed: 3), Random(seed: 4))
         let numbers = (0..<100).map { _ in one.next() }
         #expect(numbers == (0..<100).map { _ in same.next() })
         #expect(numbers != (0..<100).map { _ in other.next() })

@@ -1,5 +1,6 @@
 // Percentiles of the histogram match those of the sorted samples.
 import RastLoad
+import TestSupport
 import Testing
 
 @Suite("Latency histogram")

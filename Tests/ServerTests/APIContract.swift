@@ -7,7 +7,7 @@ final class APIContract {
     private let root: YAML
     private var used: Set<ObjectIdentifier> = []
 
-    init(_ text: String) throws { root = try YAMLReader.read(text) }
+    init(_ text: String) throws { root = try YAML.read(text) }
 
     struct Operation {
         let method: String

@@ -8,7 +8,7 @@ import RastWire
 /// A new kind of command, operation or lifetime does not compile until it is generated here, too: no `switch`
 /// over them has a `default:`.
 struct CommandGenerator: RandomNumberGenerator {
-    private var state: UInt64
+    private var random: SplitMix64
     private var time: UInt64 = 0
     private let valueBytesMax: Int
     /// Earlier writes with an idempotency key. Repeated, each gets the kept response.
@@ -18,20 +18,12 @@ struct CommandGenerator: RandomNumberGenerator {
     ///   - seed: the source of all random numbers.
     ///   - valueBytesMax: the largest value.
     init(seed: UInt64, valueBytesMax: Int) {
-        state = seed
+        random = SplitMix64(seed: seed)
         self.valueBytesMax = valueBytesMax
     }
 
-    /// SplitMix64.
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var value = state
-        value = (value ^ (value >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        value = (value ^ (value >> 27)) &* 0x94D0_49BB_1331_11EB
-        return value ^ (value >> 31)
-    }
-
-    mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(bound)) }
+    mutating func next() -> UInt64 { random.next() }
+    mutating func below(_ bound: Int) -> Int { random.below(bound) }
     private mutating func happens(_ percent: Int) -> Bool { below(100) < percent }
     private mutating func one<Element>(of elements: [Element]) -> Element { elements[below(elements.count)] }
 

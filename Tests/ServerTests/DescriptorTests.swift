@@ -11,7 +11,7 @@ import Testing
         // some descriptors, too.
         let count = min(10_000, descriptorLimit - 4_000)
         if count < 10_000 {
-            print("only \(descriptorLimit) descriptors a process: \(count) connections instead of 10,000")
+            print("skipped: connections beyond \(count), of 10,000: `ulimit -Hn` is \(descriptorLimit)")
         }
         try #require(count > 1_000, "ulimit -Hn allows too little to see anything")
         let node = try TestNode(["--max-connections", "\(count + 50)", "--idle-time", "600s"])

@@ -144,7 +144,7 @@ extension TestClient {
 
     @Test("--etcd-api no leaves the API to --etcd-listen, and writes wait for format 3")
     func flags() throws {
-        let port = try TestCluster.freePorts(1)[0]
+        let port = try Ports.free(1)[0]
         let node = try TestNode([
             "--etcd-api", "no", "--etcd-listen", "127.0.0.1:\(port)", "--hold-format", "2",
             "--etcd-version", "3.6.7",

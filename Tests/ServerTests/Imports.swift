@@ -1,2 +1,2 @@
-// Makes processes, ports, folders and the clock of Tests/Support available to every file of this target.
-@_exported import TestSupport
+// Makes the clusters, processes and clock of Tests/Support available to every file of this target.
+@_exported import ClusterSupport

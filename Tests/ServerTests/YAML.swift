@@ -1,4 +1,5 @@
-// Reads the part of YAML that openapi.yaml uses: block and flow collections, anchors, literal text.
+// The tree of a YAML document, as libyaml loads it.
+import CRastYAML
 
 /// A value of a YAML document. An anchor and its aliases are the same object.
 final class YAML {
@@ -34,251 +35,54 @@ final class YAML {
     }
 }
 
-/// Reads a document line by line. Throws ``TestError`` with the line's number.
-struct YAMLReader {
-    private var lines: [(indent: Int, text: Substring)]
-    private var place = 0
-    private var anchors: [String: YAML] = [:]
-
+extension YAML {
+    /// Throws ``TestError`` with the line's number.
     static func read(_ text: String) throws -> YAML {
-        var reader = YAMLReader(text)
-        let value = try reader.block(reader.nextIndent() ?? 0)
-        guard reader.nextIndent() == nil else { throw reader.trouble("more than one value") }
-        return value
-    }
-
-    private init(_ text: String) {
-        lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
-            (line.prefix { $0 == " " }.count, line.drop { $0 == " " })
+        // The parser points to itself, so it must not move.
+        let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
+        defer { parser.deallocate() }
+        yaml_parser_initialize(parser)
+        defer { yaml_parser_delete(parser) }
+        var document = yaml_document_t()
+        let isLoaded = Array(text.utf8).withUnsafeBufferPointer {
+            yaml_parser_set_input_string(parser, $0.baseAddress, $0.count)
+            return yaml_parser_load(parser, &document) == 1
         }
-    }
-
-    private func trouble(_ what: String) -> TestError {
-        TestError(description: "line \(place + 1): \(what)")
-    }
-
-    /// Moves to the next line with content. Answers its indentation; nil at the end.
-    private mutating func nextIndent() -> Int? {
-        while place < lines.count, lines[place].text.isEmpty || lines[place].text.hasPrefix("#") {
-            place += 1
+        guard isLoaded else {
+            let line = parser.pointee.problem_mark.line + 1
+            throw TestError(description: "line \(line): \(String(cString: parser.pointee.problem))")
         }
-        return place < lines.count ? lines[place].indent : nil
-    }
-
-    // Block style ------------------------------------------------------------------------------------------
-
-    /// The collection whose lines have this indentation.
-    private mutating func block(_ indent: Int) throws -> YAML {
-        let line = place + 1
-        guard nextIndent() == indent else { throw trouble("an indent that fits nothing") }
-        if lines[place].text.hasPrefix("- ") {
-            var items: [YAML] = []
-            while nextIndent() == indent, lines[place].text.hasPrefix("- ") {
-                let rest = lines[place].text.dropFirst(2)
-                if Self.entry(rest) != nil {
-                    // A mapping that begins after the hyphen.
-                    lines[place] = (indent + 2, rest)
-                    items.append(try block(indent + 2))
-                } else {
-                    items.append(try value(rest, indent))
+        defer { yaml_document_delete(&document) }
+        let nodes = items(document.nodes.start, document.nodes.top)
+        // An alias is the number of its anchor's node, counted from 1.
+        let values = nodes.map { YAML(.plain(""), line: $0.start_mark.line + 1) }
+        for (node, value) in zip(nodes, values) where node.type == YAML_SCALAR_NODE {
+            let scalar = node.data.scalar
+            let text = String(
+                decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
+            value.content = scalar.style == YAML_PLAIN_SCALAR_STYLE ? .plain(text) : .text(text)
+        }
+        for (node, value) in zip(nodes, values) {
+            if node.type == YAML_SEQUENCE_NODE {
+                let list = node.data.sequence.items
+                value.content = .sequence(items(list.start, list.top).map { values[Int($0) - 1] })
+            } else if node.type == YAML_MAPPING_NODE {
+                let members = items(node.data.mapping.pairs.start, node.data.mapping.pairs.top).map {
+                    (name: values[Int($0.key) - 1].text ?? "", value: values[Int($0.value) - 1])
                 }
-            }
-            return YAML(.sequence(items), line: line)
-        }
-        var members: [(name: String, value: YAML)] = []
-        while nextIndent() == indent, !lines[place].text.hasPrefix("- ") {
-            guard let (name, rest) = Self.entry(lines[place].text) else { throw trouble("no name") }
-            guard !members.contains(where: { $0.name == name }) else { throw trouble("\(name) again") }
-            members.append((name, try value(rest, indent)))
-        }
-        if let next = nextIndent(), next > indent { throw trouble("an indent that fits nothing") }
-        return YAML(.mapping(members), line: line)
-    }
-
-    /// A line's name and the text after its colon; nil if it has none.
-    private static func entry(_ line: Substring) -> (String, Substring)? {
-        if let quote = line.first, quote == "'" || quote == "\"" {
-            guard let end = line.dropFirst().firstIndex(of: quote) else { return nil }
-            let rest = line[line.index(after: end)...]
-            guard rest.hasPrefix(":") else { return nil }
-            return (String(line[line.index(after: line.startIndex)..<end]), rest.dropFirst())
-        }
-        if let first = line.first, "{[&*|>".contains(first) { return nil }
-        var place = line.startIndex
-        while let colon = line[place...].firstIndex(of: ":") {
-            let next = line.index(after: colon)
-            if next == line.endIndex || line[next] == " " { return (String(line[..<colon]), line[next...]) }
-            place = next
-        }
-        return nil
-    }
-
-    /// The value after a name or a hyphen, in this line or the next ones.
-    private mutating func value(_ text: Substring, _ indent: Int) throws -> YAML {
-        var rest = text.drop { $0 == " " }
-        let line = place + 1
-        var anchor: String?
-        if rest.hasPrefix("&") {
-            anchor = String(rest.dropFirst().prefix { $0 != " " })
-            rest = rest.drop { $0 != " " }.drop { $0 == " " }
-        }
-        let value: YAML
-        if rest.isEmpty || rest.hasPrefix("#") {
-            place += 1
-            // A sequence may have the indentation of its name.
-            if let next = nextIndent(), next > indent || next == indent && lines[place].text.hasPrefix("- ") {
-                value = try block(next)
-            } else {
-                value = YAML(.plain(""), line: line)
-            }
-        } else if rest.hasPrefix("|") || rest.hasPrefix(">") {
-            value = YAML(.text(literal(rest, indent)), line: line)
-        } else {
-            var flow = Flow(rest, line: line, anchors: anchors)
-            value = try flow.line()
-            anchors = flow.anchors
-            place += 1
-        }
-        if let anchor { anchors[anchor] = value }
-        return value
-    }
-
-    /// Text in lines of their own: `|` keeps their ends, `>` joins the lines, and `-` removes the last end.
-    private mutating func literal(_ mark: Substring, _ indent: Int) -> String {
-        place += 1
-        var taken: [String] = []
-        let inset = place < lines.count ? lines[place].indent : 0
-        while place < lines.count, lines[place].text.isEmpty || lines[place].indent > indent {
-            let (own, text) = lines[place]
-            taken.append(text.isEmpty ? "" : String(repeating: " ", count: max(0, own - inset)) + text)
-            place += 1
-        }
-        while taken.last == "" { taken.removeLast() }
-        let text = taken.joined(separator: mark.hasPrefix(">") ? " " : "\n")
-        return mark.hasSuffix("-") ? text : text + "\n"
-    }
-}
-
-/// A value in one line: a scalar, an alias, or a collection in brackets.
-private struct Flow {
-    private let characters: [Character]
-    private let number: Int
-    private var place = 0
-    var anchors: [String: YAML]
-
-    init(_ text: Substring, line: Int, anchors: [String: YAML]) {
-        characters = Array(text)
-        number = line
-        self.anchors = anchors
-    }
-
-    private var next: Character? { place < characters.count ? characters[place] : nil }
-
-    private func trouble(_ what: String) -> TestError { TestError(description: "line \(number): \(what)") }
-
-    private mutating func skipSpaces() { while next == " " { place += 1 } }
-
-    /// The whole line.
-    mutating func line() throws -> YAML {
-        let value = try value(isInside: false)
-        skipSpaces()
-        guard next == nil || next == "#" else { throw trouble("more than one value") }
-        return value
-    }
-
-    private mutating func value(isInside: Bool) throws -> YAML {
-        skipSpaces()
-        switch next {
-        case "&":
-            let anchor = word()
-            let value = try value(isInside: isInside)
-            anchors[anchor] = value
-            return value
-        case "*":
-            let name = word()
-            guard let value = anchors[name] else { throw trouble("no anchor \(name)") }
-            return value
-        case "{": return try mapping()
-        case "[": return try sequence()
-        case "'", "\"": return YAML(.text(try quoted()), line: number)
-        default: return YAML(.plain(plain(isInside: isInside)), line: number)
-        }
-    }
-
-    /// The name of an anchor.
-    private mutating func word() -> String {
-        place += 1
-        let start = place
-        while let next, !" ,]}".contains(next) { place += 1 }
-        return String(characters[start..<place])
-    }
-
-    private mutating func mapping() throws -> YAML {
-        var members: [(name: String, value: YAML)] = []
-        try items("}") { reader in
-            let name =
-                reader.next == "'" || reader.next == "\"" ? try reader.quoted() : reader.plain(isInside: true)
-            guard reader.next == ":" else { throw reader.trouble("no colon after \(name)") }
-            guard !members.contains(where: { $0.name == name }) else { throw reader.trouble("\(name) again") }
-            reader.place += 1
-            members.append((name, try reader.value(isInside: true)))
-        }
-        return YAML(.mapping(members), line: number)
-    }
-
-    private mutating func sequence() throws -> YAML {
-        var items: [YAML] = []
-        try self.items("]") { items.append(try $0.value(isInside: true)) }
-        return YAML(.sequence(items), line: number)
-    }
-
-    private mutating func items(_ end: Character, _ take: (inout Flow) throws -> Void) throws {
-        place += 1
-        while true {
-            skipSpaces()
-            if next == end { break }
-            try take(&self)
-            skipSpaces()
-            guard next == "," || next == end else { throw trouble("neither a comma nor \(end)") }
-            if next == "," { place += 1 }
-        }
-        place += 1
-    }
-
-    private mutating func quoted() throws -> String {
-        let quote = characters[place]
-        var text = ""
-        place += 1
-        while let character = next {
-            place += 1
-            if character == quote {
-                guard quote == "'", next == "'" else { return text }
-                place += 1
-                text.append("'")
-            } else if character == "\\", quote == "\"", let escaped = next {
-                place += 1
-                guard let meant = ["n": "\n", "t": "\t", "\"": "\"", "\\": "\\"][escaped] else {
-                    throw trouble("an escape that is not known: \(escaped)")
+                guard Set(members.map(\.name)).count == members.count else {
+                    throw TestError(description: "line \(value.line): a name occurs twice")
                 }
-                text.append(meant)
-            } else {
-                text.append(character)
+                value.content = .mapping(members)
             }
         }
-        throw trouble("a quote without an end")
+        guard let root = values.first else { throw TestError(description: "the document is empty") }
+        return root
     }
 
-    private mutating func plain(isInside: Bool) -> String {
-        let start = place
-        while let character = next {
-            let after = place + 1 < characters.count ? characters[place + 1] : " "
-            if character == ":", after == " " || isInside && ",]}".contains(after) { break }
-            if isInside, ",]}[{".contains(character) { break }
-            if character == "#", place > start, characters[place - 1] == " " { break }
-            place += 1
-        }
-        var end = place
-        while end > start, characters[end - 1] == " " { end -= 1 }
-        return String(characters[start..<end])
+    private static func items<Item>(
+        _ start: UnsafeMutablePointer<Item>, _ end: UnsafeMutablePointer<Item>
+    ) -> [Item] {
+        Array(UnsafeBufferPointer(start: start, count: end - start))
     }
 }

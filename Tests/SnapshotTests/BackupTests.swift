@@ -87,7 +87,7 @@ private func sampleStore(_ count: Int, valueBytes: Int = 100, seed: UInt64 = 1) 
     for number in 0..<count {
         let isText = number % 3 > 0
         store.put(
-            Array("key \(number)".utf8), random.bytes(valueBytes, in: isText ? 0x20...0x7E : 0...255),
+            Array("key \(number)".utf8), random.bytes(count: valueBytes, in: isText ? 0x20...0x7E : 0...255),
             type: isText ? Array("text/plain".utf8) : [])
     }
     return store

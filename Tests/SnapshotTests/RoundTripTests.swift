@@ -64,9 +64,9 @@ struct RoundTripTests {
             [UInt8](repeating: 0x01, count: 1_024), [],
             type: [UInt8](repeating: UInt8(ascii: "\""), count: 255))
         for size in [0, 1, 100, (128 << 10) - 100, 128 << 10, 1 << 20, 3 << 20] {
-            store.put(Array("plain \(size)".utf8), random.bytes(size, in: 0x23...0x5B))
-            store.put(Array("bytes \(size)".utf8), random.bytes(size))
-            store.put(Array("escapes \(size)".utf8), random.bytes(size, in: 0x20...0x22))
+            store.put(Array("plain \(size)".utf8), random.bytes(count: size, in: 0x23...0x5B))
+            store.put(Array("bytes \(size)".utf8), random.bytes(count: size))
+            store.put(Array("escapes \(size)".utf8), random.bytes(count: size, in: 0x20...0x22))
         }
         try expectSame(store)
     }
@@ -174,7 +174,7 @@ struct RoundTripTests {
             let key = "key/\(random.below(300))"
             switch random.below(4) {
             case 0: store.delete(key)
-            case 1: store.put(Array(key.utf8), random.bytes(random.below(60)))
+            case 1: store.put(Array(key.utf8), random.bytes(count: random.below(60)))
             default: store.put(key, "value \(random.below(1_000))", type: "text/plain")
             }
         }
@@ -195,7 +195,7 @@ struct RoundTripTests {
     func chunks() throws {
         var random = SplitMix64(seed: 5)
         var store = Store()
-        for number in 0..<30 { store.put(Array("key \(number)".utf8), random.bytes(number)) }
+        for number in 0..<30 { store.put(Array("key \(number)".utf8), random.bytes(count: number)) }
         let file = encoded(store, store.metadata(jointMembership))
         for size in 1...file.count {
             let decoded = try decoded(file, chunkBytes: size)
@@ -203,7 +203,7 @@ struct RoundTripTests {
             #expect(decoded.store.rows() == store.rows(), "chunks of \(size) bytes")
         }
         // A snapshot of many blocks, with chunks that end at other offsets.
-        for number in 0..<600 { store.put(Array("more \(number)".utf8), random.bytes(1_000)) }
+        for number in 0..<600 { store.put(Array("more \(number)".utf8), random.bytes(count: 1_000)) }
         let longer = encoded(store)
         for size in [1, 79, 80, 81, 1_000, 4_096, 65_536, 131_072, 131_073, 400_000] {
             #expect(try decoded(longer, chunkBytes: size).store.rows() == store.rows())

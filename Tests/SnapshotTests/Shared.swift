@@ -1,27 +1,9 @@
-// Shared by the tests of this module: a seeded random number generator, and functions that fill, encode and
-// decode stores.
+// Shared by the tests of this module: functions that fill, encode and decode stores.
 import RaftCore
 import RastKeyValue
 import RastSnapshot
 import RastWire
 import Testing
-
-/// A seeded random number generator.
-struct SplitMix64: RandomNumberGenerator {
-    private var state: UInt64
-    init(seed: UInt64) { state = seed }
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var value = state
-        value = (value ^ (value >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        value = (value ^ (value >> 27)) &* 0x94D0_49BB_1331_11EB
-        return value ^ (value >> 31)
-    }
-    mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(bound)) }
-    mutating func bytes(_ count: Int, in range: ClosedRange<UInt8> = 0...255) -> [UInt8] {
-        (0..<count).map { _ in UInt8.random(in: range, using: &self) }
-    }
-}
 
 let cluster = ClusterID(high: 0x0123_4567_89AB_CDEF, low: 42)
 let jointMembership = Membership(

@@ -37,7 +37,7 @@ struct SnapshotCorruptionTests {
     func blockOffset() throws {
         var random = SplitMix64(seed: 9)
         var store = Store()
-        for number in 0..<2_000 { store.put(Array("key \(number)".utf8), random.bytes(400)) }
+        for number in 0..<2_000 { store.put(Array("key \(number)".utf8), random.bytes(count: 400)) }
         let file = encoded(store)
         let heads = offsets(of: Array("{\"block\":{".utf8), in: file)
         #expect(heads.count > 5)
@@ -97,6 +97,6 @@ struct SnapshotCorruptionTests {
             }
             if changed != file { #expect(refusal(changed, chunkBytes: 1 + random.below(200)) != nil) }
         }
-        for _ in 0..<200 { #expect(refusal(random.bytes(random.below(3_000))) != nil) }
+        for _ in 0..<200 { #expect(refusal(random.bytes(count: random.below(3_000))) != nil) }
     }
 }

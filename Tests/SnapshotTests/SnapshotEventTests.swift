@@ -48,7 +48,7 @@ struct SnapshotEventTests {
                     #"{"at":9,"txn":{"then":[{"put":{"key":"x/\#(key)","value":"1"}},{"delete":{"key":"y"}},"#
                         + #"{"put":{"key":"z\"\n","base64":"/w=="}}]}}"#)
             default:
-                let value = random.bytes(random.below(50))
+                let value = random.bytes(count: random.below(50))
                 store.put(Array(key.utf8), value, type: random.below(2) == 0 ? Array("text/plain".utf8) : [])
             }
         }

@@ -63,15 +63,6 @@ struct PackageTests {
         }
     }
 
-    @Test("the fuzzing package declares the same dependencies")
-    func fuzzing() throws {
-        let fuzzed = manifestDependencies(in: tokens(of: try Checkout.text("Fuzz/Package.swift")))
-        #expect(fuzzed["RastReplica"] != nil && fuzzed["RastSnapshot"] != nil)
-        for module in modules {
-            if let named = fuzzed[module.name] { #expect(named == declared[module.name], "\(module.name)") }
-        }
-    }
-
     @Test("the image's build context contains every folder of the manifest")
     func image() throws {
         let manifest = tokens(of: try Checkout.text("Package.swift"))

@@ -18,7 +18,7 @@ struct ContendingClient {
     init(_ clients: ContendingClients, _ thread: Int) {
         self.clients = clients
         self.thread = thread
-        random = SplitMix64(state: clients.seed &* 1_000 &+ UInt64(thread))
+        random = SplitMix64(seed: clients.seed &* 1_000 &+ UInt64(thread))
     }
 
     /// Makes one call. Returns false if it failed.

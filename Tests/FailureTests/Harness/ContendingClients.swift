@@ -138,7 +138,7 @@ final class ContendingClients: BackgroundClients, @unchecked Sendable {
 
     /// Nodes with equal applied entries must hold the same data.
     private func compare(_ cluster: TestCluster) throws {
-        let ids = cluster.nodes.filter { $0.process != nil }.map(\.id)
+        let ids = cluster.nodes.filter { $0.child != nil }.map(\.id)
         let areLevel = Clock.poll(seconds: 20) {
             Set(ids.map { cluster.status($0, "raft", "appliedIndex") as? Int ?? -$0 }).count == 1
         }

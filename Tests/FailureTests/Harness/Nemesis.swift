@@ -20,7 +20,7 @@ final class Nemesis {
     ) {
         self.cluster = cluster
         self.clients = clients
-        random = SplitMix64(state: seed)
+        random = SplitMix64(seed: seed)
         patterns = FaultPatterns(ids: cluster.ids)
         self.kinds = kinds.filter { $0.isPossible(on: cluster) }
     }
@@ -69,7 +69,7 @@ final class Nemesis {
     func draw(_ ids: [Int]) -> Int { ids[Int(random.next() % UInt64(ids.count))] }
 
     /// The current leader; a random node if there is none.
-    func leader() -> Int { cluster.leader() ?? draw(cluster.ids) }
+    func leader() -> Int { cluster.currentLeader() ?? draw(cluster.ids) }
 
     /// Waits for a random time, up to several election timeouts.
     func waitForRandomTime() {

@@ -34,13 +34,22 @@ extension NemesisFault {
         }
     }
 
-    func isPossible(on cluster: TestCluster) -> Bool {
+    /// Why this machine or this kind of run cannot have the fault; nil if it can.
+    func unmetNeed(on cluster: TestCluster) -> String? {
         switch self {
-        case .slowDisk, .failedSync: TestCluster.canTrace
-        case .fullDisk: cluster.hasOwnDisks
-        case .demote: cluster.nodes.count > 1
+        case .slowDisk, .failedSync: TestCluster.canTrace ? nil : "needs root, and strace that may attach"
+        case .fullDisk: cluster.hasOwnDisks ? nil : "needs scripts/nemesis as root"
         // A member that is added by request is reached at its own address, which passes the proxies by.
-        case .remove, .replace: cluster.nodes.count > 2 && !(cluster.networkFaults is FaultProxy)
+        case .remove, .replace: cluster.networkFaults is FaultProxy ? "needs scripts/nemesis as root" : nil
+        default: nil
+        }
+    }
+
+    func isPossible(on cluster: TestCluster) -> Bool {
+        guard unmetNeed(on: cluster) == nil else { return false }
+        return switch self {
+        case .demote: cluster.nodes.count > 1
+        case .remove, .replace: cluster.nodes.count > 2
         case .ring: cluster.nodes.count > 3
         default: !affectsNetwork || cluster.networkFaults != nil
         }

@@ -18,7 +18,7 @@ extension TestCluster {
 
     /// Injects a fault into the node's system calls while `body` runs, by strace's `inject=`.
     func withInjectedFault(_ id: Int, _ injection: String, _ body: () throws -> Void) throws {
-        let process = try #require(self[id].process?.id, "node \(id) does not run")
+        let process = try #require(self[id].child?.id, "node \(id) does not run")
         let call = injection.prefix { $0 != ":" }
         let (log, trace) = (folder.path + "/strace.log", folder.path + "/strace.trace")
         var tracer = try ChildProcess(

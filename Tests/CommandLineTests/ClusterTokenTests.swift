@@ -1,0 +1,96 @@
+// Tokens of real clusters, by the commands that operators type.
+import Foundation
+import Testing
+
+extension CLI {
+    @Suite("Tokens of a cluster")
+    struct ClusterTokens {
+        /// Runs a script in the cluster's folder, with `rast` and the credentials of the file's admin.
+        private func shell(
+            _ cluster: TestCluster, _ files: TestCredentials, _ script: String
+        ) throws -> String {
+            let start = """
+                cd "$1"; PATH=$(dirname "$0"):$PATH
+                export RAST_TOKEN=$2 RAST_ENDPOINTS=$3 RAST_CACERT=$1/ca.pem
+
+                """
+            let arguments = [
+                "-c", start + script, TestCluster.program, files.folder, files.token, cluster[1].url,
+            ]
+            return try ProgramRun("bash", arguments, seconds: 90).output
+        }
+
+        @Test("a node that joins without --tokens is closed and named, until the file's tokens are imported")
+        func joining() throws {
+            try withCluster(of: 2, isStarted: false) { cluster in
+                let files = try TestCredentials(for: cluster)
+                let own = ["--data", cluster[1].data, "--listen", "127.0.0.1:\(cluster[1].port)"]
+                let guarded = ["--tokens", files.path("tokens"), "--audit-log", files.path("audit")]
+                try cluster.start(1, only: own + guarded + files.secretFlags)
+                try cluster.ready([1])
+                let joiner = ["--data", cluster[2].data, "--listen", "127.0.0.1:\(cluster[2].port)"]
+                for _ in 0..<2 {
+                    try cluster.start(2, only: joiner + ["--join", cluster[1].url] + files.secretFlags)
+                    try #require(
+                        Clock.poll(seconds: 20) {
+                            cluster.get(2, "/readyz")?.text.contains("add --tokens") == true
+                        })
+                    for path in ["/kv/a?redirect=no", "/kv/a?consistency=local", "/backup", "/status"] {
+                        #expect(cluster.get(2, path)?.status == 401, "\(path)")
+                    }
+                    cluster.kill(2)
+                }
+                try cluster.start(2, only: joiner + ["--join", cluster[1].url] + files.secretFlags)
+                let output = try shell(
+                    cluster, files,
+                    """
+                    until rast status | tr '\\n' ' ' | grep -o 'Member 2 is less protected.*--audit-log[.]'
+                    do sleep 0.2; done
+                    rast token import tokens
+                    rast put a 1 --endpoints \(cluster[2].url) --timeout 30s >/dev/null && echo stored
+                    rast backup b.gz >/dev/null; rast restore b.gz --data r | grep -m1 'rast serve'
+                    """)
+                #expect(
+                    output.contains("no tokens, no audit log") && output.contains("1 of the file's 1 tokens"),
+                    "\(output)")
+                let command = "--data r --tokens TOKENS --audit-log AUDIT_LOG --peer-secret-file SECRET\n"
+                #expect(output.contains("stored\n") && output.hasSuffix(command), "\(output)")
+            }
+        }
+
+        @Test(
+            "certificates and locks get their grants, and a changed or broken file is reported"
+        )
+        func rights() throws {
+            try withCluster(isStarted: false) { cluster in
+                let files = try cluster.secure()
+                try FileManager.default.copyItem(atPath: files.path("tokens"), toPath: files.path("third"))
+                for id in cluster.ids {
+                    try cluster.start(
+                        id,
+                        ["--election-timeout", "3s"] + (id == 3 ? ["--tokens", files.path("third")] : []))
+                }
+                try cluster.ready(seconds: 40)
+                let output = try shell(
+                    cluster, files,
+                    """
+                    export RAST_CERT=client.pem RAST_KEY=client-key.pem
+                    rast token create app --certificate client --grant app/:rw
+                    for url in \(cluster.nodes.map(\.url).joined(separator: " ")); do
+                      for key in app/a other; do
+                        RAST_TOKEN= rast put $key 1 --endpoints $url &>/dev/null; echo -n $?
+                      done
+                    done; echo
+                    rast token create job --lock a >job
+                    for name in a ab; do rast lock $name --token-file job -- echo held $name 2>/dev/null; done
+                    rast token remove app 2>/dev/null; RAST_TOKEN= rast get app/a &>/dev/null; echo $?
+                    rast token create extra --admin --file third >/dev/null
+                    until rast status | grep -o "tokens files differ"; do sleep 0.2; done
+                    echo '{' >third
+                    until rast status | grep -o 'Member 3 cannot use'; do sleep 0.2; done
+                    """)
+                #expect(output == "010101\nheld a\n1\ntokens files differ\nMember 3 cannot use\n")
+            }
+        }
+    }
+}

@@ -1,0 +1,247 @@
+// `rast export` and `rast import` with a real node, and the guards against mistaken arguments.
+import Foundation
+import Testing
+
+extension CLI {
+    @Suite("rast export and rast import of files")
+    struct FileCommands {
+        private let shell: ShellSession
+        private let node: ImportNode
+
+        init() throws {
+            shell = try ShellSession()
+            node = try ImportNode(in: shell, "--max-value-size 1000")
+            shell.profile = """
+                set -eo pipefail; export RAST_ENDPOINTS=\(node.url)
+                api() { curl -s --noproxy '*' "$RAST_ENDPOINTS$@"; }
+                """
+        }
+
+        @Test(
+            "an export and a backup give the same bytes and types again, and unchanged keys are not written")
+        func roundTrip() throws {
+            try node.call("kv/put", #"{"key":"YS//","value":"AP8="}"#)
+            try shell.run(
+                """
+                head -c 1000 /dev/urandom >v.png; rast put a/png --file v.png; rast put a/empty ''
+                rast put ab outside; rast export a/ >first; rast backup saved
+                """)
+            for source in ["first", "saved --select a/", "- <saved --select a/"] {
+                try shell.run("rast delete --prefix a/; rast import \(source)", 0, "3 added, 0 changed")
+                try shell.run("rast export a/ | cmp - first; grep image/png first; grep keyBase64 first")
+            }
+            #expect(try shell.run("rast import first") == "0 added, 0 changed, 0 deleted, 3 unchanged\n")
+            try shell.run("rast import first --select a/ --prefix b/; rast get b/png | cmp - v.png")
+            try shell.run(
+                "rast export a/ --to out/a; rast import out/a --prefix a/ --prune", 0, "3 unchanged")
+            try shell.run("echo x=1 | rast import - --prefix a/ --prune", 0, "1 added, 0 changed, 3 deleted")
+            try shell.run("head -c -9 saved | rast import -", 1, "not a complete backup")
+        }
+
+        @Test("saved lists of rast and etcd give their keys, and other saved responses prune nothing")
+        func dumps() throws {
+            try node.grant(7)
+            try node.put(["a/held"], "x", lease: 7)
+            try shell.run(
+                """
+                rast put a/x 1; rast put a/y ''; rast export >before; api /kv?prefix=a/ >page
+                api /v3/kv/range -d '{"key":"YS8=","range_end":"YTA="}' >range
+                """)
+            for (dump, format) in [("page", "json"), ("range", "yaml")] {
+                try shell.run("rast import \(dump) --prefix a/ --prune", 1, "--select a/ instead")
+                try shell.run("rast import \(dump) --prefix a/ --prune --format \(format)", 1, "a saved list")
+                try shell.run(
+                    "rast import \(dump) --select a/ --prune", 0, "0 deleted, 2 unchanged", "a/held")
+            }
+            for target in [
+                "/kv?limit=1", "/kv?keys", "/kv?delimiter=/", "/kv?count", "/kv/a/x?history", "/kv/absent",
+                "/kv?history&prefix=a/",
+            ] {
+                try shell.run("api '\(target)' | rast import - --prefix a/ --prune", 1, "Nothing was changed")
+            }
+            try shell.run("rast export | cmp - before")
+        }
+
+        @Test("a transaction takes the entries of a list")
+        func listedEntries() throws {
+            try node.call("kv/put", #"{"key":"YS//","value":"AP8="}"#)
+            try shell.run(
+                """
+                head -c 1000 /dev/urandom >v.png; rast put a/png --file v.png; rast export >first
+                api /kv | jq '{then: [{put: .entries[]}]}' >txn; rast delete --all
+                api /txn -d @txn; rast export | cmp - first
+                """)
+            let long = String(repeating: "A", count: 1_336)
+            for (members, words) in [
+                (#""value":"\#(long)""#, "too_large"),
+                (#""value":"\#(long)","encoding":"base64""#, "1002 bytes"),
+                (#""value":"!","encoding":"base64""#, "not base64"),
+                (#""value":"","encoding":"x""#, "utf-8 or"),
+                (#""value":"","revision":3"#, "belongs in if"),
+                (#""base64":"","encoding":"utf-8""#, "goes with"),
+                (#""value":"","keyBase64":"""#, "bad_key"),
+                (#""value":"","keyBase64":"/w==","contentType":"a/b""#, "no content type"),
+            ] {
+                try shell.run(#"api /txn -d '{"then":[{"put":{"key":"k",\#(members)}}]}'"#, 0, words)
+            }
+        }
+
+        @Test("1,000 changes are atomic, and a larger import continues where it has stopped")
+        func sizes() throws {
+            try shell.run("seq -f 'k%g=1' 999 >e; printf 'z=%01001d\\n' 0 >large")
+            try shell.run("cat e large | rast import -", 1, "refuses \"z\"")
+            #expect(try shell.run("rast list").isEmpty)
+            try shell.run("seq -f 'm%g=1' 5 >>e; cat e large | rast import -", 1, "1000 of 1005 changes were")
+            try shell.run("rast import e", 0, "4 added, 0 changed, 0 deleted, 1000 unchanged, at revision 3")
+            #expect(try shell.run("rast export | wc -l") == "1004\n")
+        }
+
+        @Test("a TTL is kept, and keys with a lease are left to their holder")
+        func lifetimes() throws {
+            try node.grant(7)
+            try node.put(["a/held"], "x", lease: 7)
+            try shell.run("rast put a/t 1 --ttl 1h; rast export a/ >f; rast backup saved")
+            for source in ["f", "saved"] {
+                try shell.run("rast import \(source) --prefix b/", 0, "1 added", "with a lease: \"b/a/held\"")
+                try shell.run("api /kv/b/a/t?format=json | jq -e '.ttl > 3000'; rast delete b/a/t")
+            }
+            try shell.run("echo held=y | rast import - --prefix a/", 1, "belongs to lease 7")
+            try shell.run("echo n=1 | rast import - --prefix a/ --prune", 0, "1 deleted", "\"a/held\"")
+        }
+
+        @Test("a dry run and mistaken arguments change nothing")
+        func guards() throws {
+            try node.put(["a/x", "a/y", "b/00000001-report"], "1")
+            try shell.run("rast export >before; printf 'x=2\\nz=3' >e; mkdir no")
+            try shell.run(
+                "rast import e --prefix a/ --prune --dry-run", 0,
+                "change\ta/x\nadd\ta/z\ndelete\ta/y\nDry run")
+            let cases: [(String, Int32, String)] = [
+                ("import e --prune", 2, "not empty"), ("import e --prune --prefix ''", 2, "not empty"),
+                ("import e --prune --prefix a", 2, "separator"),
+                ("import no --prefix a/ --prune", 1, "no keys"),
+                ("import - --prefix a/ --prune </dev/null", 1, "no keys"),
+                ("import before --prefix a/ --prune", 1, "--select a/ instead"),
+                ("import before --select c/", 1, "no key that begins"), ("import missing", 1, "Cannot read"),
+                ("import e --replace", 2, "need --from-etcd"), ("import", 2, "is missing"),
+                ("import --from-etcd \(node.url) --dry-run", 2, "need SOURCE"),
+                ("import \(node.url)", 2, "is no URL"), ("import e --format consul", 1, "e, line 1"),
+                ("backup e", 1, "is not a backup"),
+                ("bench --prefix b/ --keys 100 --no-preload", 1, "is no key of"),
+            ]
+            for (command, status, words) in cases { try shell.run("rast \(command)", status, words) }
+            try shell.run("rast export | cmp - before; grep x=2 e")
+        }
+
+        @Test("no key leaves its folder, and no link brings other files in")
+        func folders() throws {
+            try shell.run("mkdir out other; ln -s ../other out/link; echo secret >other/file")
+            for (index, name) in ["../x", "/x", "b//c", "link/x", "link", ".git/config", "A/b", "", "x\0"]
+                .enumerated()
+            {
+                try node.put(["\(index)/A", "\(index)/\(name)"], "v")
+                try shell.run("rast export \(index)/ --to out", 1, "Nothing was written")
+            }
+            #expect(try shell.run("find out other -type f") == "other/file\n")
+            try shell.run("rast import out", 1, "out/link: this symbolic link")
+            try shell.run("rm out/link; ln -s . out/loop; rast import out", 1, "out/loop: this symbolic link")
+            try shell.run(
+                """
+                rm out/loop; mkdir out/.git out/..data; touch out/.git/HEAD
+                echo 1 >out/..data/a.json; ln -s ..data/a.json out; rast import out --prefix f/
+                """, 0, "1 added")
+            try shell.run("rast export f/", 0, #""key":"f/a.json""#, "application/json")
+        }
+
+        @Test("a shell reads exported variables as their values, and runs none of them")
+        func variables() throws {
+            let value = "'; touch run; '$(touch run) `touch run` \"\\\r\n# ä\n"
+            try node.put(["e/A"], value)
+            try shell.run("rast export e/ --format env >e", 0, "\"e/A\" has", "docker compose")
+            #expect(try shell.run(#". ./e; printf %s "$A""#) == value)
+            try shell.run("test ! -e run; rast import e --prefix e/", 0, "1 unchanged")
+            for (index, name) in ["$(touch run)", "a/b", "1a", "RANDOM", "LD_PRELOAD"].enumerated() {
+                try node.put(["\(index)/A", "\(index)/\(name)"], "a[$(touch run)]")
+                try shell.run("rast export \(index)/ --format env >e", 1, "cannot be a variable")
+                try shell.run("test ! -s e")
+            }
+        }
+
+        @Test("shells and libraries read random values of an export as they were stored")
+        func otherReaders() throws {
+            let script = URL(filePath: #filePath).deletingLastPathComponent().appending(
+                path: "../Acceptance/check-files")
+            try shell.run("'\(script.path)' --rast \"$(command -v rast)\" --values 150", 0, "passed")
+        }
+
+        @Test("nested settings come back with their arrays, and with names that cannot be nested")
+        func nested() throws {
+            try shell.run(
+                """
+                printf 'db:\\n  hosts:\\n  - a\\n  - 1\\n  port: "5"\\nflag: "no"\\n' >in.yaml
+                rast import in.yaml --prefix a/; rast export a/ --format yaml | cmp - in.yaml
+                rast export a/ -o json | jq -e '. == {db: {hosts: ["a", 1], port: "5"}, flag: "no"}'
+                rast put a/flag/x 1; rast put a//y/ 2; rast export a/ --format json >out.json
+                rast import out.json --prefix a/ --prune --dry-run --exit-code
+                """, 0, "5 unchanged")
+            try shell.run("printf '\\377' | rast put a/bin; rast export a/ --format json", 1, "is not text")
+            try shell.run("rast export a/ --format yaml | rast import - --prefix a/", 0, "6 unchanged")
+            try shell.run("rast import in.yaml --prefix a/ --prune --dry-run --exit-code", 1, "3 deleted")
+            try shell.run(
+                "rast import in.yaml --prefix a/ --prune -o json | jq -e '.deleted[1] == \"a/bin\"'"
+            )
+        }
+
+        @Test("a dry run prints the diff of the values, and reports drift by its exit status")
+        func drift() throws {
+            try shell.run("printf 'x=1\\ny=2' >e; rast import e --prefix a/")
+            let review = "rast import e --prefix a/ --prune --dry-run --diff --exit-code 2>/dev/null"
+            #expect(try shell.run(review).isEmpty)
+            let lines = [
+                "--- a/w\tcluster", "+++ /dev/null\tsource", "@@ -1 +0,0 @@", "-0", "--- a/x\tcluster",
+                "+++ a/x\tsource", "@@ -1 +1 @@", "-3", "+1", "--- /dev/null\tcluster", "+++ a/y\tsource",
+                "@@ -0,0 +1 @@", "+2",
+            ]
+            try shell.run("rast put a/w 0; rast put a/x 3; rast delete a/y")
+            #expect(try shell.run(review, 1) == lines.joined(separator: "\n") + "\n")
+            try shell.run("rast import e --diff", 2, "--dry-run")
+        }
+
+        @Test("probable mistakes get a warning, and an export without keys fails")
+        func traps() throws {
+            try shell.run("echo PORT=1 | rast import - --prefix shop", 0, "\"shopPORT\"", "\"shop/\"")
+            try shell.run("rast export shpo/ --format env", 1, "no key begins")
+            #expect(try shell.run("rast export shpo/ --format env --allow-empty").isEmpty)
+            try shell.run("rast put e/LD_SDK_KEY 1; rast export e/ --format env", 1, "--allow LD_SDK_KEY")
+            try shell.run("rast put u/db/host 1; rast export u/ --format env", 1, "--upper")
+            #expect(try shell.run("rast export u/ --format env --upper") == "DB_HOST='1'\n")
+            try shell.run("rast put u/db-host 1; rast export u/ --format env --upper", 1, "both become")
+            #expect(try shell.run("rast export e/ --format env --allow LD_SDK_KEY") == "LD_SDK_KEY='1'\n")
+            try shell.run(
+                """
+                mkdir -p g/.github; touch g/.github/ci g/.env g/PORT~ g/.PORT.swp; echo 1 >g/PORT
+                rast put g/.github/old 1; rast import g --prefix g/ --prune
+                """, 0, #"".PORT.swp", ".github/", "PORT~""#, #"--hidden no: ".env""#, "line feed",
+                "2 added, 0 changed, 0 del")
+            try shell.run("rast import g --prefix h/ --hidden no", 0, "1 added")
+            try shell.run("rast import g --prefix i/ --hidden yes", 0, "5 added")
+        }
+
+        @Test("an etcd with only v2 keys is not taken for an empty one")
+        func v2Keys() throws {
+            let etcd = try CannedServer([
+                (200, #"{"header":{"cluster_id":"1","revision":"1"}}"#),
+                (200, #"{"action":"get","node":{"dir":true,"nodes":[{"key":"/a","value":"1"}]}}"#),
+            ])
+            defer { etcd.end() }
+            try shell.run(
+                "rast put a 1; rast import --from-etcd \(etcd.url) --finish --replace", 1, "only v2 keys")
+            try shell.run("rast get a")
+            let header = #""header":{"cluster_id":"1","revision":"5"}"#
+            let mixed = try CannedServer([(200, #"{\#(header),"node":{"nodes":[{"key":"/a"}]}}"#)])
+            defer { mixed.end() }
+            try shell.run(
+                "rast import --from-etcd \(mixed.url) --finish --replace", 0, "v2 keys are not copied")
+        }
+    }
+}

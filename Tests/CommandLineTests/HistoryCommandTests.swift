@@ -1,0 +1,203 @@
+// `rast history`, `rast revert`, `--at`, and the examples of history.md.
+import Foundation
+import Testing
+
+extension CLI {
+    @Suite("History and undo", .serialized)
+    struct HistoryCommands {
+        /// A shell whose commands go to a new node.
+        private func session(_ flags: String = "") throws -> ShellSession {
+            let (shell, port) = (try ShellSession(), try Ports.free(1)[0])
+            try shell.run("rast token create root --admin --file tokens >'my token'")
+            try shell.start(
+                "rast serve --data d --listen 127.0.0.1:\(port) \(flags)", until: LogMessage.becameLeader)
+            shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(port)"
+            return shell
+        }
+
+        @Test("the examples of history.md print the shown output")
+        func recipe() throws {
+            let page = URL(filePath: #filePath).deletingLastPathComponent()
+                .appending(path: "../../docs/guide/history.md")
+            let blocks = try String(contentsOf: page, encoding: .utf8).components(separatedBy: "\n```bash\n")
+            let script = blocks.dropFirst().map { $0.components(separatedBy: "\n```")[0] }
+                .joined(separator: "\n")
+            let shown = script.split(separator: "\n").compactMap { line in
+                line.range(of: "# → ").map { String(line[$0.upperBound...]) }
+            }
+            try #require(shown.count > 10)
+            // `rast get` ends its line only on a terminal.
+            let terminal = #"rast() { command rast "$@" && { [ "$1" != get ] || echo; }; }"#
+            let output = try session().run("set -e; \(terminal)\n\(script)")
+            func lines(_ text: String) -> [Substring] {
+                text.replacing(/\d{4}-\d\d-\d\dT[\d:]{8}Z/, with: "TIME").split(separator: "\n")
+            }
+            #expect(lines(output) == lines(shown.joined(separator: "\n")))
+        }
+
+        @Test(
+            "the printed undo can be pasted, whatever the prefix, and has the options but no secret",
+            arguments: ["-x/", "a'\u{301}; touch bad #", "\\e[2J\\n\\\\'$(touch bad)"])
+        func undo(escapedPrefix: String) throws {
+            let shell = try session("--tokens tokens")
+            try escapedPrefix.write(toFile: "\(shell.folder.path)/prefix", atomically: true, encoding: .utf8)
+            shell.profile += """
+
+                p=$(printf %b "$(cat prefix)"); url=$RAST_ENDPOINTS; unset RAST_ENDPOINTS
+                r() { rast "$1" --endpoints $url --token-file 'my token' "${@:2}"; }
+                """
+            try shell.run(#"r put -- "${p}k" $'\e[31mred' && r delete --prefix -- "$p" 2>undo"#)
+            let undo = try shell.run("cat undo", 0, "--to 2", "--token-file 'my token'")
+            #expect(try !undo.contains(shell.run("printf $(cat 'my token')")))
+            let output = try shell.run(
+                #"eval "$(sed 's/^rast: to undo this: //' undo)" && r history --all && r history -- "${p}k""#,
+                0, "restored 1 key", #"  \x1b[31mred"#)
+            #expect(!(undo + output).utf8.contains(0x1B))
+            try shell.run("test ! -e bad")
+        }
+
+        @Test("all pages of a past list show one state, and dry runs change nothing")
+        func pages() throws {
+            let shell = try session()
+            try shell.run("curl -sf --noproxy '*' -Z -o /dev/null -X PUT -d x $RAST_ENDPOINTS/kv/a/[1-1001]")
+            #expect(try shell.run("rast delete --prefix a/ --dry-run 2>/dev/null | wc -l") == "1001\n")
+            try shell.run("rast delete --prefix a/", 0, "1001\n", "--to 1002")
+            try shell.run("rast revert --prefix a/ --to 1002 --dry-run", 0, "restore\t<1 more>")
+            #expect(try shell.run("rast list a/ --at 1002 | wc -l; rast list a/") == "1001\n")
+        }
+
+        @Test("a revert names the keys that it leaves alone, and refuses a state that is not known")
+        func limits() throws {
+            let shell = try session("--history-events 1")
+            try shell.run("rast put a/b 1 && rast put a/b 2 && rast put a/lock x --ttl 1h")
+            try shell.run("rast revert --prefix a/ --to 2", 0, "restored 1 key", "lease: a/lock", "--to 4")
+            try shell.run("rast revert a/lock --to 2", 1, "TTL or lease")
+            try shell.run("for value in {1..12}; do rast put hot $value; done")
+            try shell.run("rast revert hot --to 6", 1, "nothing was changed", "rast history hot")
+            try shell.run(
+                "rast get hot --at 6", 1, "at revision 6 exactly", "The key hot has changed more often",
+                "works is revision 7,")
+            try shell.run("rast get hot --at 7")
+            #expect(try shell.run("rast get hot; rast get a/b --at 3") == "122")
+        }
+
+        @Test("a diff is one that patch applies, names binary values, and has no control characters")
+        func diff() throws {
+            let shell = try session()
+            try shell.run(
+                #"""
+                seq 1 60 >old; sed -e '3d;20s/$/\tx\\/;22a new' -e '40,42d;$a end' old >new
+                rast put f/text <old; printf 'a\0' | rast put f/binary; rast put f/gone 1
+                rast put f/text <new; printf 'b\0b' | rast put f/binary; rast delete f/gone
+                rast put f/red $'\e[31m'
+                """#)
+            try shell.run(
+                "rast diff --key f/text --from 2 | tail -n +3 | cmp - <(diff -u old new | tail -n +3)")
+            let text = try shell.run(
+                "rast diff f/ --from 4 --exit-code", 1, "Binary values differ: 2 bytes, then 3 bytes\n",
+                "--- f/gone\trevision 4\n+++ /dev/null\tnow\n@@ -1 +0,0 @@\n-1\n", #"+\x1b[31m"#)
+            #expect(!text.utf8.contains(0x1B))
+            #expect(try shell.run("rast diff f/t --from 5 --to 7 --exit-code") == "")
+        }
+
+        @Test(
+            "times are taken as people type them, and a local one is explained",
+            arguments: [
+                ("2001-07-04", "CEST, is 2001-07-03T22:00:00.000Z"),
+                ("2001-01-04 09:30", "CET, is 2001-01-04T08:30:00.000Z"),
+                ("2001-01-04 09:30:05+02:00", "at 2001-01-04T07:30:05Z"),
+                ("2001-01-04t09:30:05.4 -0100", "at 2001-01-04T10:30:05.400Z"),
+                ("1w2d ago", "before it was created"),
+            ])
+        func times(typed: String, meaning: String) throws {
+            let shell = try session()
+            try shell.run(
+                "rast put a 1; TZ=CET-1CEST,M3.5.0,M10.5.0/3 rast get a --at '\(typed)'", 1, meaning)
+        }
+
+        @Test(
+            "a delete that no revert can undo says so, also beforehand",
+            arguments: [
+                ("--versions-bytes 1000 --history-bytes 1000", "do not fit"), ("--hold-format 3", "format 4"),
+            ])
+        func noUndo(flags: String, cause: String) throws {
+            let shell = try session(flags)
+            try shell.run("seq 1000 | rast put cache/a")
+            for option in ["--dry-run", ""] {
+                let text = try shell.run(
+                    "rast delete --prefix cache/ \(option)", 0, "cannot be undone", cause)
+                #expect(!text.contains("rast revert"))
+            }
+        }
+
+        @Test(
+            "the dry run of an import says what no revert can undo",
+            arguments: [
+                ("--versions-bytes 1000 --history-bytes 1000", "too large to undo"),
+                ("--hold-format 3", "cannot be undone: a revert needs format 4"),
+            ])
+        func noImportUndo(flags: String, warning: String) throws {
+            let shell = try session(flags)
+            try shell.run("seq 1000 | rast put app/old; mkdir new; echo 2 >new/b")
+            try shell.run("rast import new --prefix app/ --prune --dry-run", 0, warning)
+        }
+
+        @Test("an undo that could not be tried is not promised")
+        func untriedUndo() throws {
+            let shell = try session("--tokens tokens")
+            shell.profile += "; export RAST_TOKEN=$(cat 'my token')"
+            try shell.run("rast token create writer --grant a/:w --to writer && rast put a/b 1")
+            let text = try shell.run(
+                "rast delete --prefix a/ --token-file writer", 0, "not known whether", "may not read",
+                "--dry-run --to"
+            )
+            #expect(!text.contains("to undo this"))
+        }
+
+        @Test("a transaction that changes several keys prints the command that undoes it")
+        func transactionUndo() throws {
+            let shell = try session()
+            let one = #"{"then":[{"put":{"key":"a/b/1","value":"x"}},{"delete":{"prefix":"none/"}}]}"#
+            #expect(try shell.run("rast txn - <<<'\(one)'") == "2\n")
+            let two =
+                #"{"then":[{"delete":{"prefix":"a/b/"}},{"add":{"key":"a/n","by":1}},{"get":{"key":"z"}}]}"#
+            try shell.run("rast txn - <<<'\(two)'", 0, "to undo this: rast revert --prefix a/ --to 2\n")
+        }
+
+        @Test("an import prints the command that undoes it, and an export has a past state")
+        func importUndo() throws {
+            let shell = try session()
+            try shell.run("rast put app/old 1; mkdir new; echo 2 >new/b")
+            #expect(try !shell.run("rast import new --prefix app/ --prune --dry-run").contains("undo"))
+            try shell.run("rast import new --prefix app/ --prune", 0, "rast revert --prefix app/ --to 2")
+            #expect(try shell.run("rast export app/ --at 2 --format env") == "old='1'\n")
+            try shell.run("rast export app/ --at 2001-01-01", 1, "earliest state that works is revision 1")
+        }
+
+        @Test("a version from before a restore can be read and restored")
+        func restored() throws {
+            let (shell, port) = (try session(), try Ports.free(1)[0])
+            try shell.run("rast put app/color good && rast backup b.gz && rast restore b.gz --data restored")
+            try shell.start(
+                "rast serve --data restored --listen 127.0.0.1:\(port)", until: "format 5 is active")
+            shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(port)"
+            try shell.run("rast put app/color wrong && rast get app/color --at 2", 0, "good")
+            try shell.run("rast revert app/color --to 2 && rast get app/color", 0, "good")
+        }
+
+        @Test("wrong usage is refused before any request")
+        func usage() throws {
+            let shell = try ShellSession()
+            shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(try Ports.free(1)[0])"
+            for command in [
+                "revert --prefix a", "diff a", "diff --from 2", "diff a --key a --from 2", "revert --to 2",
+                "revert --prefix '' --to 2", "revert --all a --to 2",
+                "revert a --to 0", "revert a --to -5m", "revert a --to 1.5", "get a --at 2027-02-30",
+                "get a --at 1w2",
+                "get a --at 2 --wait 1s", "history --purge --prefix ''", "delete a --dry-run",
+            ] {
+                try shell.run("rast \(command)", 2)
+            }
+        }
+    }
+}

@@ -1,0 +1,125 @@
+// The recipes: each block runs as pasted, and prints the shown output.
+import Foundation
+import Testing
+
+extension CLI {
+    @Suite("Recipes")
+    struct Recipes {
+        /// The page's `bash` blocks, with the heading above each.
+        private static let blocks: [(title: String, script: String)] = {
+            let page = URL(filePath: #filePath).deletingLastPathComponent()
+                .appending(path: "../../docs/guide/recipes.md")
+            let text = (try? String(contentsOf: page, encoding: .utf8)) ?? ""
+            var blocks: [(title: String, script: String)] = []
+            var title = ""
+            var lines: [Substring]?
+            for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
+                if line.hasPrefix("## ") { title = String(line.dropFirst(3)) }
+                if line == "```bash" {
+                    lines = []
+                } else if line == "```", let block = lines {
+                    blocks.append((title, block.joined(separator: "\n")))
+                    lines = nil
+                } else {
+                    lines?.append(line)
+                }
+            }
+            return blocks
+        }()
+
+        /// Durations that are too short for a machine that may stall, and their replacements.
+        private static let times = [
+            (#"{"ttl":"2s"}"#, #"{"ttl":"10s"}"#), ("--max-time 1 ", "--max-time 2 "),
+        ]
+
+        private static func shownLines(of script: String) -> [String] {
+            script.split(separator: "\n").compactMap { line in
+                line.range(of: "# → ").map { String(line[$0.upperBound...]) }
+            }
+        }
+
+        @Test("each recipe prints the shown output")
+        func run() throws {
+            #expect(Self.blocks.count >= 6)
+            for (time, _) in Self.times {
+                #expect(Self.blocks.contains { $0.script.contains(time) }, "\(time) is gone")
+            }
+            try withCluster(electionTimeout: "3s") { cluster in
+                _ = try cluster.newLeader()
+                for (place, block) in Self.blocks.enumerated() where Self.rights[block.title] == nil {
+                    let expected = Self.shownLines(of: block.script)
+                    #expect(!expected.isEmpty, "\(block.title) prints nothing")
+                    // Any node can run the recipe.
+                    let url = cluster[cluster.ids[place % cluster.ids.count]].url
+                    var script = block.script.replacing("localhost:8001", with: url.dropFirst(7))
+                    for (time, other) in Self.times { script = script.replacing(time, with: other) }
+                    let shell = try ShellSession()
+                    shell.profile = "set -uo pipefail; export RAST_ENDPOINTS=\(url)"
+                    let lines = try shell.run(script).split(separator: "\n").map(String.init)
+                    #expect(lines == expected, "\(block.title)")
+                }
+            }
+        }
+
+        /// The rights that the page names for recipes with `rast`. These run only on a secured cluster.
+        private static let rights = [
+            "Service discovery": "--grant services/web/:rw",
+            "A configuration file with reload": "--grant shop/:rw",
+            "Roll a change out, and back": "--grant web/:rw --lock restart/web",
+            "A job that runs once": "--lock report",
+            "Who broke it, what changed, take it back": "--admin",
+        ]
+
+        @Test("recipes with `rast` work through a follower, with TLS and only the rights that they name")
+        func secured() throws {
+            let shell = try ShellSession()
+            let output = try shell.start(
+                "rast dev --secure --data data --port \(Ports.free(3)[0])", until: "RAST_TOKEN")
+            shell.profile = output.split(separator: "\n").filter { $0.hasPrefix("  export") }
+                .joined(separator: "\n")
+            let follower = try shell.run(
+                "rast status --output json | jq -r 'select(.status.node.role == \"follower\") | .url'"
+            ).prefix { $0 != "\n" }
+            try #require(follower.hasPrefix("https://"))
+            for (number, (title, rights)) in Self.rights.sorted(by: <).enumerated() {
+                let script = try #require(Self.blocks.first { $0.title == title }).script
+                let printed = try shell.run(
+                    """
+                    token=$(rast token create t\(number) \(rights) 2>/dev/null) || exit
+                    set -uo pipefail; export RAST_TOKEN=$token RAST_ENDPOINTS=\(follower)
+                    \(script)
+                    """)
+                #expect(printed.split(separator: "\n").map(String.init) == Self.shownLines(of: script))
+            }
+        }
+
+        @Test("the rate limit admits slow clients, and refused calls do not extend it")
+        func rate() throws {
+            let block = try #require(Self.blocks.first { $0.title == "A rate limit" })
+            let lines = block.script.split(separator: "\n").prefix { !$0.contains("# → ") }
+            let recipe = lines.joined(separator: "\n")
+            // The recipe with a shorter duration.
+            try #require(recipe.contains("ttl=10s") && recipe.contains("/alice/"))
+            try withCluster(electionTimeout: "3s") { cluster in
+                _ = try cluster.newLeader()
+                func allow(_ who: String) -> String {
+                    recipe.replacing("localhost:8001", with: cluster[1].url.dropFirst(7))
+                        .replacing("ttl=10s", with: "ttl=3s").replacing("/alice/", with: "/\(who)/")
+                }
+                // At most two calls fall into one period.
+                let slow = """
+                    for call in 1 2 3 4; do [ $call = 1 ] || sleep 1.8; allow && echo $call; done
+                    """
+                let steady = try ProgramRun("bash", ["-uc", allow("slow") + "\n" + slow], seconds: 60)
+                #expect(steady.output == "1\n2\n3\n4\n", "\(steady)")
+                let hasty = """
+                    for call in 1 2 3; do allow || echo refused; done
+                    for try in {1..200}; do allow && echo again && break; sleep 0.1; done
+                    """
+                let start = Clock.now
+                let insistent = try ProgramRun("bash", ["-uc", allow("hasty") + "\n" + hasty], seconds: 90)
+                #expect(insistent.output == "again\n" && Clock.now - start >= 3, "\(insistent)")
+            }
+        }
+    }
+}

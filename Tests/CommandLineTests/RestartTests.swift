@@ -1,0 +1,108 @@
+// `rast exec --restart`: how it ends a command, which changes it refuses, and the turns of instances.
+import Foundation
+import Testing
+
+extension CLI {
+    @Suite("Restarts after changes", .serialized)
+    struct Restarts {
+        /// Logs its start with the value of A, and fails if that begins with `bad`.
+        private static let server = """
+            echo 'echo "$A$B" >>starts; case $A in bad*) exit 1;; esac; echo ready; exec sleep 99' >server
+            """
+
+        @Test("the command alone gets the stop signal, then its descendants end, and then it starts again")
+        func order() throws {
+            try withProgramShell { shell, _ in
+                try shell.run(
+                    #"""
+                    put e/A 1
+                    echo 'trap "echo worker $A TERM >>log" TERM; trap "echo worker QUIT >>log" QUIT
+                    echo $$ >pid; echo ready $A; while :; do sleep 0.03; done' >worker
+                    echo 'kill -0 $(cat pid) 2>/dev/null && echo overlap >>log; echo start $A >>log
+                    trap "echo server QUIT >>log; exit" QUIT; setsid sh worker & wait' >server
+                    """#)
+                try shell.start(
+                    "env --default-signal rast exec e/ --restart --settle 0s --stop-signal quit "
+                        + "--stop-timeout 2s -- sh server", until: "ready")
+                let log = try shell.run("put e/A 2; await grep 'ready 2' output-0; cat log")
+                #expect(log == "start 1\nserver QUIT\nworker 1 TERM\nstart 2\n")
+            }
+        }
+
+        @Test("ten writes, and a transaction for two prefixes, cause one restart each")
+        func settle() throws {
+            try withProgramShell { shell, _ in
+                try shell.run("put e/A 0; put f/B 0; \(Self.server)")
+                try shell.start("rast exec e/ f/ --restart --settle 2s -- sh server", until: "ready")
+                try shell.start(
+                    "rast exec e/ f/ --restart --settle 0s -- sh -c 'echo [$A$B]; exec sleep 99'", until: "[")
+                let starts = try shell.run(
+                    #"""
+                    echo '{"then":[{"put":{"key":"e/A","value":"x"}},{"put":{"key":"f/B","value":"y"}}]}' |
+                        rast txn - &>/dev/null
+                    await grep xy starts; await grep xy output-1; grep -c restarted output-1
+                    for value in {1..10}; do
+                        curl -s -X PUT $RAST_ENDPOINTS/kv/e/A -d $value >/dev/null; sleep 0.06
+                    done
+                    await grep 10y starts; cat starts
+                    """#)
+                #expect(starts == "1\n00\nxy\n10y\n")
+            }
+        }
+
+        @Test("the command stays if its keys vanish or collide, or if another cluster answers")
+        func mistakes() throws {
+            try withProgramShell { shell, cluster in
+                try shell.run("put e/a 1; put f/b 2; put g/a 3; \(Self.server)")
+                let restart = "--upper --restart --settle 0s"
+                try shell.start("rast exec e/ f/ g/ \(restart) -- sh server", until: "ready")
+                try shell.start(
+                    "rast exec f/ \(restart) --allow-empty -- sh -c 'echo [$B]; exec sleep 99'", until: "[2]")
+                try shell.start("rast watch e/ -- cat", until: "e/a")
+                try shell.run(
+                    #"""
+                    rast delete g/a; await grep 12 starts
+                    rast delete --prefix f/; await grep 'no key with the prefix "f/"' output-0
+                    await grep -F '[]' output-1
+                    put f/b 2; await grep 'follows the keys again' output-0
+                    put e/A 4; await grep 'both become' output-0
+                    """#)
+                cluster.kill(1)
+                try cluster.moveDataAway(1)
+                try cluster.start(1)
+                let starts = try shell.run(
+                    #"""
+                    await grep 'another cluster' output-0; await grep 'none of the keys' output-2
+                    put e/a other; await grep '"other"' output-2; test $(grep -cF '{}' output-2) = 0
+                    put f/b 2; put e/a 1; await eval '[ $(grep -c "follows the keys" output-0) = 2 ]'
+                    put e/a 5; await grep 52 starts; cat starts
+                    """#)
+                #expect(starts == "32\n12\n52\n")
+            }
+        }
+
+        @Test("instances restart in turn, and bad values stop only one, even if that one is killed")
+        func turns() throws {
+            try withProgramShell { shell, _ in
+                let starts = try shell.run(
+                    #"""
+                    put e/A 1; \#(Self.server)
+                    has() { [ $(cat $3 | grep -c "$2") = $1 ]; }
+                    for instance in a b c; do
+                        rast exec e/ --restart --one-at-a-time --settle 0s --min-uptime 1500ms -- sh server \
+                            >$instance.log 2>&1 &
+                        echo $! >$instance.pid
+                    done
+                    await has 3 1 starts; put e/A bad1; await has 2 'keeps its old' '*.log'
+                    put e/A bad2; await has 4 'keeps its old' '*.log'
+                    failed=$(grep -l 'has ended' *.log); has 2 'has ended' $failed
+                    kill $(cat ${failed%log}pid); await eval '! rast get lock/restart/e'
+                    start=$(date +%s%N); put e/A 2; await has 2 ^2 starts
+                    test $(($(date +%s%N) - start)) -ge 1500000000
+                    await eval '! rast get lock-queue/restart/e/trial'; cat starts
+                    """#)
+                #expect(starts == "1\n1\n1\nbad1\nbad2\n2\n2\n")
+            }
+        }
+    }
+}

@@ -1,0 +1,188 @@
+// Mistyped commands, missing values, files, folders, and arguments that begin with a dash.
+import Foundation
+import Testing
+
+extension CLI {
+    @Suite("Typing", .serialized)
+    struct Typing {
+        /// Runs a shell script in which `rast` is the program under test.
+        private func shell(
+            _ script: String, _ cluster: TestCluster? = nil, _ arguments: String...
+        ) throws -> ProgramRun {
+            let environment = cluster.map { ["RAST_ENDPOINTS=\($0.urls.joined(separator: ","))"] } ?? []
+            let function = "rast() { '\(TestCluster.program)' \"$@\"; }\n"
+            return try ProgramRun(
+                "bash", ["-c", function + script, "bash"] + arguments, environment: environment, seconds: 60)
+        }
+
+        private func expect(_ run: ProgramRun, _ end: Int32, _ output: String) {
+            #expect(run.end == end && run.output == output, "\(run)")
+        }
+
+        @Test(
+            "a mistyped command gets the one that was probably meant",
+            arguments: [
+                ("del", "delete"), ("rm", "delete"), ("stat", "status"), ("delte", "delete"), ("ls", "list"),
+                ("wacth", "watch"), ("PUT", "put"), ("version", "--version"),
+            ])
+        func suggestions(typed: String, meant: String) throws {
+            let run = try ProgramRun(TestCluster.program, [typed, "a"])
+            #expect(run.end == 2 && run.output.contains("did you mean `rast \(meant)`?"), "\(run)")
+        }
+
+        @Test(
+            "a frequent mistake gets the right command line",
+            arguments: [
+                ("lock nightly echo hi", "Write -- before the command: rast lock nightly -- echo hi"),
+                ("lock nightly ls -l", "Write -- before the command: rast lock nightly -- ls -l"),
+                ("register k v ls -l", "Write -- before the command: rast register k v -- ls -l"),
+                ("list --prefix a", "The prefix needs no option: rast list a"),
+                ("watch --prefix=a --initial", "The prefix needs no option: rast watch a --initial"),
+                ("put k --value y", "The value needs no option: rast put KEY VALUE"),
+                ("put k y --tll 5s", "Unknown option '--tll'. Did you mean '--ttl'? See `rast put --help`."),
+            ])
+        func corrections(line: String, correction: String) throws {
+            expect(try shell("rast \(line)"), 2, "rast: \(correction)\n")
+        }
+
+        @Test("negative numbers are values, and other words with a dash get advice")
+        func dashes() throws {
+            try withCluster(of: 1) { cluster in
+                expect(try shell("rast put temperature -5 && rast get temperature", cluster), 0, "2\n-5")
+                expect(try shell("rast put -7 -0.5 --ttl 1h && rast get -7", cluster), 0, "3\n-0.5")
+                expect(try shell("rast put temperature -- -x; rast get temperature", cluster), 0, "4\n-x")
+                let option = try shell("rast put temperature -x", cluster)
+                #expect(option.end == 2 && option.output.contains("`rast put -- …`"), "\(option)")
+                let number = try shell("rast put temperature 1 --if-revision -5", cluster)
+                #expect(number.end == 2 && !number.output.contains("\0"), "\(number)")
+            }
+        }
+
+        @Test("a missing value does not empty a key, but an empty value that is piped or named does")
+        func missingValue() throws {
+            try withCluster(of: 1) { cluster in
+                /// Whether a script stores an empty value. Otherwise, it must be refused.
+                func empties(_ script: String, _ argument: String = "") throws -> Bool {
+                    let run = try shell(
+                        "rast put k value >/dev/null; \(script); echo $?; rast get k", cluster, argument)
+                    let isRefused =
+                        run.output.contains("VALUE is not given") && run.output.hasSuffix("2\nvalue")
+                    let isEmpty = run.output.hasSuffix("0\n")
+                    #expect(isRefused != isEmpty, "\(script): \(run)")
+                    return isEmpty
+                }
+                // Neither systemd nor a container gives a job an input.
+                #expect(try !empties("rast put k $UNSET </dev/null"))
+                #expect(try !empties("rast put k $UNSET <&-"))
+                for script in [
+                    "printf '' | rast put k", "true | rast put k -", "rast put k ''",
+                    "rast put k - </dev/null",
+                    "rast put k --file - </dev/null",
+                ] {
+                    #expect(try empties(script), "\(script)")
+                }
+                // cron starts each job with an empty pipe, as the leader of a session.
+                let cron = "\(cluster.folder.path)/cron"
+                try FileManager.default.copyItem(atPath: "/bin/bash", toPath: cron)
+                let start = "true | '\(cron)' -c 'setsid -w bash -c \"$0\"; exit $?' \"$1\""
+                let program = "'\(TestCluster.program)'"
+                #expect(try !empties(start, "\(program) put k $UNSET; exit $?"))
+                #expect(try empties(start, "printf '' | \(program) put k; exit $?"))
+            }
+        }
+
+        /// The media type of a key.
+        private func type(_ cluster: TestCluster, _ key: String) -> String? {
+            cluster.get(1, "/kv/\(key)?format=json")?.object?["contentType"] as? String
+        }
+
+        @Test("rast put keeps the media type of the key, unless an option or a file says otherwise")
+        func mediaTypes() throws {
+            try withCluster(of: 1) { cluster in
+                let folder = cluster.folder.path
+                try "{}".write(toFile: "\(folder)/a.json", atomically: true, encoding: .utf8)
+                try "x".write(toFile: "\(folder)/a.unknown", atomically: true, encoding: .utf8)
+                for (arguments, wanted) in [
+                    ("k one", "application/octet-stream"), ("k one --content-type text/csv", "text/csv"),
+                    ("k two", "text/csv"), ("k --file '\(folder)/a.unknown'", "text/csv"),
+                    ("k --file '\(folder)/a.json'", "application/json"), ("k - <<<3", "application/json"),
+                    ("k 4 --content-type application/geo+json", "application/geo+json"),
+                    ("k --file '\(folder)/a.json'", "application/geo+json"),
+                    ("new --file '\(folder)/a.json' --if-absent", "application/json"),
+                ] {
+                    let run = try shell("rast put \(arguments)", cluster)
+                    try #require(run.end == 0, "\(arguments): \(run)")
+                    let key = arguments.hasPrefix("new") ? "new" : "k"
+                    #expect(type(cluster, key) == wanted, "\(arguments)")
+                }
+                let revision = try #require(cluster.get(1, "/kv/k?format=json")?.object?["revision"] as? Int)
+                #expect(try shell("rast put k 5 --if-revision 2", cluster).end == 1)
+                #expect(try shell("rast put k 5 --if-revision \(revision)", cluster).end == 0)
+                #expect(type(cluster, "k") == "application/geo+json")
+                #expect(try shell("rast put k v --file x", cluster).end == 2)
+                let missing = try shell("rast put k --file /nowhere/x", cluster)
+                #expect(missing.end == 1 && missing.output.contains("/nowhere/x"), "\(missing)")
+            }
+        }
+
+        @Test("a folder is listed or deleted as a whole, also with more keys than one request may delete")
+        func folders() throws {
+            try withCluster(of: 1) { cluster in
+                let url = cluster[1].url
+                let filled = try shell(
+                    "curl -sf -Z --parallel-max 32 -o /dev/null -X PUT -d x '\(url)/kv/flags/[1-10100]'")
+                try #require(filled.end == 0, "\(filled)")
+                expect(try shell("rast put flag x --output json >/dev/null", cluster), 0, "")
+                let absent = try shell("rast get flags/", cluster)
+                #expect(absent.end == 1 && absent.output.contains("more than 1000 keys start with flags/: "))
+                #expect(try shell("rast get flags", cluster).output.contains(": rast list flags/"))
+                let one = try shell("rast get fla", cluster)
+                #expect(one.output.contains("start with fla: rast list fla\n"), "\(one)")
+                for script in [
+                    "rast delete", "rast delete --prefix", "rast delete --prefix ''",
+                    "rast delete --all flags/",
+                    "rast delete --prefix flags/ --if-revision 3",
+                ] {
+                    #expect(try shell(script, cluster).end == 2, "\(script)")
+                }
+                let folder = try shell("rast delete flags", cluster)
+                #expect(folder.output.contains("start with flags/: rast delete --prefix flags/"), "\(folder)")
+                // The command undoes all steps.
+                let undo = "rast: to undo this: rast revert"
+                expect(
+                    try shell("rast delete --prefix flags/", cluster), 0,
+                    "10100\n\(undo) --prefix flags/ --to 10102\n")
+                expect(
+                    try shell("rast put flags/a 1 >/dev/null; rast delete --prefix=flags/", cluster), 0,
+                    "1\n\(undo) --prefix flags/ --to 10105\n"
+                )
+                let none = try shell("rast delete flags/ --prefix --output json", cluster)
+                #expect(none.end == 0 && none.output.hasPrefix("{\"deleted\":0,\"revision\":"), "\(none)")
+                expect(
+                    try shell("rast delete --all && rast list", cluster), 0, "1\n\(undo) --all --to 10106\n")
+            }
+        }
+
+        @Test("rast dev prints the line that other commands need, and it can be pasted")
+        func exported() throws {
+            let folder = try TemporaryFolder()
+            defer { folder.remove() }
+            let port = try #require(try Ports.free(1).first)
+            let log = folder.path + "/output"
+            var dev = try ChildProcess(
+                TestCluster.program, ["dev", "--port", "\(port)", "--nodes", "1"],
+                environment: ["TMPDIR=\(folder.path)"], log: log)
+            defer { dev.killNow() }
+            var line: Substring?
+            let isPrinted = Clock.poll(seconds: 30) {
+                let output = (try? String(contentsOfFile: log, encoding: .utf8)) ?? ""
+                line = output.split(separator: "\n").first { $0.contains("export RAST_ENDPOINTS=") }
+                return line != nil
+            }
+            try #require(isPrinted)
+            expect(try shell("\(line ?? "")\nrast put a 1 && rast get a"), 0, "2\n1")
+            dev.send(SIGINT)
+            #expect(dev.wait(seconds: 10) == 0)
+        }
+    }
+}

@@ -186,7 +186,8 @@ let package = Package(
             [
                 "RastFrontend", "RastSimulation", "RastService", "RastAPI", "RastAccess", "RastHTTP",
                 "RastWire", "RastKeyValue", "RastReplica", "RaftCore", "TestSupport",
-            ]),
+            ],
+            exclude: ["malformed.requests"]),
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue", "TestSupport"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),
         tests("EtcdAPI", ["RastEtcdAPI", "RastAPI", "RastKeyValue"]),
@@ -202,14 +203,14 @@ let package = Package(
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
                 "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib", "CRastYAML", "ClusterSupport",
-            ],
-            exclude: ["malformed.requests"]),
+            ]),
         tests("Simulation", ["RastSimulation", "RastKeyValue", "RaftCore"]),
         .testTarget(
             name: "PageTests", dependencies: ["CRastAssets"], swiftSettings: common + [unoptimised]),
         .testTarget(name: "TidyTests", swiftSettings: common),
         .target(
-            name: "TestSupport", dependencies: ["RaftCore"], path: "Tests/Support", exclude: ["Cluster"],
+            name: "TestSupport", dependencies: ["RaftCore", "RastHTTP"], path: "Tests/Support",
+            exclude: ["Cluster"],
             swiftSettings: common + [unoptimised]),
         // Tests with real processes.
         .target(name: "CCurl", path: "Tests/CCurl", linkerSettings: [.linkedLibrary("curl")]),

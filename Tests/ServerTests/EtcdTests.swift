@@ -102,7 +102,7 @@ extension TestClient {
         let watcher = try TestClient.begin("watch", body, at: node)
         _ = try (watcher.streamHead(), watcher.line())
         #expect(try watcher.line()?.contains(#""compact_revision":"4""#) == true)
-        let end = #expect(throws: TestError.self) { try watcher.line() }
+        let end = #expect(throws: Unexpected.self) { try watcher.line() }
         #expect(end?.description.hasPrefix("the stream ended") == true)
     }
 

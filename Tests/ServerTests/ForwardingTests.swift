@@ -294,14 +294,6 @@ import Testing
     }
 }
 
-extension Response {
-    func field(_ name: String) -> String? {
-        head.split(separator: "\r\n").first { $0.hasPrefix("\(name): ") }.map {
-            String($0.dropFirst(name.count + 2))
-        }
-    }
-}
-
 extension String {
     /// How often a part occurs in it.
     func components(_ part: String) -> Int {

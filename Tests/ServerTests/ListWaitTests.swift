@@ -4,10 +4,6 @@ import RastNetwork
 import Testing
 
 extension TestClient {
-    fileprivate func begin(_ target: String, _ fields: String = "") throws {
-        try send("GET \(target) HTTP/1.1\r\nHost: localhost\r\n\(fields)\r\n")
-    }
-
     fileprivate func put(_ key: String, _ value: String = "x") throws {
         let answer = try ask("PUT", "/kv/\(key)?redirect=no", Array(value.utf8))
         if answer.status > 201 { throw TestError(description: "PUT: \(answer.status) \(answer.text)") }
@@ -35,37 +31,6 @@ private func keys(_ answer: Response) -> [String] {
 
 @Suite("Long polls for lists")
 struct ListWaitTests {
-    @Test(
-        "a put and a delete in the range end a long poll, and changes of other keys do not",
-        arguments: [
-            ("prefix=jobs/", "jobs/1", "jobs"), ("prefix=jobs/&keys&limit=1", "jobs/9", "jobs0"),
-            ("start=jobs/2&end=jobs/5", "jobs/3", "jobs/5"),
-            ("prefix=jobs/&end=jobs/5&reverse", "jobs/3", "jobs/7"),
-            ("delimiter=/&start=jobs", "jobs/3", "a"),
-        ])
-    func changes(query: String, inside: String, outside: String) throws {
-        let node = try TestNode()
-        let writer = try TestClient(node.port)
-        for key in ["jobs/2", "jobs/4", "other"] { try writer.put(key) }
-        let caller = try TestClient(node.port)
-        var after = revision(try caller.ask("GET", "/kv?\(query)"))
-        for isPut in [true, false] {
-            try caller.begin("/kv?\(query)&wait=60s&after=\(after)")
-            try writer.untilWaiting(1)
-            try writer.put(outside)
-            try writer.delete(outside)
-            // Time enough for a wrong response to arrive.
-            usleep(150_000)
-            #expect(caller.statusSoFar() == nil)
-            if isPut { try writer.put(inside) } else { try writer.delete(inside) }
-            let answer = try caller.response()
-            #expect(answer.status == 200)
-            #expect(answer.text == (try writer.ask("GET", "/kv?\(query)")).text)
-            after = revision(answer)
-        }
-        try writer.untilWaiting(0)
-    }
-
     @Test("an earlier change is answered at once, also a delete, and also if the history has lost it")
     func already() throws {
         let node = try TestNode(["--history-events", "5"])

@@ -99,6 +99,6 @@ import Testing
         let caller = try TestClient(node.port)
         #expect(try caller.ask("PUT", "/kv/a", [1]).status == 201)
         #expect(node.end(SIGTERM) == 0)
-        #expect(throws: TestError.self) { try TestClient(node.port) }
+        #expect(throws: Unexpected.self) { try TestClient(node.port) }
     }
 }

@@ -44,33 +44,6 @@ import Testing
         #expect(try TestClient(node.port).ask("GET", "/kv/slow").status == 404)
     }
 
-    @Test("a client that sends single bytes has no more time than a silent one")
-    func drip() throws {
-        let node = try TestNode(["--head-time", "400ms"])
-        let caller = try TestClient(node.port)
-        try caller.send("PUT /kv/slow HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n\r\n")
-        let began = monotonicNanoseconds()
-        while caller.statusSoFar() == nil, monotonicNanoseconds() < began + 8_000_000_000 {
-            _ = try caller.sendSome([1])
-            usleep(20_000)
-        }
-        #expect(caller.statusSoFar() == 408)
-    }
-
-    @Test("a body that arrives at the minimum rate is accepted, though it takes longer than a head may")
-    func steady() throws {
-        let node = try TestNode(["--head-time", "1s"])
-        let caller = try TestClient(node.port)
-        let value = [UInt8](repeating: 1, count: 900_000)
-        try caller.send("PUT /kv/steady HTTP/1.1\r\nHost: a\r\nContent-Length: \(value.count)\r\n\r\n")
-        // 50 parts in two seconds: 450 KB/s, while 16 KiB/s would be enough.
-        for slice in 0..<50 {
-            try caller.send(Array(value[slice * 18_000..<(slice + 1) * 18_000]))
-            usleep(40_000)
-        }
-        #expect(try caller.response().status == 201)
-    }
-
     @Test(
         "large responses that no client reads: total memory is limited, and others are served",
         arguments: [

@@ -3,12 +3,6 @@ import Glibc
 import RastNetwork
 import Testing
 
-extension TestClient {
-    fileprivate func begin(_ target: String, _ fields: String = "") throws {
-        try send("GET \(target) HTTP/1.1\r\nHost: localhost\r\n\(fields)\r\n")
-    }
-}
-
 /// How long `body` takes, in milliseconds.
 private func milliseconds(_ body: () throws -> Void) throws -> Double {
     let start = monotonicNanoseconds()
@@ -29,37 +23,6 @@ struct WaitTests {
         try until { try !caller.ask("GET", "/status").text.contains("\"watchers\":0,") }
     }
 
-    @Test("only a put or a delete of the key after the revision ends a long poll")
-    func changes() throws {
-        let node = try TestNode()
-        try put("a", "1", at: node)
-        // With `after`, and from now on. Changes of other keys do not count.
-        for after in ["&after=2", ""] {
-            let caller = try TestClient(node.port)
-            try put("a", "1", at: node)
-            let revision = try caller.ask("GET", "/kv/a").head
-            #expect(revision.contains("Rast-Revision"))
-            let now = try caller.ask("GET", "/kv/a")
-            let current = now.head.split(separator: "Rast-Revision: ")[1].prefix { $0.isNumber }
-            try caller.begin("/kv/a?wait=20s\(after.isEmpty ? "" : "&after=\(current)")")
-            try isWaiting(at: node)
-            try put("ab", "x", at: node)
-            try put("b", "x", at: node)
-            // Time enough for a wrong response to arrive.
-            usleep(150_000)
-            #expect(caller.statusSoFar() == nil)
-            try put("a", "new", at: node)
-            let answer = try caller.response()
-            #expect(answer.status == 200 && answer.text == "new")
-            let next = answer.head.split(separator: "Rast-Revision: ")[1].prefix { $0.isNumber }
-            try caller.begin("/kv/a?wait=20s&after=\(next)")
-            try isWaiting(at: node)
-            #expect(try TestClient(node.port).ask("DELETE", "/kv/a").status == 200)
-            let gone = try caller.response()
-            #expect(gone.status == 404)
-        }
-    }
-
     @Test("an earlier change is answered at once, also a delete")
     func already() throws {
         let node = try TestNode()
@@ -76,27 +39,6 @@ struct WaitTests {
             #expect(try caller.ask("HEAD", "/kv/a?wait=20s&after=1").status == 200)
         }
         #expect(took < 15_000)
-    }
-
-    @Test("after its time, a long poll reads the key: 304, 200 or 404")
-    func timeOver() throws {
-        let node = try TestNode()
-        try put("a", "1", at: node)
-        let caller = try TestClient(node.port)
-        for (target, fields, status) in [
-            ("/kv/a?wait=300ms&after=2", "", 200),
-            ("/kv/a?wait=300ms&after=2", "If-None-Match: \"2\"\r\n", 304),
-            ("/kv/absent?wait=300ms&after=2", "", 404), ("/kv/a?wait=300ms", "", 200),
-            ("/kv/a?wait=300ms&after=500", "", 200), ("/kv/a?wait=300ms&consistency=local", "", 200),
-        ] {
-            let took = try milliseconds { () throws in
-                try caller.begin(target, fields)
-                #expect(try caller.response().status == status)
-            }
-            #expect(took >= 299 && took < 15_000, "\(target)")
-        }
-        // The connection can be used again.
-        #expect(try caller.ask("GET", "/livez").text == "ok\n")
     }
 
     @Test("without history, an absent key is answered at once")

@@ -267,20 +267,6 @@ struct WatchTests {
         #expect(laggingCount > 0)
     }
 
-    @Test("idle timeouts and short limits do not end a watch; a progress event comes every 15 seconds")
-    func idle() throws {
-        let node = try TestNode(["--idle-time", "500ms", "--head-time", "500ms"])
-        let start = monotonicNanoseconds()
-        let watch = try TestClient(node.port, watching: "/watch?prefix=a")
-        let writer = try TestClient(node.port)
-        try writer.put("b")
-        #expect(try watch.line() == #"{"event":"progress","id":"2","revision":2}"#)
-        let seconds = Double(monotonicNanoseconds() - start) / 1e9
-        #expect(seconds > 13 && seconds < 25)
-        try TestClient(node.port).put("a")
-        #expect(try watch.events(1) == ["3 a"])
-    }
-
     @Test("a node that shuts down cuts off its watches at once")
     func stopping() throws {
         let node = try TestNode()

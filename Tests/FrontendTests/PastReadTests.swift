@@ -1,10 +1,22 @@
-// Past revisions, previous values, counts and counters in rast's own API, on a real node.
+// Past revisions, previous values, counts and counters in rast's own API.
+import RastSimulation
+import TestSupport
 import Testing
 
+extension LocalNode {
+    /// Sends `METHOD TARGET BODY` on a new connection.
+    @discardableResult
+    fileprivate func ask(_ request: String, _ fields: String = "") throws -> Response {
+        let words = request.split(separator: " ", maxSplits: 2).map(String.init)
+        return try TestClient(self).ask(
+            words[0], words[1], words.count > 2 ? Array(words[2].utf8) : nil, fields)
+    }
+}
+
 @Suite struct PastReadTests {
-    private func expect(_ steps: [(request: String, status: Int, part: String)], on node: TestNode) throws {
+    private func expect(_ steps: [(request: String, status: Int, part: String)], on node: LocalNode) throws {
         for (request, status, part) in steps {
-            let response = try node.ask(request, as: nil)
+            let response = try node.ask(request)
             #expect(
                 response.status == status && (response.head + response.text).contains(part),
                 "\(request): \(response.text.prefix(300))")
@@ -13,8 +25,8 @@ import Testing
 
     @Test("keys and lists are read at past revisions, also after many events, until a compaction")
     func past() throws {
-        let node = try TestNode([])
-        for request in ["PUT /kv/a one", "PUT /kv/a two", "DELETE /kv/a"] { try node.ask(request, as: nil) }
+        let node = try LocalNode.leader()
+        for request in ["PUT /kv/a one", "PUT /kv/a two", "DELETE /kv/a"] { try node.ask(request) }
         let puts = (1...1_000).map { #"{"put":{"key":"k\#($0)","value":"\#($0)"}}"# }.joined(separator: ",")
         for _ in 1...6 {
             try expect(
@@ -43,7 +55,7 @@ import Testing
 
     @Test("writes and events show the previous record on request, and counters return their number")
     func previous() throws {
-        let node = try TestNode([])
+        let node = try LocalNode.leader()
         let large = String(repeating: "x", count: 70_000)
         let steps = #"{"add":{"key":"n","by":-10}},{"count":{"prefix":"n"}}"#
         try expect(
@@ -64,11 +76,11 @@ import Testing
             ], on: node)
         for _ in 1...2 {
             #expect(
-                try node.ask("POST /kv/c?add=2", as: nil, "Idempotency-Key: k\r\n").text.contains(
+                try node.ask("POST /kv/c?add=2", "Idempotency-Key: k\r\n").text.contains(
                     #""value":2,"#))
         }
-        #expect(try node.ask("POST /kv/c?add=2", as: nil, "If-Match: \"2\"\r\n").status == 412)
-        let watcher = try TestClient(node.port)
+        #expect(try node.ask("POST /kv/c?add=2", "If-Match: \"2\"\r\n").status == 412)
+        let watcher = TestClient(node)
         _ = try watcher.open("/watch?key=a&since=1&previous", "Accept: application/x-ndjson\r\n")
         let lines = try (1...4).compactMap { _ in try watcher.line() }
         #expect(lines.map { $0.contains(#""previous":{"key":"a""#) } == [false, false, true, true])

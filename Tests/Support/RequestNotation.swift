@@ -1,14 +1,14 @@
 // A notation for requests as lines of text, with signs for line ends, repetition and control characters.
 
 /// Reads requests in which `|` is CR LF and `{N*text}` is the text N times.
-enum RequestNotation {
+package enum RequestNotation {
     /// The bytes of a line.
-    static func bytes(_ text: Substring) -> [UInt8] {
+    package static func bytes(_ text: Substring) -> [UInt8] {
         var rest = Array(text.utf8)[...]
         return part(&rest, isInner: false)
     }
 
-    static func bytes(_ text: String) -> [UInt8] { bytes(text[...]) }
+    package static func bytes(_ text: String) -> [UInt8] { bytes(text[...]) }
 
     private static func part(_ rest: inout ArraySlice<UInt8>, isInner: Bool) -> [UInt8] {
         var out: [UInt8] = []

@@ -1,4 +1,6 @@
-// Valid requests, split in two at every byte: a running node answers them in the same way.
+// Valid requests, split in two at every byte: a node answers them in the same way.
+import RastSimulation
+import TestSupport
 import Testing
 
 /// Requests in the notation of `RequestNotation`, and the number of final responses to each.
@@ -46,12 +48,10 @@ private let valid: [(String, answers: Int)] = [
 ]
 
 @Suite struct SplitTests {
-    private let node: TestNode
-    private let other: TestClient
+    private let node: LocalNode
     init() throws {
-        node = try TestNode()
-        other = try TestClient(node.port)
-        #expect(try other.ask("PUT", "/kv/k", Array("first".utf8)).status == 201)
+        node = try LocalNode.leader()
+        #expect(try TestClient(node).ask("PUT", "/kv/k", Array("first".utf8)).status == 201)
     }
 
     @Test("split at any byte, a request gets the same response as in one slice", arguments: valid.indices)
@@ -68,12 +68,8 @@ private let valid: [(String, answers: Int)] = [
 
     /// The final responses, without the parts that differ from run to run.
     private func answered(_ bytes: [UInt8], cut: Int, _ count: Int) throws -> [String] {
-        let caller = try TestClient(node.port)
-        if cut > 0 {
-            try caller.send(Array(bytes[..<cut]))
-            // The loop has one thread: a response here shows that it has read everything sent before.
-            #expect(try other.ask("GET", "/livez").status == 200)
-        }
+        let caller = TestClient(node)
+        try caller.send(Array(bytes[..<cut]))
         try caller.send(Array(bytes[cut...]))
         let text = String(decoding: bytes, as: UTF8.self)
         var found: [String] = []

@@ -1,5 +1,7 @@
-// Every malformed request in `malformed.requests`, sent to a running node, followed by a valid request.
+// Every malformed request in `malformed.requests`, sent to a node, followed by a valid request.
 import Foundation
+import RastSimulation
+import TestSupport
 import Testing
 
 /// A row of the table.
@@ -28,10 +30,10 @@ private struct Malformed {
 }
 
 @Suite struct MalformedTests {
-    private let node: TestNode
+    private let node: LocalNode
     init() throws {
-        node = try TestNode()
-        #expect(try TestClient(node.port).ask("PUT", "/kv/good", Array("fine".utf8)).status == 201)
+        node = try LocalNode.leader()
+        #expect(try TestClient(node).ask("PUT", "/kv/good", Array("fine".utf8)).status == 201)
     }
 
     @Test("a malformed request gets its status and code, in one slice or two, and a valid one follows it")
@@ -45,16 +47,14 @@ private struct Malformed {
             }
         }
         // None of them has changed anything.
-        let keys = try TestClient(node.port).ask("GET", "/kv?keys")
+        let keys = try TestClient(node).ask("GET", "/kv?keys")
         #expect(keys.text.contains("\"revision\":2,\"count\":1,"))
     }
 
     /// Whether the refusal is as the row says, with a valid form, and the next request is served.
     private func isRefused(_ row: Malformed, _ bytes: [UInt8], cut: Int) throws -> Bool {
-        let caller = try TestClient(node.port)
+        let caller = TestClient(node)
         try caller.send(Array(bytes[..<cut]))
-        // The loop has one thread: a response here shows that it has read everything sent before.
-        if cut > 0 { _ = try TestClient(node.port).ask("GET", "/livez") }
         // A node that has read enough responds before the rest arrives, and may not accept it any more.
         _ = try caller.sendSome(Array(bytes[cut...]))
         let answer = try caller.response(isHead: false)
@@ -71,7 +71,7 @@ private struct Malformed {
         #expect(answer.has("Accept-Encoding: identity\r\n") == (row.status == 415))
         #expect(answer.has("Connection: close\r\n") == !row.survives)
         if !row.survives { #expect(caller.isClosed()) }
-        let next = row.survives ? caller : try TestClient(node.port)
+        let next = row.survives ? caller : TestClient(node)
         let good = try next.ask("GET", "/kv/good")
         return good.status == 200 && good.text == "fine" && answer.status == row.status
             && problem["code"] as? String == row.code

@@ -12,7 +12,10 @@ enum SimulatorProgram {
         } catch let code as ExitCode {
             exit(code.rawValue)
         } catch {
-            if SimulateCommand.exitCode(for: error).isSuccess { SimulateCommand.exit(withError: error) }
+            if SimulateCommand.exitCode(for: error).isSuccess {
+                let text = SimulateCommand.fullMessage(for: error)
+                return say(text.hasSuffix("\n") ? text : text + "\n", on: STDOUT_FILENO)
+            }
             let problem = SimulateCommand.message(for: error).split(separator: "\n").joined(separator: " ")
             let start = problem.hasSuffix(".") ? String(problem.dropLast()) : problem
             say("rast: \(start)\(start.hasSuffix("?") ? " See" : "; see") `rast simulate --help`.\n")

@@ -29,10 +29,9 @@ public struct ReconnectingWatch {
     private var endpoints: [Endpoint]
     private let timeoutNanoseconds: UInt64
     private let query: [UInt8]
-    /// The event or revision to start after, as the user gave it. It may lie in the future.
-    private var start: [UInt8]?
+    private var position: WatchPosition
     /// The id of the last event or progress notification. The watch resumes after it.
-    public private(set) var id: [UInt8]?
+    public var id: [UInt8]? { position.id }
     /// The index of the endpoint to try first.
     private var first = 0
 
@@ -67,7 +66,7 @@ public struct ReconnectingWatch {
         self.endpoints = endpoints
         members = MemberNotes(KnownMembers(besides: endpoints))
         self.query = query
-        self.start = start
+        position = WatchPosition(after: start)
         self.timeoutNanoseconds = timeoutNanoseconds
     }
 
@@ -109,7 +108,7 @@ public struct ReconnectingWatch {
             }
             undecidedComparisons = 0
             if sendsCurrentKeys && id == nil { keys.beginCurrentKeys() }
-            let sink = WatchSink(after: id, start: start, keys, body)
+            let sink = WatchSink(position, keys, body)
             if let onOutage {
                 sink.onBegin = { onOutage(nil) }
                 // Members are replaced while one connection lasts.
@@ -126,7 +125,7 @@ public struct ReconnectingWatch {
                 if case .interrupted = error {} else if !sink.isCancelled { throw error }
             }
             if sink.isCancelled { return nil }
-            (id, keys) = (sink.id, sink.keys)
+            (position, keys) = (sink.position, sink.keys)
             first = (first + 1) % max(1, endpoints.count)
             if !sink.hasEvents {
                 sleep(until: MonotonicTime.now.advanced(by: Self.reconnectDelayNanoseconds))
@@ -141,7 +140,7 @@ public struct ReconnectingWatch {
         if sendsCurrentKeys { request.add("initial") }
         if let id {
             request.addField("Last-Event-ID", id)
-        } else if let start {
+        } else if let start = position.start {
             request.add("since", start)
         }
         return request
@@ -172,15 +171,15 @@ public struct ReconnectingWatch {
     private mutating func restart(after response: ClientResponse) -> Bool {
         guard response.status == 410 else { return false }
         let oldest = JSONValue(response.body)?["oldest"]?.number
-        guard let id else {
+        guard id != nil else {
             // The user's `--since` is too old, unless the watch has started again before the first event.
-            guard isRestarted, !sendsCurrentKeys, let oldest, start != Array("\(oldest)".utf8) else {
+            guard isRestarted, !sendsCurrentKeys, let oldest, position.start != Array("\(oldest)".utf8) else {
                 return false
             }
             restart(since: oldest)
             return true
         }
-        let isFuture = revision(of: id).map { $0 > response.number("Rast-Revision") ?? .max } ?? false
+        let isFuture = position.revision.map { $0 > response.number("Rast-Revision") ?? .max } ?? false
         // Without the current keys, the lost events cannot be made up for.
         guard isFuture || sendsCurrentKeys else { return false }
         onRestart(isFuture ? .otherCluster : .eventsGone)
@@ -191,8 +190,7 @@ public struct ReconnectingWatch {
     private var isRestarted = false
 
     private mutating func restart(since revision: UInt64) {
-        id = nil
-        start = sendsCurrentKeys ? nil : Array("\(revision)".utf8)
+        position = WatchPosition(after: sendsCurrentKeys ? nil : Array("\(revision)".utf8))
         isRestarted = true
     }
 }
@@ -209,11 +207,6 @@ private final class MemberNotes {
         guard let response = try? client.send(ClientRequest(.get, path: "/status")) else { return }
         known.learn(from: response)
     }
-}
-
-/// The revision in an event's id, as 11 in `11.0`.
-private func revision(of id: [UInt8]) -> UInt64? {
-    UInt64(String(decoding: id.prefix { $0 != UInt8(ascii: ".") }, as: UTF8.self))
 }
 
 /// The keys that exist according to the events so far.
@@ -254,10 +247,9 @@ private struct ReportedKeys {
 
 /// Splits the stream into lines, parses the events, and keeps the last id.
 private final class WatchSink: BodySink {
-    private var partialLine: [UInt8] = []
-    private let start: [UInt8]?
+    private var lines = WatchLines()
     private let body: (WatchEvent) -> Bool
-    private(set) var id: [UInt8]?
+    private(set) var position: WatchPosition
     private(set) var keys: ReportedKeys
     private(set) var hasEvents = false
     private(set) var isCancelled = false
@@ -267,26 +259,21 @@ private final class WatchSink: BodySink {
     var onBegin: () -> Void = {}
     var onHeartbeat: () -> Void = {}
 
-    init(
-        after id: [UInt8]?, start: [UInt8]?, _ keys: ReportedKeys, _ body: @escaping (WatchEvent) -> Bool
-    ) {
-        self.id = id
-        self.start = start
+    init(_ position: WatchPosition, _ keys: ReportedKeys, _ body: @escaping (WatchEvent) -> Bool) {
+        self.position = position
         self.keys = keys
         self.body = body
     }
 
     func received(_ bytes: ArraySlice<UInt8>) -> Bool {
-        var bytes = bytes
-        while let end = bytes.firstIndex(of: 0x0A) {
-            let line = partialLine + bytes[..<end]
-            partialLine = []
-            bytes = bytes[(end + 1)...]
+        for line in lines.append(bytes) {
             // Reconnect after a line that cannot be parsed.
             guard let document = JSONValue(line) else { return false }
             let event = WatchEvent(text: line, document: document)
             if event.kind == "lagging" { return false }
-            adoptID(of: event)
+            if let id = document["id"]?.bytes {
+                position.advance(to: id, isProgress: event.kind == "progress")
+            }
             if event.kind == "progress" {
                 if hasBegun { onHeartbeat() } else { onBegin() }
                 hasBegun = true
@@ -295,7 +282,6 @@ private final class WatchSink: BodySink {
                 return false
             }
         }
-        partialLine += bytes
         return true
     }
 
@@ -304,18 +290,6 @@ private final class WatchSink: BodySink {
         keys.record(event)
         if !body(event) { isCancelled = true }
         return !isCancelled
-    }
-
-    private func adoptID(of event: WatchEvent) {
-        // Current keys have the id 0. If their transfer is interrupted, it starts again.
-        guard let id = event.document["id"]?.bytes, id != [UInt8(ascii: "0")] else { return }
-        // A watch that waits for a future revision has no event to resume after.
-        if event.kind == "progress", self.id == nil, let start, let wanted = revision(of: start),
-            revision(of: id) ?? 0 <= wanted
-        {
-            return
-        }
-        self.id = id
     }
 
     /// Passes a `delete` event for each key that has disappeared since the current keys were last sent.

@@ -1,12 +1,12 @@
 // Acquires and holds a key in order of arrival, with the same keys as `rast lock`.
+internal import RastBlockingClient
 internal import Synchronization
 
-/// Each client adds a key to the queue, and waits for its predecessor only. So a release wakes one client.
-/// The queue gives only the order: creating `key` decides.
+/// The queue of one lock or election.
 struct LockQueue {
     private let client: RastClient
-    private let key: String
-    private let prefix: String
+    private let keys: LockKeys
+    private var key: String { keys.key }
     private let value: RastValue
 
     /// Longer waits have no timer, which could overflow.
@@ -16,8 +16,7 @@ struct LockQueue {
         if name.isEmpty { throw RastError.invalidArgument("The name of the \(kind) must not be empty.") }
         self.client = client
         self.value = value
-        key = "\(kind)/\(name)"
-        prefix = "\(kind)-queue/\(name)/"
+        keys = LockKeys(kind: kind, name: name)
     }
 
     func hold<Value: Sendable>(
@@ -56,7 +55,7 @@ struct LockQueue {
 
     private func acquire(with lease: RastLease, until deadline: CallDeadline?) async throws -> RastLock {
         do {
-            let arrival = try await client.put("\(prefix)\(lease.id)", "", lease: lease)
+            let arrival = try await client.put("\(keys.queue)\(lease.id)", "", lease: lease)
             while true {
                 // The predecessor may have given up while others are still ahead, so the queue is read again.
                 if let predecessor = try await predecessor(of: arrival) {
@@ -77,12 +76,8 @@ struct LockQueue {
     }
 
     private func predecessor(of arrival: UInt64) async throws -> String? {
-        let ahead = try await client.list(prefix: prefix).filter { entry in
-            // The queue of `a/b` has the prefix of that of `a`.
-            entry.createdRevision < arrival
-                && entry.key.utf8.dropFirst(prefix.utf8.count).allSatisfy("0123456789".utf8.contains)
-        }
-        return ahead.max { $0.createdRevision < $1.createdRevision }?.key
+        let entries = try await client.list(prefix: keys.queue)
+        return keys.predecessor(of: arrival, among: entries) { (Array($0.key.utf8), $0.createdRevision) }?.key
     }
 
     private func waitForDeletion(of key: String, until deadline: CallDeadline?) async throws {

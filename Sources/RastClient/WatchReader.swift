@@ -2,6 +2,7 @@
 internal import FoundationEssentials
 internal import NIOCore
 internal import NIOHTTP1
+internal import RastBlockingClient
 
 /// The state of one iteration. Its methods run off the caller's actor, because snapshots can be large.
 actor WatchReader {
@@ -15,10 +16,9 @@ actor WatchReader {
 
     private let watch: RastWatch
     private var connection: NodeConnection?
-    private var lines = CircularBuffer<Data>()
-    private var incompleteLine = Data()
-    /// The id of the last event; nil until the cluster is known to have reached the start of the watch.
-    private var position: String?
+    private var lines = CircularBuffer<[UInt8]>()
+    private var splitter = WatchLines()
+    private var position: WatchPosition
     /// The part of a snapshot that has arrived.
     private var snapshot: [RastEntry] = []
     private var reconnectsAt = CallDeadline.now
@@ -28,15 +28,16 @@ actor WatchReader {
 
     init(_ watch: RastWatch) {
         self.watch = watch
-        if watch.isReached { position = watch.revision?.description }
+        position = WatchPosition(after: watch.revision.map { Array("\($0)".utf8) })
+        if watch.isReached, let revision = watch.revision { position.reach(revision) }
     }
 
-    private var awaitsSnapshot: Bool { watch.revision == nil && position == nil }
+    private var awaitsSnapshot: Bool { position.start == nil && position.id == nil }
 
     func next() async throws -> (event: RastEvent, previous: RastEntry?) {
         while true {
             try Task.checkCancellation()
-            if let line = lines.popFirst() {
+            if let line = lines.popFirst().map({ Data($0) }) {
                 let document = try CallResponse.decode(EventDocument.self, from: line)
                 guard let event = try event(document, in: line) else { continue }
                 return (event, try document.previous.map(RastEntry.init))
@@ -54,28 +55,23 @@ actor WatchReader {
         // Streams that end at once must not cause a busy loop.
         try await Task.sleep(until: reconnectsAt)
         reconnectsAt = .now + .milliseconds(Int.random(in: 100...300))
-        (incompleteLine, snapshot) = (Data(), [])
+        (splitter, snapshot) = (WatchLines(), [])
         var call = watch.call
-        if let position {
-            // Unlike `since`, this fails on a cluster that was restored to an earlier revision.
-            call.headers.add(name: "Last-Event-ID", value: position)
+        if let id = position.id {
+            call.headers.add(name: "Last-Event-ID", value: String(decoding: id, as: UTF8.self))
         } else {
             call.query.append(watch.revision.map { "since=\($0)" } ?? "initial")
         }
         do {
             let response = try await watch.transport.send(call)
             guard response.isSuccess else { throw response.error }
-            if position == nil, let start = watch.revision,
-                let reached = try? response.number("Rast-Revision")
-            {
-                if start <= reached { position = "\(start)" }
-            }
+            if let reached = try? response.number("Rast-Revision") { position.reach(reached) }
             connection = response.stream
             append(response.body)
         } catch RastError.unavailable {
             return
         } catch RastError.compacted where watch.revision == nil {
-            position = nil
+            position = WatchPosition(after: nil)
         }
     }
 
@@ -87,22 +83,16 @@ actor WatchReader {
         {
             for part in parts {
                 guard case .body(let bytes) = part else { return false }
-                append(Data(bytes.readableBytesView))
+                append(bytes.readableBytesView)
             }
-            if !parts.isEmpty { return incompleteLine.count <= CallResponse.bytesMax }
+            if !parts.isEmpty { return splitter.incompleteCount <= CallResponse.bytesMax }
             guard .now < deadline, await watch.transport.isReady(connection.endpoint) else { break }
         }
         return false
     }
 
-    private func append(_ bytes: Data) {
-        var rest = bytes
-        while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
-            incompleteLine += rest[..<end]
-            lines.append(exchange(&incompleteLine, with: Data()))
-            rest = rest[(end + 1)...]
-        }
-        incompleteLine += rest
+    private func append(_ bytes: some Sequence<UInt8>) {
+        lines.append(contentsOf: splitter.append(ArraySlice(bytes)))
     }
 
     private func event(_ document: EventDocument, in line: Data) throws -> RastEvent? {
@@ -121,15 +111,13 @@ actor WatchReader {
         case ("delete", let key?): event = .delete(key: key, revision: document.revision)
         case ("expire", let key?): event = .expire(key: key, revision: document.revision)
         case ("progress", _):
-            // The first one repeats the start, which may be a future revision.
-            if position == nil, document.revision == watch.revision { return nil }
             if awaitsSnapshot {
                 event = .snapshot(exchange(&snapshot, with: []), revision: document.revision)
             }
         // After `lagging`, the stream ends, and the next node reports whether it has the events.
         default: return nil
         }
-        position = document.id
+        position.advance(to: Array(document.id.utf8), isProgress: document.event == "progress")
         return event
     }
 }

@@ -54,7 +54,8 @@ struct LockCommand: ParsableCommand {
 
     /// The lock's key, and the prefix of its queue.
     static func keys(of name: String) -> (key: [UInt8], queue: [UInt8]) {
-        (Array("lock/\(name)".utf8), Array("lock-queue/\(name)/".utf8))
+        let keys = LockKeys(name: name)
+        return (Array(keys.key.utf8), Array(keys.queue.utf8))
     }
 
     func run() throws {

@@ -6,10 +6,8 @@ internal import RastServer
 
 /// A client that acquires a lock and keeps it alive.
 ///
-/// Each client creates a key in a queue, with its own lease. The client whose queue key has the lowest
-/// created revision creates the lock's key. The others each wait for their predecessor only, so a released
-/// lock wakes one client. The lock's key has the same lease, so both keys disappear at one revision when the
-/// lease ends.
+/// It waits in the queue of `LockKeys`. Its key there and the lock's key have the same lease, so both
+/// disappear at one revision when the lease ends.
 struct LockHolder {
     private var client: ClusterClient
     private let name: String
@@ -187,7 +185,7 @@ struct LockHolder {
 
     /// The queue key with the highest created revision below `queueRevision`.
     private mutating func findPredecessor(of queueRevision: UInt64) throws -> Predecessor? {
-        var predecessor: Predecessor?
+        var entries: [Predecessor] = []
         var cursor: [UInt8]?
         repeat {
             var request = ClientRequest(.get, path: "/kv")
@@ -201,18 +199,16 @@ struct LockHolder {
                 throw LockError.refused(page)
             }
             for entry in document["entries"]?.elements ?? [] {
-                // Skip the queue of a lock whose name starts with this one and a slash: only lease ids follow
-                // here.
-                guard let name = entry["key"]?.bytes, let created = entry["createdRevision"]?.number,
-                    created < queueRevision, name.dropFirst(queue.count).allSatisfy({ $0 &- 0x30 < 10 })
-                else { continue }
-                if created > predecessor?.created ?? 0 {
-                    predecessor = Predecessor(key: name, created: created, seen: revision)
+                guard let name = entry["key"]?.bytes, let created = entry["createdRevision"]?.number else {
+                    continue
                 }
+                entries.append(Predecessor(key: name, created: created, seen: revision))
             }
             cursor = document["next"]?.bytes
         } while cursor != nil
-        return predecessor
+        return LockKeys(name: name).predecessor(of: queueRevision, among: entries) {
+            ($0.key, $0.created ?? 0)
+        }
     }
 
     /// Waits until the key is deleted, but at most 1 s, so that signals and the lease are checked.
